@@ -1,29 +1,20 @@
-//! The client and its connections to the nodes of a cluster.
+//! The client: how it connects to a cluster, and its settings.
 
 use crate::caller::Caller;
-use crate::connector::{ConnectionMark, Connector};
+use crate::endpoints::{ConnectError, Endpoints, Nodes, endpoint_of, is_insecure};
 use crate::error::Error;
-use crate::proof::seal;
-use crate::trust::{CONNECT_TIMEOUT, Keyring, NodeConnector, Purpose};
-use crate::window::Window;
-use bytes::Bytes;
-use futures::future::select_ok;
-use proto::status;
+use crate::trust::{Keyring, Purpose};
 use proto::v1 as pb;
 use proto::v1::consistency::Level;
-use std::collections::HashMap;
-use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
-use tonic::Status;
-use tonic::transport::{Channel, Endpoint};
+use std::sync::Arc;
+use std::time::Duration;
+use tonic::transport::Channel;
 
-/// Interval and timeout of HTTP/2 pings.
-const KEEP_ALIVE: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(5));
-/// HTTP/2 flow-control windows of a stream and of a connection, in bytes.
-const WINDOWS: (u32, u32) = (4 << 20, 16 << 20);
-/// The most bytes of an answer.
+/// The default deadline of a call with all its attempts.
+const DEFAULT_DEADLINE: Duration = Duration::from_secs(15);
+/// The default timeout of one attempt.
+const DEFAULT_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
+/// The maximum size of a response.
 pub(crate) const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// The consistency of a query.
@@ -65,14 +56,15 @@ pub struct Client {
     pub(crate) settings: ConnectSettings,
 }
 
-/// Time limits.
+/// The timeouts of a client.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ConnectSettings {
-    /// The limit for a call with all its attempts.
+    /// The deadline for a call with all its attempts.
     pub deadline: Duration,
-    /// The limit for one attempt. Then the next node is tried.
+    /// The timeout of one attempt. Then the client fails over to the next node.
     pub attempt_timeout: Duration,
-    /// True if messages are so long that a node may be silent while they travel.
+    /// True if messages are so long that a node may send nothing while they travel. That turns off the
+    /// liveness probe.
     pub is_bulk: bool,
 }
 
@@ -123,15 +115,15 @@ impl Client {
         if addresses.is_empty() {
             return Err(Error::Address { address: String::new(), cause: "at least one is needed".into() });
         }
-        let nodes = Nodes { addresses, keyring, endpoints: Mutex::default() };
+        let nodes = Nodes::new(addresses, keyring);
         Ok(Client {
             endpoints: nodes.endpoints(Purpose::Read, 0)?,
             nodes: Arc::new(nodes),
             caller: None,
             consistency: Consistency::default(),
             settings: ConnectSettings {
-                deadline: Duration::from_secs(15),
-                attempt_timeout: Duration::from_secs(4),
+                deadline: DEFAULT_DEADLINE,
+                attempt_timeout: DEFAULT_ATTEMPT_TIMEOUT,
                 is_bulk: false,
             },
         })
@@ -139,18 +131,9 @@ impl Client {
 
     /// Returns when one of the nodes answers.
     async fn wait_for_any_node(self) -> Result<Client, Error> {
-        let attempts = self.endpoints.slots.iter().enumerate().map(|(number, slot)| {
-            Box::pin(async move {
-                slot.connect().await.map(|_| number).map_err(|error| (number, error_chain(&error)))
-            })
-        });
-        let first_connected = select_ok(attempts).await.map(|(slot, _)| slot);
-        match first_connected {
-            Ok(slot) => {
-                self.endpoints.preferred.store(slot, Ordering::Relaxed);
-                Ok(self)
-            }
-            Err((slot, cause)) => {
+        match self.endpoints.prefer_first_reachable().await {
+            Ok(()) => Ok(self),
+            Err(ConnectError { slot, cause }) => {
                 let address = &self.nodes.addresses[slot];
                 Err(Error::NotSent {
                     cause: format!("none of the addresses answers; the last error, from {address}: {cause}"),
@@ -162,7 +145,8 @@ impl Client {
     /// Returns a client that acts as a caller, with the certificate for that caller. Transactions
     /// need a caller.
     pub fn acting_as(&self, caller: Caller) -> Client {
-        let endpoints = self.nodes.endpoints(Purpose::Caller(caller.clone()), self.endpoints.preferred().0);
+        let endpoints =
+            self.nodes.endpoints(Purpose::Caller(caller.clone()), self.endpoints.preferred_slot());
         // The addresses were checked when the client was made.
         let endpoints = endpoints.unwrap_or_else(|_| self.endpoints.clone());
         Client { caller: Some(caller), endpoints, ..self.clone() }
@@ -170,8 +154,10 @@ impl Client {
 
     /// Returns a client with the certificate for the caller of a transaction.
     pub fn sending(&self, transaction: &crate::v1::Transaction) -> Client {
-        let caller = transaction.caller.clone().and_then(|caller| Caller::from_proto(Some(caller)));
-        caller.map_or_else(|| self.clone(), |caller| self.acting_as(caller))
+        match Caller::from_proto(transaction.caller.clone()) {
+            Some(caller) => self.acting_as(caller),
+            None => self.clone(),
+        }
     }
 
     /// True if both clients use the same certificate. Then their transactions may share a message.
@@ -183,7 +169,7 @@ impl Client {
     pub fn operating(&self) -> Client {
         let endpoints = self
             .nodes
-            .endpoints(Purpose::Operate, self.endpoints.preferred().0)
+            .endpoints(Purpose::Operate, self.endpoints.preferred_slot())
             .unwrap_or_else(|_| self.endpoints.clone());
         Client { endpoints, ..self.clone() }
     }
@@ -192,11 +178,7 @@ impl Client {
     pub(crate) fn for_node(&self, address: &str) -> Result<Client, Error> {
         let address =
             if self.nodes.keyring.is_none() { format!("http://{address}") } else { address.to_owned() };
-        let nodes = Nodes {
-            addresses: vec![address],
-            keyring: self.nodes.keyring.clone(),
-            endpoints: Mutex::default(),
-        };
+        let nodes = Nodes::new(vec![address], self.nodes.keyring.clone());
         Ok(Client { endpoints: nodes.endpoints(Purpose::Read, 0)?, nodes: Arc::new(nodes), ..self.clone() })
     }
 
@@ -212,8 +194,8 @@ impl Client {
         Client { settings, ..self.clone() }
     }
 
-    /// Returns a client with another limit for one attempt, after which the next node is tried. The
-    /// default is 4 s. A node that shows no sign of life is left after 1.5 s, if there is another one.
+    /// Returns a client with another timeout for one attempt, after which it fails over to the next node. The
+    /// default is 4 s. If there is another node, it leaves an unresponsive one after 1.5 s.
     pub fn attempting(&self, attempt_timeout: Duration) -> Client {
         let settings = ConnectSettings { attempt_timeout, ..self.settings };
         Client { settings, ..self.clone() }
@@ -222,238 +204,13 @@ impl Client {
     /// The connection to the currently preferred node. Use it with the generated clients of
     /// [`proto::v1`](crate::v1), for methods that this SDK does not wrap.
     pub fn channel(&self) -> Channel {
-        self.endpoints.preferred().1
+        self.endpoints.preferred().channel
     }
-}
-
-/// The nodes of a cluster, and the connections to them.
-#[derive(Debug)]
-pub(crate) struct Nodes {
-    addresses: Vec<String>,
-    keyring: Option<Keyring>,
-    /// The connections that use each certificate, by the name of its file.
-    endpoints: Mutex<HashMap<String, Arc<Endpoints>>>,
-}
-
-impl Nodes {
-    /// Returns the connections with the certificate for a purpose. `preferred` is the node that is
-    /// tried first.
-    fn endpoints(&self, purpose: Purpose, preferred: usize) -> Result<Arc<Endpoints>, Error> {
-        let file = self
-            .keyring
-            .as_ref()
-            .map_or_else(String::new, |keyring| keyring.keys().pair(&purpose).file.clone());
-        let mut cache = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(endpoints) = cache.get(&file) {
-            return Ok(endpoints.clone());
-        }
-        let slots = self.addresses.iter().map(|address| Slot::new(address, self.keyring.as_ref(), &purpose));
-        let slots = slots.collect::<Result<Vec<_>, _>>()?;
-        let signer = self.keyring.clone().map(|keyring| (keyring, file.clone()));
-        let preferred = AtomicUsize::new(preferred);
-        let endpoints = Arc::new(Endpoints {
-            slots,
-            preferred,
-            signer,
-            is_sealing: AtomicBool::new(false),
-            window: Window::new(),
-        });
-        cache.insert(file, endpoints.clone());
-        Ok(endpoints)
-    }
-}
-
-/// A connection, and the time when it was made.
-#[derive(Debug)]
-struct Connection {
-    channel: Channel,
-    created_at: Instant,
-}
-
-/// A node and the connection to it.
-#[derive(Debug)]
-struct Slot {
-    endpoint: Endpoint,
-    connector: Connector,
-    connection: Mutex<Connection>,
-}
-
-/// The connections to all nodes, with the one that is tried first.
-#[derive(Debug)]
-pub(crate) struct Endpoints {
-    slots: Vec<Slot>,
-    preferred: AtomicUsize,
-    /// The certificates, and the name of the one that is used. None for nodes without certificates.
-    signer: Option<(Keyring, String)>,
-    /// True once a node has required signed messages.
-    is_sealing: AtomicBool,
-    /// Limits the bulk work under way.
-    pub window: Window,
-}
-
-impl Endpoints {
-    /// The number of the preferred node, and the connection to it as it is now.
-    pub(crate) fn preferred(&self) -> (usize, Channel, ConnectionMark) {
-        let slot = self.preferred.load(Ordering::Relaxed);
-        (slot, self.channel(slot), self.slots[slot].connector.mark())
-    }
-
-    /// The connection to a node.
-    pub(crate) fn channel(&self, slot: usize) -> Channel {
-        self.connection(slot).channel.clone()
-    }
-
-    fn connection(&self, slot: usize) -> MutexGuard<'_, Connection> {
-        self.slots[slot].connection.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Replaces the connection to a node that did not reply in time, because a connection can hang
-    /// for ever without breaking. A connection younger than the connect timeout is kept: another
-    /// caller may have just replaced it.
-    pub(crate) fn reconnect(&self, slot: usize) {
-        let mut connection = self.connection(slot);
-        if connection.created_at.elapsed() > CONNECT_TIMEOUT {
-            *connection = self.slots[slot].connect_lazily();
-        }
-    }
-
-    /// Prefers the next node, unless another call has already done so.
-    pub(crate) fn prefer_next(&self, from: usize) {
-        let next = (from + 1) % self.slots.len();
-        let _ = self.preferred.compare_exchange(from, next, Ordering::Relaxed, Ordering::Relaxed);
-    }
-
-    /// True if the client should pause after `failures` failed attempts in a row, the last of which
-    /// returned this status.
-    ///
-    /// The first round over the nodes has no pauses, and each later round has one, because one of
-    /// the nodes may be well. After the first round, a node that answers with a reason, such as
-    /// having no leader, causes a pause at once: the other nodes would say the same.
-    pub(crate) fn should_back_off(&self, failures: usize, last: &Status) -> bool {
-        let nodes = self.slots.len();
-        failures >= nodes && (status::reason_of(last).is_some() || failures.is_multiple_of(nodes))
-    }
-
-    /// True if messages are signed.
-    pub(crate) fn is_sealing(&self) -> bool {
-        self.is_sealing.load(Ordering::Relaxed)
-    }
-
-    /// Signs all messages from now on. Returns false if there is no certificate.
-    pub(crate) fn begin_sealing(&self) -> bool {
-        self.is_sealing.store(self.signer.is_some(), Ordering::Relaxed);
-        self.signer.is_some()
-    }
-
-    /// Signs the encoded transactions of a message, if a node has required it.
-    pub(crate) fn seal(&self, transactions: &mut [Bytes]) -> Option<pb::Seal> {
-        let (keyring, file) = self.signer.as_ref().filter(|_| self.is_sealing())?;
-        seal(keyring.keys().in_file(file)?, transactions)
-    }
-
-    /// The number of nodes.
-    pub(crate) fn len(&self) -> usize {
-        self.slots.len()
-    }
-}
-
-/// True for the address of a node without certificates.
-fn is_insecure(address: &str) -> bool {
-    address.starts_with("http://")
-}
-
-/// True for a host name or an address of this machine.
-fn is_loopback(host: &str) -> bool {
-    let address = host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
-    host == "localhost" || address.is_ok_and(|address| address.to_canonical().is_loopback())
-}
-
-/// The settings of a connection to a node. The [`NodeConnector`] adds TLS.
-fn endpoint_of(address: &str) -> Result<Endpoint, Error> {
-    let unusable = |cause: String| Error::Address { address: address.to_owned(), cause };
-    let authority =
-        address.trim_start_matches("http://").trim_start_matches("https://").trim_end_matches('/');
-    if authority.contains("://") {
-        return Err(unusable(
-            "it must begin with https://, or with http:// for nodes without certificates".into(),
-        ));
-    }
-    let endpoint = Endpoint::from_shared(format!("http://{authority}"))
-        .map_err(|error| unusable(error_chain(&error)))?;
-    if endpoint.uri().port().is_none() {
-        return Err(unusable("it has no port, as in 10.32.0.5:7701".into()));
-    }
-    if is_insecure(address) && !is_loopback(endpoint.uri().host().unwrap_or_default()) {
-        return Err(unusable(
-            "http:// is not encrypted, and only works for nodes on this machine; leave it out".into(),
-        ));
-    }
-    Ok(endpoint
-        .tcp_nodelay(true)
-        .http2_keep_alive_interval(KEEP_ALIVE.0)
-        .keep_alive_timeout(KEEP_ALIVE.1)
-        .keep_alive_while_idle(true)
-        .initial_stream_window_size(WINDOWS.0)
-        .initial_connection_window_size(WINDOWS.1))
-}
-
-impl Slot {
-    /// Creates the entry of a node. Its connection is made when it is first used.
-    fn new(address: &str, keyring: Option<&Keyring>, purpose: &Purpose) -> Result<Slot, Error> {
-        let endpoint = endpoint_of(address)?;
-        let authority =
-            endpoint.uri().authority().map_or_else(String::new, |authority| authority.to_string());
-        let uses_tls = keyring.filter(|_| !is_insecure(address));
-        let tls = uses_tls.map(|keyring| NodeConnector::new(keyring, purpose, &authority, None));
-        let connector = Connector::new(tls);
-        let connection = Mutex::new(connect_lazily(&endpoint, &connector));
-        Ok(Slot { endpoint, connector, connection })
-    }
-
-    fn connect_lazily(&self) -> Connection {
-        connect_lazily(&self.endpoint, &self.connector)
-    }
-
-    async fn connect(&self) -> Result<Channel, tonic::transport::Error> {
-        self.endpoint.connect_with_connector(self.connector.clone()).await
-    }
-}
-
-fn connect_lazily(endpoint: &Endpoint, connector: &Connector) -> Connection {
-    Connection {
-        channel: endpoint.connect_with_connector_lazy(connector.clone()),
-        created_at: Instant::now(),
-    }
-}
-
-/// An error with its causes, in one line.
-fn error_chain(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        let message = error.to_string();
-        if !text.ends_with(&message) {
-            text.push_str(": ");
-            text.push_str(&message);
-        }
-        cause = error.source();
-    }
-    text
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn clear_text_stays_on_this_machine() {
-        for host in ["localhost", "127.0.0.1", "127.3.2.1", "[::1]", "[::ffff:127.0.0.1]"] {
-            assert!(is_loopback(host), "{host}");
-        }
-        for host in ["", "10.0.0.1", "[::]", "0.0.0.0", "localhost.example", "[::ffff:10.0.0.1]"] {
-            assert!(!is_loopback(host), "{host}");
-        }
-    }
 
     #[tokio::test]
     async fn only_http_is_spoken() {

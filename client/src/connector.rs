@@ -1,4 +1,5 @@
-//! Makes the connections to nodes, and remembers if there was one. Without one, nothing was sent.
+//! Makes the connections to nodes, and counts them. If there was no connection during an attempt, its request
+//! was certainly not sent.
 
 use crate::trust::{CONNECT_TIMEOUT, NodeConnector};
 use hyper_util::rt::TokioIo;
@@ -19,7 +20,7 @@ const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// The first byte of a server of HTTP/2, because its settings are shorter than 64 KiB.
 const SETTINGS: u8 = 0;
 
-/// The number of connections to a node that were made and closed, and of the times that bytes came from it.
+/// The number of connections to a node that were opened and closed, and of the reads that returned bytes.
 #[derive(Debug, Default)]
 struct ConnectionCounters {
     opened: AtomicUsize,
@@ -27,7 +28,7 @@ struct ConnectionCounters {
     reads: AtomicUsize,
 }
 
-/// A moment in the life of a node's connections.
+/// The counters of a node's connections, marked at some moment.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ConnectionMark {
     counters: Arc<ConnectionCounters>,
@@ -68,16 +69,12 @@ impl Connector {
     }
 
     async fn connect(self, address: &str) -> io::Result<Connection> {
-        let (stream, preface_to_skip): (Box<dyn Stream>, _) = match self.tls {
-            Some(tls) => (Box::new(tls.connect().await?), &[][..]),
+        let preface_to_skip = if self.tls.is_some() { &[] } else { PREFACE };
+        let stream: Box<dyn Stream> = match self.tls {
+            Some(tls) => Box::new(tls.connect().await?),
             None => {
                 let timed_out = |_| Err(io::Error::new(io::ErrorKind::TimedOut, "no connection in time"));
-                (
-                    Box::new(
-                        timeout(CONNECT_TIMEOUT, connect_plain(address)).await.unwrap_or_else(timed_out)?,
-                    ),
-                    PREFACE,
-                )
+                Box::new(timeout(CONNECT_TIMEOUT, connect_plain(address)).await.unwrap_or_else(timed_out)?)
             }
         };
         self.counters.opened.fetch_add(1, Ordering::SeqCst);
@@ -87,7 +84,7 @@ impl Connector {
 
 /// Connects to a node without certificates, and sends the first bytes of HTTP/2.
 ///
-/// A client of HTTP/2 usually sends its first request before the other end has said anything. If that end wants
+/// A client of HTTP/2 usually sends its first request before the server has sent anything. If that end wants
 /// TLS, nobody reads the request, but it looks like one whose answer was lost.
 async fn connect_plain(address: &str) -> io::Result<TcpStream> {
     let mut stream = TcpStream::connect(address).await?;
@@ -124,7 +121,8 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 /// A connection to a node.
 pub(crate) struct Connection {
     stream: Box<dyn Stream>,
-    /// The first bytes that the client will write. They were sent already.
+    /// The rest of the HTTP/2 preface, which the library will write although `connect_plain` has already sent
+    /// it.
     preface_to_skip: &'static [u8],
     counters: Arc<ConnectionCounters>,
 }

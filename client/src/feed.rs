@@ -7,17 +7,17 @@ use proto::v1 as pb;
 use std::ops::Range;
 use tonic::{Code, Status};
 
-/// A page takes no further messages once it has so many events.
+/// A page takes no further messages once it has this many events.
 const MAX_PAGE_EVENTS: usize = 2_000;
 
-/// Follows the events that concern this client, whoever caused them. When a node fails, the feed continues at another
-/// node with the next entry.
+/// Follows the events that concern this client, whoever caused them. When a node fails, the feed continues at
+/// another node with the next entry.
 #[derive(Debug)]
 pub struct Feed {
     subscription: Subscription<pb::FeedResponse>,
     /// The events of an entry that has not arrived in full.
     partial_entry: Vec<pb::FeedEvent>,
-    /// The end of the stream, if it came behind the last page.
+    /// The end of the stream, if it came after the last page.
     end_status: Option<Status>,
 }
 
@@ -26,18 +26,19 @@ pub struct Feed {
 pub struct FeedPage {
     /// The events, in order. There may be none.
     pub events: Vec<pb::FeedEvent>,
-    /// All events of entries before this index have been returned. Store it in one transaction with the effects of the
-    /// events, and continue from it after a restart.
+    /// All events of entries before this index have been returned. Store it in one transaction with the
+    /// effects of the events, and continue from it after a restart.
     pub next: u64,
     /// The highest committed index that a server has reported.
     pub committed: u64,
 }
 
 impl Client {
-    /// Follows the events that concern this client's certificate, from an index on. The ledger begins at 1, and none
-    /// stands for new events only.
+    /// Follows the events that concern this client's certificate, from an index on. The ledger begins at 1,
+    /// and none stands for new events only.
     ///
-    /// The app gets the events of all persons, or those of one if it is [acting as](Client::acting_as) that person.
+    /// The app gets the events of all persons, or those of one if it is [acting as](Client::acting_as) that
+    /// person.
     pub fn feed(&self, from_index: Option<u64>) -> Feed {
         Feed {
             subscription: Subscription::new(self, from_index),
@@ -48,11 +49,13 @@ impl Client {
 }
 
 impl Feed {
-    /// Waits for the next page, for as long as it takes and through any failure of nodes. While a node answers, a page
-    /// comes every few seconds at least, even if it is empty. A slow reader gets larger pages.
+    /// Waits for the next page, for as long as it takes and through any failure of nodes. While a node
+    /// answers, a page comes every few seconds at least, even if it is empty. A slow reader gets larger
+    /// pages.
     ///
-    /// Fails only if the feed would have a gap ([`Error::Compacted`]), if entries before it are [lost](Feed::lost), or if
-    /// the servers do not allow it. The future may be dropped without losing an event.
+    /// Fails only if the feed would have a gap ([`Error::Compacted`]), if entries before it are
+    /// [lost](Feed::lost), or if the servers do not allow it. The future may be dropped without losing an
+    /// event.
     pub async fn next(&mut self) -> Result<FeedPage, Error> {
         loop {
             if let Some(status) = self.end_status.take() {
@@ -87,8 +90,8 @@ impl Feed {
         self.subscription.next
     }
 
-    /// The indexes that a restore of the ledger has taken back, if the feed has failed for that reason. Forget everything
-    /// that you have from them, and follow again from the first one.
+    /// The indexes that a restore of the ledger has rolled back, if the feed has failed for that reason.
+    /// Forget everything that you have from them, and follow again from the first one.
     pub fn lost(&self) -> Option<Range<u64>> {
         self.subscription.lost.clone()
     }

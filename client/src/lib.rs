@@ -47,16 +47,17 @@
 //!
 //! # Many callers, watches and queries
 //!
-//! A [`Submitter`] puts the transactions of many concurrent callers into batches on one stream. A
-//! [`Watch`] follows the decisions about this client's transactions, and a [`Feed`] the events that concern it,
-//! whoever caused them. Queries have three levels of [`Consistency`].
+//! A [`Submitter`] puts the transactions of many concurrent callers into batches on one stream. A [`Watch`]
+//! follows the decisions about this client's transactions, and a [`Feed`] the events that concern it, whoever
+//! caused them. Queries have three levels of [`Consistency`].
 //!
 //! # Inside
 //!
-//! `connect` keeps the connections to the nodes, and `retry` moves on to another node when one
-//! fails. `submit`, `submitter`, `query` and `subscription` build on them, and `watch` and `feed` on the last.
-//! `verbs` has a builder for every
-//! transaction. [`trust`] has the certificates, and [`proof`] checks receipts without any node.
+//! `connect` has the client, and `endpoints` its connections to the nodes. `retry` fails over to another
+//! node, with exponential backoff, and `window` applies backpressure when nodes are overloaded. `submit`,
+//! `submitter`, `query` and `subscription` build on them, and `watch` and `feed` on the last. `verbs` has a
+//! builder for every transaction. [`trust`] has the certificates, and [`proof`] checks receipts without any
+//! node.
 #![deny(missing_docs)]
 
 mod amount;
@@ -64,6 +65,7 @@ mod call;
 mod caller;
 mod connect;
 mod connector;
+mod endpoints;
 mod error;
 mod feed;
 mod operate;

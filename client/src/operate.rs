@@ -10,10 +10,10 @@ use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
-/// The most nodes that are asked in turn. Leadership may change meanwhile.
+/// The maximum number of nodes that are tried, following their redirects. Leadership may change meanwhile.
 const MAX_ATTEMPTS: usize = 4;
 
-/// The longest time for one node's answer. A change waits for a majority of the voters.
+/// The timeout for one node's response. A change waits for a majority of the voters.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Client {

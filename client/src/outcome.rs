@@ -10,7 +10,8 @@ use std::time::Duration;
 
 /// The outcome of a transaction.
 ///
-/// There will be no other one, so a `match` needs no `_`, and the compiler names the outcome that a program forgets.
+/// There will be no other one, so a `match` needs no `_`, and the compiler names the outcome that a program
+/// forgets.
 #[derive(Clone, Debug, PartialEq)]
 #[must_use = "a transaction may have been refused, or its outcome may be unknown"]
 pub enum Outcome {
@@ -109,8 +110,8 @@ pub enum Raise<'a> {
     InForce(&'a pb::QuotaSet),
     /// The money is frozen, and waits until the beneficiary accepts the offer.
     Offered(&'a pb::OfferMade),
-    /// Nothing is frozen yet. The donor's province keeps the account in its own book, and funds or declines the
-    /// application. [`Client::application`](crate::Client::application) and the feed have its answer.
+    /// Nothing is frozen yet. The donor's province keeps the account in its own book, and funds or declines
+    /// the application. [`Client::application`](crate::Client::application) and the feed have its answer.
     Applied(&'a pb::ApplicationMade),
 }
 
@@ -295,13 +296,13 @@ pub(crate) enum ItemResult {
     Final(Outcome),
     /// The transaction is malformed and never entered the log.
     Malformed(Error),
-    /// The transaction may not be decided, for this reason. Ask again, after the pause if the node names one.
+    /// The transaction may not be decided, for this reason. Retry, after the delay if the node names one.
     Undecided(Reason, Option<Duration>),
 }
 
 /// Reads an encoded result, like [`from_proto`].
 pub(crate) fn decode(request: RequestId, bytes: &[u8]) -> Option<ItemResult> {
-    // Most results have one event, and a list that grows by itself begins with room for four.
+    // Most results have one event, and a list that grows by itself allocates capacity for four.
     let mut result = pb::Result { events: Vec::with_capacity(1), ..pb::Result::default() };
     prost::Message::merge(&mut result, bytes).ok()?;
     from_proto(request, result)

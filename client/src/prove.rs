@@ -18,7 +18,7 @@ impl Client {
     pub async fn prove(&self, index: u64, place: u32) -> Result<Proof, Error> {
         let deadline = Instant::now() + self.settings.deadline;
         let request = pb::ProveRequest { index, place };
-        let attempts = self.attempt(deadline, async |channel, timeout| {
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
             let ledger = pb::ledger_client::LedgerClient::new(channel);
             let mut ledger = ledger.max_decoding_message_size(MAX_RESPONSE_BYTES);
             parse_proof(&ledger.prove(self.request(request, timeout)).await?.into_inner().proof)
@@ -34,7 +34,7 @@ impl Client {
     pub async fn head(&self, since: u64) -> Result<Continuation, Error> {
         let deadline = Instant::now() + self.settings.deadline;
         let request = pb::GetHeadRequest { since };
-        let attempts = self.attempt(deadline, async |channel, timeout| {
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
             let mut ledger = pb::ledger_client::LedgerClient::new(channel);
             parse_proof(&ledger.get_head(self.request(request, timeout)).await?.into_inner().head)
         });

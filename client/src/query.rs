@@ -1,7 +1,7 @@
 //! Queries with three levels of consistency.
 //!
-//! The API describes the queries for one record, and for lists that come in pages. Their methods are generated
-//! from it: see `records` and `pages/lists`. The others are written here.
+//! The API describes the queries for one record, and for lists that come in pages. Their methods are
+//! generated from it: see `records` and `pages/lists`. The others are written here.
 
 mod accounts;
 mod pages;
@@ -51,7 +51,8 @@ impl<T> Read<T> {
 }
 
 impl<T> Read<Option<T>> {
-    /// Returns the record of an answer. Without one, a node should have said so itself.
+    /// Returns the record of a response. A node reports a missing record as an error, so an empty response is
+    /// unexpected.
     fn found(self, name: &str) -> Result<Read<T>, Error> {
         let message = match name {
             "person" | "balances" => "no such person".to_owned(),
@@ -66,14 +67,14 @@ impl<T> Read<Option<T>> {
 
 /// Sends a query: its method, and the part of the answer that is returned.
 macro_rules! ask {
-    ($client:ident.$method:ident($question:expr) -> $part:ident) => {{
+    ($client:ident.$method:ident($request:expr) -> $part:ident) => {{
         let deadline = Instant::now() + $client.settings.deadline;
-        let question = $question;
-        let attempts = $client.attempt(deadline, async |channel, limit| {
-            Ok(querying(channel).$method($client.request(question.clone(), limit)).await?.into_inner())
+        let request = $request;
+        let attempts = $client.call_with_retries(deadline, async |channel, timeout| {
+            Ok(querying(channel).$method($client.request(request.clone(), timeout)).await?.into_inner())
         });
-        let answer = attempts.await.map_err(RetryError::into_error)?;
-        Read::of(answer.header, answer.$part)
+        let response = attempts.await.map_err(RetryError::into_error)?;
+        Read::of(response.header, response.$part)
     }};
 }
 use ask;
@@ -96,8 +97,8 @@ impl Client {
         Ok(ask!(self.find_payment(request) -> payments))
     }
 
-    /// The money that would pay a person's bill now, and the obstacles of the sources that would pay nothing. Without an
-    /// institution, the bill is one of the person's own area.
+    /// The money that would pay a person's bill now, and the obstacles of the sources that would pay nothing.
+    /// Without an institution, the bill is one of the person's own area.
     pub async fn spendable(
         &self,
         person: impl Into<String>,
@@ -109,7 +110,8 @@ impl Client {
         ask!(self.get_spendable(request) -> spendable).found("spendable")
     }
 
-    /// The credit, funding or debit that has used a reference in an area. Fails with [`Error::Absent`] if none has.
+    /// The credit, funding or debit that has used a reference in an area. Fails with [`Error::Absent`] if
+    /// none has.
     pub async fn booking(
         &self,
         area: impl Into<String>,
@@ -191,7 +193,7 @@ impl Client {
         let request =
             pb::ForecastRequest { transaction: Some(transaction), consistency: self.consistency.into() };
         let deadline = Instant::now() + self.settings.deadline;
-        let attempts = self.attempt(deadline, async |channel, timeout| {
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
             let response =
                 querying(channel).forecast(self.request(request.clone(), timeout)).await?.into_inner();
             match response.result.and_then(|result| outcome::from_proto(prepared.request, result)) {

@@ -8,8 +8,8 @@ use std::str::FromStr;
 use std::time::{SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
 
-/// A request id: a UUIDv7, which contains its time. It is made before a transaction is first sent,
-/// and stays the same when the transaction is sent again.
+/// A request id, the idempotency key of a transaction: a UUIDv7, which contains its time. It is made before a
+/// transaction is first sent, and stays the same when the transaction is sent again.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(Uuid);
 
@@ -59,7 +59,7 @@ impl FromStr for RequestId {
     }
 }
 
-/// The most bytes of one transaction. A larger one is malformed and is not sent, because a server
+/// The maximum size of one transaction. A larger one is malformed and is not sent, because a server
 /// would end the whole stream over it.
 pub const TRANSACTION_BYTES_MAX: usize = 1 << 20;
 

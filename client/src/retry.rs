@@ -1,8 +1,11 @@
-//! Repeats a call until it succeeds or its deadline passes. Each attempt goes to the next node,
-//! after pauses that grow. A node with too much work names the pause itself.
+//! Retries and failover: repeats a call until it succeeds or its deadline passes.
+//!
+//! Each attempt goes to the next node, with exponential backoff and jitter. An overloaded node says itself
+//! when to retry. While an attempt waits, a liveness probe detects a node that is frozen or partitioned.
 
 use crate::connect::Client;
 use crate::connector::ConnectionMark;
+use crate::endpoints::Target;
 use crate::error::{Error, classify};
 use crate::unary::unary;
 use proto::status;
@@ -14,15 +17,19 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tonic::Status;
 use tonic::transport::Channel;
 
-/// The first pause after a failure.
+/// The first delay after a failure.
 const MIN_BACKOFF: Duration = Duration::from_millis(10);
-/// The longest pause.
+/// The longest delay.
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
-/// The time without a byte from a node after which it is asked for a sign of life, and the time that it has for one.
-const SILENCE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(1));
+/// A node that has sent no byte for this long gets a liveness probe.
+const PROBE_AFTER: Duration = Duration::from_millis(500);
+/// The time that a node has to answer a liveness probe.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The timeout of a probe is doubled at most this often.
+const MAX_PROBE_DOUBLINGS: u32 = 3;
 
-/// Growing pauses. Each one is shortened by up to half at random, so that clients do not all come
-/// back at the same time.
+/// Exponential backoff. Jitter shortens each delay by up to half, so that clients do not all retry at the
+/// same time.
 #[derive(Debug)]
 pub(crate) struct Backoff {
     next: Duration,
@@ -33,26 +40,29 @@ impl Backoff {
         Backoff { next: MIN_BACKOFF }
     }
 
-    /// Returns the next pause.
+    /// Returns the next delay.
     pub(crate) fn next_delay(&mut self) -> Duration {
         let ceiling = self.next;
         self.next = (ceiling * 2).min(MAX_BACKOFF);
         ceiling / 2 + jitter(ceiling / 2)
     }
 
-    /// Returns the next pause, which is at least the one that a node has asked for.
+    /// Returns the next delay, which is at least the one that an overloaded node has asked for.
     pub(crate) fn next_delay_at_least(&mut self, retry_after: Option<Duration>) -> Duration {
-        self.next_delay()
-            .max(retry_after.map_or(Duration::ZERO, |retry_after| retry_after + jitter(retry_after / 2)))
+        let delay = self.next_delay();
+        match retry_after {
+            Some(retry_after) => delay.max(retry_after + jitter(retry_after / 2)),
+            None => delay,
+        }
     }
 
-    /// Starts again with the shortest pause, after a success.
+    /// Starts again with the shortest delay, after a success.
     pub(crate) fn reset(&mut self) {
         self.next = MIN_BACKOFF;
     }
 }
 
-/// A random part of a time. The standard library's random seed for hash maps is good enough here.
+/// A random duration up to `ceiling`. The standard library's random seed for hash maps is good enough here.
 fn jitter(ceiling: Duration) -> Duration {
     let random = RandomState::new().build_hasher().finish();
     ceiling.mul_f64((random >> 11) as f64 / (1_u64 << 53) as f64)
@@ -85,11 +95,11 @@ pub(crate) fn describe(status: &Status) -> String {
 }
 
 impl Client {
-    /// Returns when a node has shown no sign of life, as a frozen or cut-off one does. A node that only waits for a new
-    /// leader or for its turn answers other calls meanwhile.
+    /// Returns when a node is unresponsive, as a frozen or partitioned one is. A node that only waits for a
+    /// new leader or for its queue still answers the liveness probe.
     ///
-    /// `silences` is the number of nodes that the caller has left for this reason. Each doubles the patience, because
-    /// the client's own line may be the slow one.
+    /// `unresponsive_count` is the number of nodes that the caller has already left for this reason. Each
+    /// doubles the probe's timeout, because the client's own link may be the slow one.
     pub(crate) async fn wait_until_unresponsive(
         &self,
         channel: Channel,
@@ -97,11 +107,12 @@ impl Client {
         unresponsive_count: u32,
     ) -> Status {
         let reads = mark.reads();
-        sleep(SILENCE.0).await;
+        sleep(PROBE_AFTER).await;
         self.probe_until_unresponsive(reads, channel, &mark, unresponsive_count).await
     }
 
-    /// Like [`wait_until_unresponsive`](Self::silence), but without the first wait. `reads` is the node's count from before that wait.
+    /// Like [`wait_until_unresponsive`](Self::wait_until_unresponsive), but without the first wait. `reads`
+    /// is the connection's count from before that wait.
     async fn probe_until_unresponsive(
         &self,
         mut reads: usize,
@@ -112,7 +123,7 @@ impl Client {
         if self.settings.is_bulk || self.endpoints.len() == 1 {
             return std::future::pending().await;
         }
-        let probe_timeout = SILENCE.1 * (1 << unresponsive_count.min(3));
+        let probe_timeout = PROBE_TIMEOUT * (1 << unresponsive_count.min(MAX_PROBE_DOUBLINGS));
         loop {
             if mark.reads() == reads {
                 let probe =
@@ -122,12 +133,16 @@ impl Client {
                 }
             }
             reads = mark.reads();
-            sleep(SILENCE.0).await;
+            sleep(PROBE_AFTER).await;
         }
     }
 
-    /// Repeats a call until it succeeds, fails for good, or the deadline passes.
-    pub(crate) async fn attempt<T, F, Fut>(&self, deadline: Instant, call: F) -> Result<T, RetryError>
+    /// Repeats a call until it succeeds, fails permanently, or the deadline passes.
+    pub(crate) async fn call_with_retries<T, F, Fut>(
+        &self,
+        deadline: Instant,
+        call: F,
+    ) -> Result<T, RetryError>
     where
         F: Fn(Channel, Duration) -> Fut,
         Fut: Future<Output = Result<T, Status>>,
@@ -138,22 +153,19 @@ impl Client {
         let mut unresponsive_count = 0;
         let mut was_overloaded = false;
         loop {
-            let (slot, channel, mark) = self.endpoints.preferred();
+            let Target { slot, channel, mark } = self.endpoints.preferred();
             let started = Instant::now();
             let was_sealed = self.endpoints.is_sealing();
             let attempt_timeout =
                 deadline.saturating_duration_since(started).min(self.settings.attempt_timeout);
-            // Most calls end soon, and so need only the first timer.
+
+            // The call races against a watchdog. Most calls end soon, and so start only its first timer.
             let watchdog = async {
                 let reads = mark.reads();
-                sleep(attempt_timeout.min(SILENCE.0)).await;
-                let watchdog = self.probe_until_unresponsive(
-                    reads,
-                    self.endpoints.channel(slot),
-                    &mark,
-                    unresponsive_count,
-                );
-                timeout_at(started + attempt_timeout, Box::pin(watchdog)).await
+                sleep(attempt_timeout.min(PROBE_AFTER)).await;
+                let channel = self.endpoints.channel(slot);
+                let probing = self.probe_until_unresponsive(reads, channel, &mark, unresponsive_count);
+                timeout_at(started + attempt_timeout, Box::pin(probing)).await
             };
             let (status, is_unresponsive) = tokio::select! {
                 biased;
@@ -161,13 +173,14 @@ impl Client {
                     Ok(response) => return Ok(response),
                     Err(status) => (status, false),
                 },
-                watchdog = watchdog => match watchdog {
+                verdict = watchdog => match verdict {
                     Ok(status) => (status, true),
                     Err(_) => (Status::deadline_exceeded("no reply in time"), false),
                 },
             };
+
             unresponsive_count += u32::from(is_unresponsive);
-            // The connection has the same time limit, and may report it first.
+            // The connection has the same timeout, and may report it first.
             if is_unresponsive || started.elapsed() >= attempt_timeout {
                 self.endpoints.reconnect(slot);
             }
@@ -175,20 +188,25 @@ impl Client {
             if needs_seal && !was_sealed && self.endpoints.begin_sealing() {
                 continue;
             }
+
             let class = classify(&status);
             may_have_reached |= class.may_have_reached && mark.was_connected();
             if !class.is_retryable {
                 return Err(RetryError { status, is_permanent: true, may_have_reached });
             }
-            // All nodes lead to one leader, so another one is tried only if this one stays busy.
+
+            // All nodes forward to one leader, so an overloaded node is left only at its second refusal.
             let retry_after = status::pause_of(&status);
-            if retry_after.is_none() || std::mem::replace(&mut was_overloaded, true) {
+            if retry_after.is_none() || was_overloaded {
                 self.endpoints.prefer_next(slot);
             }
+            was_overloaded |= retry_after.is_some();
+
             failures += 1;
-            let delay = match retry_after.is_some() || self.endpoints.should_back_off(failures, &status) {
-                true => backoff.next_delay_at_least(retry_after),
-                false => Duration::ZERO,
+            let delay = if retry_after.is_some() || self.endpoints.should_back_off(failures, &status) {
+                backoff.next_delay_at_least(retry_after)
+            } else {
+                Duration::ZERO
             };
             if Instant::now() + delay >= deadline {
                 return Err(RetryError { status, is_permanent: false, may_have_reached });
@@ -203,14 +221,14 @@ mod tests {
     use super::*;
     use std::cell::RefCell;
 
-    /// So the client finds a node that has recovered within one pause.
+    /// So the client finds a node that has recovered within one delay.
     #[tokio::test(start_paused = true)]
-    async fn a_round_over_the_nodes_goes_without_pauses() {
+    async fn a_round_over_the_nodes_has_no_backoff() {
         let client = Client::connect_lazy((7701..7706).map(|port| format!("http://127.0.0.1:{port}")));
         let client = client.expect("addresses");
         let times = RefCell::new(Vec::new());
         let deadline = Instant::now() + Duration::from_secs(10);
-        let failure = client.attempt::<(), _, _>(deadline, |_, _| {
+        let failure = client.call_with_retries::<(), _, _>(deadline, |_, _| {
             times.borrow_mut().push(Instant::now());
             std::future::ready(Err(Status::unavailable("not yet")))
         });

@@ -16,9 +16,9 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{Request, Status};
 
-/// The most transactions of one message.
+/// The maximum number of transactions in one message.
 pub const BATCH_MAX: usize = 8_190;
-/// The most bytes of transactions in one message. The largest transaction fits.
+/// The maximum size of the transactions in one message. The largest transaction fits.
 const MAX_BATCH_BYTES: usize = 3 * TRANSACTION_BYTES_MAX;
 
 /// `SubmitRequest` with a transaction that is already encoded. It has the same bytes on the wire.
@@ -40,7 +40,7 @@ impl Client {
         let deadline = Instant::now() + self.settings.deadline;
         let request = prepared.request;
         let bytes = &prepared.bytes;
-        let attempts = self.attempt(deadline, async |channel, timeout| {
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
             let mut transactions = [bytes.clone()];
             let seal = self.endpoints.seal(&mut transactions);
             let [transaction] = transactions;
@@ -60,101 +60,109 @@ impl Client {
         }
     }
 
-    /// Sends transactions in as few messages as possible, with up to [`BATCH_MAX`] transactions
-    /// each. Undecided transactions are sent again with the same bytes. While the cluster has too much work, long
-    /// messages of this client and its clones wait for one another.
+    /// Sends transactions in as few messages as possible, with up to [`BATCH_MAX`] transactions each.
+    /// Undecided transactions are sent again with the same bytes. While the cluster is overloaded, long
+    /// messages of this client and its clones get backpressure, and wait for one another.
     ///
     /// Returns one result for each transaction, in the same order. No transaction affects the
     /// result of another. A transaction larger than [`TRANSACTION_BYTES_MAX`] is malformed and is
     /// not sent.
     pub async fn submit_batch(&self, batch: &[Prepared]) -> Vec<Result<Outcome, Error>> {
         let deadline = Instant::now() + self.settings.deadline;
+        // None stands for a transaction that is still undecided.
         let mut results: Vec<Option<Result<Outcome, Error>>> =
             batch.iter().map(|prepared| prepared.check_size().err().map(Err)).collect();
         let mut may_have_reached = false;
         let mut backoff = Backoff::new();
         let mut was_overloaded = false;
+
+        // The loop ends with the reason why some transactions are still undecided.
         let cause = loop {
-            let pending =
-                fill_message(batch, (0..batch.len()).filter(|position| results[*position].is_none()));
+            let undecided = (0..batch.len()).filter(|position| results[*position].is_none());
+            let pending = fill_message(batch, undecided);
             if pending.is_empty() {
                 break String::new();
             }
+
+            // A long message waits for capacity in the window.
             let is_bulk = pending.len() > SHORT_MAX;
-            let acquired = async {
-                if is_bulk {
-                    Some(self.endpoints.window.acquire(pending.len(), was_overloaded).await)
-                } else {
-                    None
-                }
-            };
-            let Ok(permit) = timeout_at(deadline, acquired).await else {
-                break "too many transactions were waiting".to_owned();
-            };
-            let slot = self.endpoints.preferred().0;
+            let mut permit = None;
+            if is_bulk {
+                let acquire = self.endpoints.window.acquire(pending.len(), was_overloaded);
+                let Ok(acquired) = timeout_at(deadline, acquire).await else {
+                    break "too many transactions were waiting".to_owned();
+                };
+                permit = Some(acquired);
+            }
+
+            let slot = self.endpoints.preferred_slot();
             let sender = Client { settings: ConnectSettings { is_bulk, ..self.settings }, ..self.clone() };
-            match sender.send_batch(deadline, batch, &pending).await {
-                Ok(item_results) => {
-                    let mut undecided = false;
-                    let mut retry_after = None;
-                    for (position, result) in pending.into_iter().zip(item_results) {
-                        match result {
-                            ItemResult::Final(outcome) => results[position] = Some(Ok(outcome)),
-                            ItemResult::Malformed(error) => results[position] = Some(Err(error)),
-                            ItemResult::Undecided(reason, delay) => {
-                                if reason == Reason::SealMissing {
-                                    self.endpoints.begin_sealing();
-                                }
-                                undecided = true;
-                                retry_after = delay;
-                                may_have_reached |= may_be_decided(reason);
-                            }
-                        }
+            let item_results = match sender.send_batch(deadline, batch, &pending).await {
+                Ok(item_results) => item_results,
+                Err(failed) => {
+                    may_have_reached |= failed.may_have_reached;
+                    if !failed.is_permanent || may_have_reached {
+                        break describe(&failed.status);
                     }
-                    match permit {
-                        Some(permit) if retry_after.is_some() => permit.release_overloaded(),
-                        Some(permit) if !undecided => permit.release_decided(),
-                        permit => drop(permit),
-                    }
-                    if undecided {
-                        // This node may have lost the others. If it is busy, they are likely to be, too.
-                        if retry_after.is_none() || std::mem::replace(&mut was_overloaded, true) {
-                            self.endpoints.prefer_next(slot);
-                        }
-                        let delay = backoff.next_delay_at_least(retry_after);
-                        if Instant::now() + delay >= deadline {
-                            break "no decision in time".to_owned();
-                        }
-                        sleep(delay).await;
-                    }
-                }
-                Err(retry_error)
-                    if retry_error.is_permanent && !may_have_reached && !retry_error.may_have_reached =>
-                {
-                    let error = Error::of(&retry_error.status);
+                    let error = Error::of(&failed.status);
                     return results.into_iter().map(|result| result.unwrap_or(Err(error.clone()))).collect();
                 }
-                Err(retry_error) => {
-                    may_have_reached |= retry_error.may_have_reached;
-                    break describe(&retry_error.status);
+            };
+
+            let mut has_undecided = false;
+            let mut retry_after = None;
+            for (position, result) in pending.into_iter().zip(item_results) {
+                match result {
+                    ItemResult::Final(outcome) => results[position] = Some(Ok(outcome)),
+                    ItemResult::Malformed(error) => results[position] = Some(Err(error)),
+                    ItemResult::Undecided(reason, delay) => {
+                        if reason == Reason::SealMissing {
+                            self.endpoints.begin_sealing();
+                        }
+                        has_undecided = true;
+                        retry_after = delay;
+                        may_have_reached |= may_be_decided(reason);
+                    }
                 }
             }
+            match permit {
+                Some(permit) if retry_after.is_some() => permit.release_overloaded(),
+                Some(permit) if !has_undecided => permit.release_decided(),
+                permit => drop(permit),
+            }
+            if !has_undecided {
+                continue;
+            }
+
+            // This node may be partitioned, so the next one is tried. But if it is overloaded, the others are
+            // likely to be, too. Then it is left only at its second refusal.
+            if retry_after.is_none() || was_overloaded {
+                self.endpoints.prefer_next(slot);
+            }
+            was_overloaded |= retry_after.is_some();
+            let delay = backoff.next_delay_at_least(retry_after);
+            if Instant::now() + delay >= deadline {
+                break "no decision in time".to_owned();
+            }
+            sleep(delay).await;
         };
-        let rest = |request| match may_have_reached {
-            true => Ok(Outcome::Unknown(request)),
-            false => Err(Error::NotSent { cause: cause.clone() }),
-        };
-        let each = results.into_iter().zip(batch);
-        each.map(|(result, prepared)| result.unwrap_or_else(|| rest(prepared.request))).collect()
+
+        let finished = results.into_iter().zip(batch).map(|(result, prepared)| match result {
+            Some(result) => result,
+            None if may_have_reached => Ok(Outcome::Unknown(prepared.request)),
+            None => Err(Error::NotSent { cause: cause.clone() }),
+        });
+        finished.collect()
     }
 
+    /// Sends the transactions at the `pending` positions of a batch in one message.
     async fn send_batch(
         &self,
         deadline: Instant,
         batch: &[Prepared],
         pending: &[usize],
     ) -> Result<Vec<ItemResult>, RetryError> {
-        let attempts = self.attempt(deadline, async |channel, timeout| {
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
             let mut transactions: Vec<Bytes> =
                 pending.iter().map(|position| batch[*position].bytes.clone()).collect();
             let seal = self.endpoints.seal(&mut transactions);
@@ -207,7 +215,7 @@ impl Client {
             caller: self.caller.as_ref().map(pb::Caller::from),
             consistency: self.consistency.into(),
         };
-        let attempts = self.attempt(deadline, async |channel, timeout| {
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
             let mut client = pb::ledger_client::LedgerClient::new(channel);
             let response = client.get_receipt(self.request(query.clone(), timeout)).await?.into_inner();
             match response.result.map(|result| outcome::from_proto(request, result)) {
@@ -226,10 +234,8 @@ impl Client {
     pub fn caller(&self) -> Option<&Caller> {
         self.caller.as_ref()
     }
-}
 
-impl Client {
-    /// Builds a query with a time limit, and with the person for whom the platform asks.
+    /// Builds a query with a timeout, and with the person for whom the platform asks.
     pub(crate) fn request<T>(&self, message: T, timeout: Duration) -> Request<T> {
         let mut request = with_timeout(message, timeout);
         if let Some(Caller::Person(person)) = &self.caller {
@@ -254,7 +260,7 @@ fn outcome_without_response(request: RequestId, retry_error: RetryError) -> Resu
     }
 }
 
-/// As many of the open transactions as fit into one message.
+/// Returns as many of the pending transactions as fit into one message.
 fn fill_message(batch: &[Prepared], pending: impl Iterator<Item = usize>) -> Vec<usize> {
     let mut bytes = 0;
     let fits = |position: &usize| {

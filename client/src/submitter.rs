@@ -6,6 +6,7 @@
 
 use crate::connect::{Client, MAX_RESPONSE_BYTES};
 use crate::connector::ConnectionMark;
+use crate::endpoints::Target;
 use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::{Prepared, TRANSACTION_BYTES_MAX};
@@ -28,12 +29,12 @@ use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
-/// The most transactions of one message. In larger ones, callers would wait too long for one
+/// The maximum number of transactions in one message. In larger ones, callers would wait too long for one
 /// another.
 const MAX_STREAM_BATCH: usize = 1_000;
-/// The most batches in flight.
+/// The maximum number of batches in flight.
 const MAX_IN_FLIGHT_BATCHES: usize = 8;
-/// The usual limit of transactions that wait for a batch. Further callers wait until there is room.
+/// The default capacity of the queue. When it is full, callers get backpressure, and wait.
 const DEFAULT_QUEUE_CAPACITY: usize = 16 * MAX_STREAM_BATCH;
 /// The interval at which deadlines are checked.
 const DEADLINE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
@@ -71,7 +72,7 @@ impl Client {
         self.submitter_of(DEFAULT_QUEUE_CAPACITY)
     }
 
-    /// Starts a submitter with room for a certain number of waiting transactions.
+    /// Starts a submitter whose queue holds a certain number of waiting transactions.
     pub fn submitter_of(&self, queue_capacity: usize) -> Submitter {
         let queue_capacity = queue_capacity.max(1);
         let (queue, jobs) = mpsc::channel(queue_capacity);
@@ -131,10 +132,12 @@ impl Job {
         let _ = self.reply.send(result);
     }
 
+    /// Completes a job whose deadline has passed.
     fn expire(self, last_error: &str) {
-        let result = match self.may_have_reached {
-            true => Ok(Outcome::Unknown(self.prepared.request)),
-            false => Err(Error::NotSent { cause: last_error.to_owned() }),
+        let result = if self.may_have_reached {
+            Ok(Outcome::Unknown(self.prepared.request))
+        } else {
+            Err(Error::NotSent { cause: last_error.to_owned() })
         };
         self.complete(result);
     }
@@ -159,7 +162,8 @@ struct Driver {
     /// Transactions that are sent next, before those in the queue.
     waiting: VecDeque<Job>,
     in_flight: VecDeque<InFlightBatch>,
-    /// The most batches in flight now. It is halved whenever a node has too much work.
+    /// The current limit of batches in flight. It is halved at each refusal for overload, and grows by one
+    /// with each success.
     window: usize,
     sequence: u64,
     /// Nothing is sent before this time.
@@ -167,7 +171,7 @@ struct Driver {
     backoff: Backoff,
     /// The number of streams that broke in a row.
     failures: usize,
-    /// The number of those that were silent.
+    /// The number of those whose node was unresponsive.
     unresponsive_count: u32,
     /// A description of the last failure.
     last_error: String,
@@ -183,7 +187,7 @@ impl Driver {
                 return;
             }
             self.waiting.extend(self.receive_buffer.drain(..));
-            let (slot, channel, mark) = self.client.endpoints.preferred();
+            let Target { slot, channel, mark } = self.client.endpoints.preferred();
             match self.serve_stream(channel, mark).await {
                 StreamEnd::Finished => return,
                 StreamEnd::Broken(status) => self.handle_failure(slot, &status),
@@ -198,8 +202,8 @@ impl Driver {
 
     /// Serves callers over one stream until it ends.
     ///
-    /// Nothing is sent before the node has accepted the stream. A batch that waited for a connection could still leave after
-    /// its callers were told that it was not sent.
+    /// Nothing is sent before the node has accepted the stream. A batch that waited for a connection could
+    /// still leave after its callers were told that it was not sent.
     async fn serve_stream(&mut self, channel: Channel, mark: ConnectionMark) -> StreamEnd {
         let client = self.client.clone();
         let mut watchdog =
@@ -223,11 +227,12 @@ impl Driver {
             if closed && self.waiting.is_empty() && self.in_flight.is_empty() {
                 return StreamEnd::Finished;
             }
-            let opening_since = responses.is_none().then_some(started);
+
+            let opening_since = if responses.is_none() { Some(started) } else { None };
             let has_work = opening_since.is_some() || !self.waiting.is_empty() || !self.in_flight.is_empty();
             select! {
                 biased;
-                // After a broken connection, the next one is made after a pause.
+                // After a broken connection, the next one is made after a backoff.
                 opened = &mut opening, if responses.is_none() && retry_at.is_none() => match opened {
                     Ok(stream) => responses = Some(stream),
                     Err(status) => return StreamEnd::Broken(status),
@@ -278,6 +283,7 @@ impl Driver {
         if jobs.is_empty() {
             return Ok(());
         }
+
         self.sequence += 1;
         let sequence = self.sequence;
         self.in_flight.push_back(InFlightBatch { sequence, sent_at: Instant::now(), jobs });
@@ -296,7 +302,8 @@ impl Driver {
             self.in_flight.push_front(batch);
             return Err(Status::unknown("an answer that does not fit its batch"));
         }
-        let mut undecided = false;
+
+        let mut has_undecided = false;
         let mut retry_after = None;
         let mut is_mismatched = false;
         for (job, result) in batch.jobs.into_iter().zip(response.results) {
@@ -311,7 +318,7 @@ impl Driver {
                     catalogue::text(reason).en.clone_into(&mut self.last_error);
                     job.may_have_reached |= may_be_decided(reason);
                     self.waiting.push_back(job);
-                    undecided = true;
+                    has_undecided = true;
                     retry_after = delay;
                 }
                 None => {
@@ -321,10 +328,11 @@ impl Driver {
                 }
             }
         }
+
         if is_mismatched {
             return Err(Status::unknown("an answer about another transaction"));
         }
-        if undecided {
+        if has_undecided {
             self.retry_at = Some(Instant::now() + self.backoff.next_delay_at_least(retry_after));
             if retry_after.is_some() {
                 self.window = self.window.div_ceil(2);

@@ -1,6 +1,7 @@
-//! Keeps a stream of the journal open at one node after the other. Watches and feeds build on it.
+//! Keeps a stream of the journal open, and fails over from node to node. Watches and feeds build on it.
 
 use crate::connect::{Client, MAX_RESPONSE_BYTES};
+use crate::endpoints::Target;
 use crate::error::{Error, classify};
 use crate::retry::Backoff;
 use futures::FutureExt;
@@ -13,13 +14,13 @@ use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status, Streaming};
 
-/// The longest silence of a server. Then the next node is tried. Servers send a heartbeat every few
+/// The client fails over if a server sends nothing for this long. Servers send a heartbeat every few
 /// seconds.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(15);
-/// The most bytes of one entry, with its answers and its transactions.
+/// The maximum size of one entry, with its answers and its transactions.
 const MAX_ENTRY_BYTES: usize = 2 * MAX_RESPONSE_BYTES;
 
-/// A stream of messages, and the place from which the next one must begin.
+/// A stream of messages, and the index from which it resumes after a failover.
 #[derive(Debug)]
 pub(crate) struct Subscription<M> {
     client: Client,
@@ -27,12 +28,20 @@ pub(crate) struct Subscription<M> {
     pub next: Option<u64>,
     /// The highest committed index that a server has reported.
     pub committed: u64,
-    /// The indexes that a restore has taken back, once a node has refused the stream for that reason.
+    /// The indexes that a restore has rolled back, once a node has refused the stream for that reason.
     pub lost: Option<Range<u64>>,
-    stream: Option<(usize, Streaming<M>)>,
+    stream: Option<OpenStream<M>>,
     backoff: Backoff,
-    /// The number of nodes in a row that cannot send this stream: they lack the index, or their program is too old.
+    /// The number of nodes in a row that cannot send this stream: they lack the index, or their program is
+    /// too old.
     unable_nodes: usize,
+}
+
+/// An open stream, and the number of its node.
+#[derive(Debug)]
+struct OpenStream<M> {
+    slot: usize,
+    messages: Streaming<M>,
 }
 
 impl<M> Subscription<M> {
@@ -59,7 +68,7 @@ impl<M> Subscription<M> {
     /// Notes that everything before an index has arrived.
     pub(crate) fn advance(&mut self, next: u64, committed: u64) {
         self.committed = self.committed.max(committed);
-        // A node greets with a heartbeat before it knows if it has the index.
+        // A node sends its first heartbeat before it knows if it has the index.
         if self.next.is_none_or(|previous| previous < next) {
             self.next = Some(next);
             self.unable_nodes = 0;
@@ -75,15 +84,15 @@ impl<M> Subscription<M> {
     where
         F: Future<Output = Result<Streaming<M>, Status>>,
     {
-        let (slot, channel, _) = self.client.endpoints.preferred();
+        let Target { slot, channel, .. } = self.client.endpoints.preferred();
         let ledger = LedgerClient::new(channel).max_decoding_message_size(MAX_ENTRY_BYTES);
         let attempt_timeout = self.client.settings.attempt_timeout;
         let mut request = self.client.request(request, attempt_timeout);
-        // The stream has no time limit.
+        // The stream has no deadline.
         request.metadata_mut().remove("grpc-timeout");
         match timeout(attempt_timeout, call(ledger, request)).await {
-            Ok(Ok(stream)) => {
-                self.stream = Some((slot, stream));
+            Ok(Ok(messages)) => {
+                self.stream = Some(OpenStream { slot, messages });
                 Ok(())
             }
             Ok(Err(status)) => self.fail_over(slot, &status).await,
@@ -96,9 +105,9 @@ impl<M> Subscription<M> {
 
     /// Waits for a message. Returns none if the stream must be opened again.
     pub(crate) async fn message(&mut self) -> Result<Option<M>, Error> {
-        let Some((slot, stream)) = &mut self.stream else { return Ok(None) };
+        let Some(OpenStream { slot, messages }) = &mut self.stream else { return Ok(None) };
         let slot = *slot;
-        let status = match timeout(HEARTBEAT_TIMEOUT, stream.message()).await {
+        let status = match timeout(HEARTBEAT_TIMEOUT, messages.message()).await {
             Ok(Ok(Some(message))) => {
                 self.backoff.reset();
                 return Ok(Some(message));
@@ -113,25 +122,28 @@ impl<M> Subscription<M> {
         self.fail_over(slot, &status).await.map(|()| None)
     }
 
-    /// Returns what has arrived already: a message, or the end of the stream. [`Subscription::handle_end`] must hear of that.
+    /// Returns a message or the end of the stream if it has already arrived. The caller must pass an end to
+    /// [`Subscription::handle_end`].
     pub(crate) fn try_message(&mut self) -> Option<Result<M, Status>> {
-        let received = self.stream.as_mut()?.1.message().now_or_never()?;
+        let received = self.stream.as_mut()?.messages.message().now_or_never()?;
         Some(received.and_then(|message| message.ok_or_else(|| Status::unavailable("the stream ended"))))
     }
 
     /// Closes a stream that has ended with this status.
     pub(crate) async fn handle_end(&mut self, status: &Status) -> Result<(), Error> {
-        let Some(slot) = self.stream.as_ref().map(|(slot, _)| *slot) else { return Ok(()) };
+        let Some(slot) = self.stream.as_ref().map(|stream| stream.slot) else { return Ok(()) };
         self.fail_over(slot, status).await
     }
 
-    /// Moves on to the next node, unless no node can help.
+    /// Fails over to the next node after a backoff. Fails if no node can serve the stream.
     async fn fail_over(&mut self, slot: usize, status: &Status) -> Result<(), Error> {
         self.stream = None;
         let index = |key| status::metadata_of(status, key).and_then(|index| index.parse::<u64>().ok());
-        self.lost = index("restored")
-            .zip(index("begins"))
-            .map(|(restored, begins)| restored.saturating_add(1)..begins);
+        self.lost = match (index("restored"), index("begins")) {
+            (Some(restored), Some(begins)) => Some(restored.saturating_add(1)..begins),
+            _ => None,
+        };
+
         let is_compacted = status::reason_of(status) == Some(Reason::IndexCompacted);
         if is_compacted || status.code() == Code::Unimplemented {
             // Another node may still keep older entries, or have a newer program.
@@ -152,6 +164,7 @@ impl<M> Subscription<M> {
                 return Err(Error::of(status));
             }
         }
+
         self.client.endpoints.prefer_next(slot);
         let delay = self.backoff.next_delay();
         sleep(delay).await;

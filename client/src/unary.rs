@@ -1,4 +1,4 @@
-//! Single calls with a time limit.
+//! Unary gRPC calls with a timeout.
 
 use crate::connect::MAX_RESPONSE_BYTES;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Status};
 use tonic_prost::ProstCodec;
 
-/// Builds a request that tells the server its time limit.
+/// Builds a request that tells the server its timeout.
 pub(crate) fn with_timeout<T>(message: T, timeout: Duration) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(timeout);

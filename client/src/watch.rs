@@ -13,8 +13,8 @@ use std::time::SystemTime;
 use tonic::Status;
 use tonic::metadata::MetadataValue;
 
-/// Follows the decisions about the transactions of the callers for which the certificate speaks. The nation and
-/// auditors get all. When a node fails, the watch continues at another node from the next index.
+/// Follows the decisions about the transactions of the callers for which the certificate speaks. The nation
+/// and auditors get all. When a node fails, the watch continues at another node from the next index.
 #[derive(Debug)]
 pub struct Watch {
     subscription: Subscription<pb::WatchResponse>,
@@ -76,9 +76,9 @@ impl Watch {
         }
     }
 
-    /// Adds the decisions of other callers that concern this client, such as a donor's payment in another province.
-    /// They have only the events that the [feed](Client::feed) has. If this client may not know their cause, the caller
-    /// is [`Caller::Node`], and there is no transaction.
+    /// Adds the decisions of other callers that concern this client, such as a donor's payment in another
+    /// province. They have only the events that the [feed](Client::feed) has. If this client may not know
+    /// their cause, the caller is [`Caller::Node`], and there is no transaction.
     ///
     /// The watch fails with [`Error::Rejected`] if all nodes are too old for this.
     pub fn by_party(mut self) -> Watch {
@@ -150,8 +150,8 @@ impl Watch {
         self.subscription.next
     }
 
-    /// The indexes that a restore of the ledger has taken back, if the watch has failed for that reason. Forget everything
-    /// that you have from them, and follow again from the first one.
+    /// The indexes that a restore of the ledger has rolled back, if the watch has failed for that reason.
+    /// Forget everything that you have from them, and follow again from the first one.
     pub fn lost(&self) -> Option<Range<u64>> {
         self.subscription.lost.clone()
     }
@@ -170,12 +170,12 @@ impl Watch {
             // It was returned before.
             Some(Kind::Entry(entry)) if entry.index < self.subscription.next.unwrap_or_default() => Ok(None),
             Some(Kind::Entry(entry)) => {
-                let Some(entry_read) = Entry::from_proto(entry) else {
+                let Some(entry) = Entry::from_proto(entry) else {
                     self.subscription.close();
                     return Err(Error::of(&Status::unimplemented("an entry that this version cannot read")));
                 };
-                self.subscription.advance(entry_read.index + 1, entry_read.index);
-                Ok(Some(entry_read))
+                self.subscription.advance(entry.index + 1, entry.index);
+                Ok(Some(entry))
             }
             Some(Kind::Heartbeat(heartbeat)) => {
                 self.subscription.advance(heartbeat.next, heartbeat.committed);

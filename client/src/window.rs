@@ -1,12 +1,14 @@
-//! Limits the bulk work that a client has under way, so that an overloaded node need not refuse it again and again.
+//! Backpressure for bulk work: a congestion window that limits the transactions in flight, so that an
+//! overloaded node need not refuse them again and again.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
-/// The most transactions under way. A node takes no more from one connection.
+/// The maximum number of transactions in flight. A node admits no more from one connection.
 const MAX_WINDOW_SIZE: usize = 56 << 10;
 
-/// A limit for the transactions under way. It shrinks at each refusal, and grows slowly with each answer.
+/// A limit for the transactions in flight. It shrinks at each refusal for overload, and grows slowly with
+/// each response.
 #[derive(Debug)]
 pub(crate) struct Window {
     /// Callers wait here in the order of their arrival.
@@ -21,7 +23,7 @@ struct Counts {
     in_flight: usize,
 }
 
-/// The place of a message in the window. Dropping it frees the place.
+/// The capacity that a message uses in the window. Dropping it releases the capacity.
 pub(crate) struct Permit<'a> {
     window: &'a Window,
     count: usize,
@@ -37,7 +39,8 @@ impl Window {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until a message may be sent. One message always may. A message that is sent again has had its turn.
+    /// Waits until a message may be sent. One message always may. A retry skips the queue, because it has
+    /// already waited there.
     pub(crate) async fn acquire(&self, count: usize, is_retry: bool) -> Permit<'_> {
         let _queued = if is_retry { None } else { Some(self.queue.lock().await) };
         loop {
@@ -54,13 +57,14 @@ impl Window {
 }
 
 impl Permit<'_> {
-    /// Frees the place of a message that was decided.
+    /// Releases a message that was decided, and widens the window by an eighth of it.
     pub(crate) fn release_decided(self) {
         let mut counts = self.window.counts();
         counts.size = (counts.size + self.count / 8).min(MAX_WINDOW_SIZE);
     }
 
-    /// Frees the place of a message that was refused. The others that are under way have filled the node.
+    /// Releases a message that was refused. The others in flight have filled the node, so the window shrinks
+    /// to three quarters of them.
     pub(crate) fn release_overloaded(self) {
         let mut counts = self.window.counts();
         counts.size = counts.size.min((counts.in_flight - self.count) * 3 / 4);

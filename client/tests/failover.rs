@@ -1,4 +1,5 @@
-//! A busy node is waited for as long as it asks, a living one for a whole attempt, and a silent one hardly at all.
+//! Failover: the client retries an overloaded node after its delay, waits a whole attempt for a live one, and
+//! leaves an unresponsive one early.
 
 use crate::support::{FakeLedger, FakeNode, Reaction, impatient_client, payment};
 use client::{Client, Error, Outcome};
@@ -44,7 +45,7 @@ async fn frozen() -> String {
 }
 
 #[tokio::test]
-async fn a_busy_node_is_asked_again_after_its_pause() {
+async fn an_overloaded_node_is_retried_after_its_delay() {
     let retry_after = Duration::from_millis(400);
     for mode in MODES {
         let ledger = Arc::new(FakeLedger::default());
@@ -63,7 +64,7 @@ async fn a_busy_node_is_asked_again_after_its_pause() {
 }
 
 #[tokio::test]
-async fn a_node_that_stays_busy_is_left() {
+async fn a_node_that_stays_overloaded_is_left() {
     let ledger = Arc::new(FakeLedger::default());
     let busy = vec![Reaction::Fail(status::overloaded(Duration::from_millis(1))); 9];
     let first = FakeNode::start(&ledger, busy).await;
@@ -73,9 +74,9 @@ async fn a_node_that_stays_busy_is_left() {
     assert_eq!((first.calls(), second.calls()), (2, 1));
 }
 
-/// Without the check for a sign of life, the deadline would come first: HTTP/2 gives a connection up after ten seconds.
+/// Without the liveness probe, the deadline would come first: HTTP/2 gives a connection up after ten seconds.
 #[tokio::test]
-async fn a_silent_node_is_left_before_the_attempt_ends() {
+async fn an_unresponsive_node_is_left_before_the_attempt_ends() {
     let runs = MODES.map(async |mode| {
         let healthy = FakeNode::start(&Arc::default(), []).await;
         let client = impatient_client(&[&frozen().await, &healthy.address])

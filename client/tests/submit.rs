@@ -115,7 +115,7 @@ async fn after_the_deadline_it_is_unknown_and_may_be_asked_for() {
     let client = impatient_client(&[&server.address]);
     let call = payment(&client).within(Duration::from_millis(300));
     let started = Instant::now();
-    // The clock stands still until the transaction is decided.
+    // The clock is frozen until the transaction is decided.
     let decided = with_frozen_clock(yield_until(|| ledger.len() == 1));
     let (outcome, ()) = futures::join!(call.send(), decided);
     assert_eq!(outcome.expect("no error"), Outcome::Unknown(call.request_id()));
@@ -136,7 +136,7 @@ async fn an_id_that_nobody_knows_stays_unknown() {
     let client = impatient_client(&[&server.address]);
     let id = RequestId::fresh();
     assert_eq!(client.receipt(id).await.expect("answered"), None);
-    // The deadline also passes while a question is on its way.
+    // The deadline also passes while a query is in flight.
     for deadline in (50..150).step_by(10).map(Duration::from_millis) {
         // On a slow machine, it may pass before the first answer.
         let answered = async {
@@ -306,7 +306,7 @@ async fn too_early_is_not_final() {
     let call = payment(&client);
     let Outcome::Refused(refusal) = call.send().await.expect("answered") else { panic!("not refused") };
     assert_eq!(refusal.reason, Reason::RequestTooEarly);
-    assert!(!refusal.is_final(), "a copy is still under way");
+    assert!(!refusal.is_final(), "a copy is still in flight");
     assert_eq!(client.receipt(call.request_id()).await.expect("answered"), None, "it is not remembered");
     // The delayed copy is done after all. Sending the same call again returns its outcome, and pays
     // nothing more.

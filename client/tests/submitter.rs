@@ -147,9 +147,9 @@ async fn what_is_reported_as_not_sent_does_not_leave_when_the_connection_is_made
     assert_eq!(ledger.bytes_of(&call.request_id().to_string()).len(), 0);
 }
 
-/// After a broken connection, the next one is made after a pause, which grows each time.
+/// After a broken connection, the next one is made after a backoff, which grows each time.
 #[tokio::test]
-async fn a_node_that_hangs_up_is_given_a_pause_before_the_next_connection() {
+async fn the_client_backs_off_from_a_node_that_hangs_up() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = format!("http://{}", listener.local_addr().expect("an address"));
     let connections = Arc::new(AtomicUsize::new(0));
@@ -164,7 +164,7 @@ async fn a_node_that_hangs_up_is_given_a_pause_before_the_next_connection() {
     assert!(matches!(result, Ok(Outcome::Unknown(_)) | Err(Error::NotSent { .. })), "{result:?}");
     hanging_up.abort();
     let connections = connections.load(Ordering::Relaxed);
-    // Ten pauses of at least 5, 10, 20 ms and so on are more than the deadline.
+    // Ten delays of at least 5, 10, 20 ms and so on are more than the deadline.
     assert!((2..=20).contains(&connections), "connected {connections} times in a second");
 }
 

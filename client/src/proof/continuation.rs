@@ -53,10 +53,10 @@ impl Continuation {
             return Err(ProofRefused::AnotherHead { since: self.since });
         }
         let head = self.head();
-        match continues((earlier.size, &earlier.root), (head.size, &head.root), &self.path) {
-            true => Ok(quorum),
-            false => Err(ProofRefused::HistoryChanged),
+        if !continues((earlier.size, &earlier.root), (head.size, &head.root), &self.path) {
+            return Err(ProofRefused::HistoryChanged);
         }
+        Ok(quorum)
     }
 }
 

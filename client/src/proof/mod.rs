@@ -1,6 +1,6 @@
 //! Proofs that the ledger has decided a transaction. They are checked without any node.
 //!
-//! All decisions of a ledger are in one tree of hashes (see [`tree`]). Each log entry is a leaf, and has a
+//! All decisions of a ledger are in one Merkle tree (see [`tree`]). Each log entry is a leaf, and has a
 //! small tree of its own over its decisions. The nodes of the provinces sign the tree's root from time to
 //! time. So a few hashes lead from a decision to a root that many provinces have signed:
 //!
@@ -77,11 +77,11 @@ impl EntryLeaf {
 /// The proof of one decision. Its text is a C2SP `tlog-proof`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Proof {
-    /// The decision, and its way to the log entry.
+    /// The decision, and its inclusion path to the log entry.
     entry: pb::ProvedEntry,
     /// The place of the log entry in the tree.
     leaf: u64,
-    /// The way from the log entry to the head.
+    /// The inclusion path from the log entry to the head.
     path: Vec<TreeHash>,
     signed: SignedHead,
 }
@@ -153,7 +153,7 @@ impl Proof {
         proof
     }
 
-    /// The lines behind `extra`.
+    /// The lines after `extra`.
     fn rest(&self) -> String {
         format!("index {}\n{}\n{}", self.leaf, hashes_to_lines(&self.path), self.signed)
     }
@@ -184,8 +184,8 @@ impl Proof {
     }
 }
 
-/// The text as it was written. Mail programs and editors put a mark before it, and change its line ends, the
-/// spaces at the ends of lines, and the blank lines at the end.
+/// Restores a text as it was written. Mail programs and editors put a byte order mark before it, and change
+/// its line ends, the spaces at the ends of lines, and the blank lines at the end.
 fn normalize_whitespace(text: &str) -> String {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let lines = text.trim_start_matches(['\u{feff}', '\n']).split('\n');

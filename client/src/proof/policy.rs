@@ -20,11 +20,17 @@ use std::str::FromStr;
 /// The witnesses whose signatures count, and how many of them are needed.
 #[derive(Clone, Debug)]
 pub struct WitnessPolicy {
-    witnesses: Vec<(String, WitnessKey)>,
+    witnesses: Vec<Witness>,
     /// The groups in the order of the file. Each has only members that stand before it.
     groups: Vec<Group>,
     /// The last group. All others only count through it.
     quorum: Group,
+}
+
+#[derive(Clone, Debug)]
+struct Witness {
+    name: String,
+    key: WitnessKey,
 }
 
 #[derive(Clone, Debug)]
@@ -87,7 +93,7 @@ impl WitnessPolicy {
     fn count(&self, signed: &SignedHead) -> Result<Quorum, Unreadable> {
         let mut satisfied = BTreeSet::new();
         let mut latest = 0;
-        for (name, key) in &self.witnesses {
+        for Witness { name, key } in &self.witnesses {
             for signature in &signed.signatures {
                 if let Some(time) = key.check(&signed.head, signature)? {
                     satisfied.insert(name.as_str());
@@ -118,10 +124,10 @@ impl FromStr for WitnessPolicy {
     type Err = Unreadable;
 
     fn from_str(text: &str) -> Result<WitnessPolicy, Unreadable> {
-        let mut witnesses = Vec::<(String, WitnessKey)>::new();
+        let mut witnesses = Vec::<Witness>::new();
         let mut groups = Vec::new();
         let mut quorum = None;
-        // The number of times that each name counts.
+        // All declared names. True for those that are already members of a group.
         let mut used: HashMap<String, bool> = HashMap::new();
         let text = normalize_whitespace(text);
         for line in text.lines() {
@@ -131,11 +137,11 @@ impl FromStr for WitnessPolicy {
                 [first, ..] if first.starts_with('#') => {}
                 ["witness", name, key] | ["witness", name, key, _] => {
                     let key: WitnessKey = key.parse()?;
-                    if witnesses.iter().any(|(_, known)| known.public() == key.public()) {
+                    if witnesses.iter().any(|known| known.key.public() == key.public()) {
                         return Err(Unreadable("two witnesses have the same key"));
                     }
                     declare(&mut used, name)?;
-                    witnesses.push((name.to_owned(), key));
+                    witnesses.push(Witness { name: name.to_owned(), key });
                 }
                 ["group", name, needed, ref members @ ..] => {
                     for member in members {
@@ -176,8 +182,8 @@ impl FromStr for WitnessPolicy {
 
 /// Adds a name, which no group has used yet.
 fn declare(used: &mut HashMap<String, bool>, name: &str) -> Result<(), Unreadable> {
-    match name != "none" && used.insert(name.to_owned(), false).is_none() {
-        true => Ok(()),
-        false => Err(Unreadable("a name is used twice")),
+    if name == "none" || used.insert(name.to_owned(), false).is_some() {
+        return Err(Unreadable("a name is used twice"));
     }
+    Ok(())
 }

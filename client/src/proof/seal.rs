@@ -13,7 +13,7 @@ use prost::Message;
 use proto::v1 as pb;
 use std::time::{Duration, SystemTime};
 
-/// The longest time between a message and the validity of its sender's certificate.
+/// A sender's certificate may be invalid for this long before or after the time of a message.
 const VALIDITY_TOLERANCE: Duration = Duration::from_secs(600);
 
 /// The hash of a transaction, as a sender signs it. All defaults must be filled in.
@@ -27,8 +27,8 @@ pub(super) fn signed_text(transactions: &[TreeHash]) -> String {
     format!("gongji/seal/v1\n{}\n{}\n", transactions.len(), BASE64_STANDARD.encode(root))
 }
 
-/// Signs the encoded transactions of a message. Fills in their defaults first, so they may get longer. None if
-/// the key cannot sign.
+/// Signs the encoded transactions of a message. Fills in their defaults first, so they may get longer. None
+/// if the key cannot sign.
 pub(crate) fn seal(pair: &CertificateKeyPair, transactions: &mut [Bytes]) -> Option<pb::Seal> {
     let hashes = transactions.iter_mut().map(|bytes| {
         let mut transaction = pb::Transaction::decode(bytes.clone()).ok()?;
@@ -64,12 +64,12 @@ pub fn check_seal(
     let signed = signed_text(transactions);
     let check =
         |time| authorities.check_signature(ledger, &certificates, (signed.as_bytes(), &seal.signature), time);
-    check(time).or_else(|refused| match refused.was_good() {
-        true => check(time - VALIDITY_TOLERANCE)
+    match check(time) {
+        Err(refused) if refused.was_good() => check(time - VALIDITY_TOLERANCE)
             .or_else(|_| check(time + VALIDITY_TOLERANCE))
             .map_err(|_| refused),
-        false => Err(refused),
-    })
+        checked => checked,
+    }
 }
 
 /// True if a system with these names may sign transactions of a caller.

@@ -1,7 +1,7 @@
 //! The tree and its proofs, with the vectors that other languages share.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --workspace --lib proof` writes the vectors. They are a stored format: no line
-//! that was released may change.
+//! `UPDATE_GOLDENFILES=1 cargo test --workspace --lib proof` writes the vectors. They are a stored format: no
+//! line that was released may change.
 
 use super::tree::{TreeHash, consistency_path, continues, inclusion_path, leaf_hash, root, root_of_path};
 use super::*;

@@ -113,8 +113,8 @@ pub fn inclusion_path<S: Subtrees + ?Sized>(
             size = left;
         } else {
             path.push(range_hash(tree, first, left)?);
-            first = first + left;
-            size = size - left;
+            first += left;
+            size -= left;
         }
     }
     path.reverse();
@@ -144,8 +144,8 @@ pub fn consistency_path<S: Subtrees + ?Sized>(
             size = left;
         } else {
             path.push(range_hash(tree, first, left)?);
-            first = first + left;
-            size = size - left;
+            first += left;
+            size -= left;
         }
     }
     // The verifier knows the root of the older tree, but not the hash of a part of it.
@@ -167,20 +167,25 @@ pub fn root_of_path(hash: TreeHash, leaf: u64, size: u64, path: &[TreeHash]) -> 
     }
     let (sibling, rest) = path.split_last()?;
     let left = left_half(size);
-    Some(match leaf < left {
-        true => parent_hash(&root_of_path(hash, leaf, left, rest)?, sibling),
-        false => parent_hash(sibling, &root_of_path(hash, leaf - left, size - left, rest)?),
-    })
+    if leaf < left {
+        Some(parent_hash(&root_of_path(hash, leaf, left, rest)?, sibling))
+    } else {
+        Some(parent_hash(sibling, &root_of_path(hash, leaf - left, size - left, rest)?))
+    }
 }
 
 /// True if a consistency proof shows that the newer tree begins with the older one. Each tree is given by
 /// the number of its leaves and its root.
 pub fn continues(old: (u64, &TreeHash), new: (u64, &TreeHash), path: &[TreeHash]) -> bool {
-    match (old.0, new.0) {
-        (0, _) => path.is_empty() && *old.1 == sha256(&[]),
-        (older, newer) if older > newer => false,
-        (older, newer) => roots_of_path(old.1, older, newer, true, path) == Some((*old.1, *new.1)),
+    let (old_size, old_root) = old;
+    let (new_size, new_root) = new;
+    if old_size == 0 {
+        return path.is_empty() && *old_root == sha256(&[]);
     }
+    if old_size > new_size {
+        return false;
+    }
+    roots_of_path(old_root, old_size, new_size, true, path) == Some((*old_root, *new_root))
 }
 
 /// The roots of both trees to which a consistency proof leads. `whole` is true while the older tree
@@ -193,12 +198,11 @@ fn roots_of_path(
     path: &[TreeHash],
 ) -> Option<(TreeHash, TreeHash)> {
     if old == size {
-        let shared = if is_leftmost {
-            path.is_empty().then_some(*known)
-        } else {
-            <[TreeHash; 1]>::try_from(path).ok().map(|[hash]| hash)
+        return match path {
+            [] if is_leftmost => Some((*known, *known)),
+            [shared] if !is_leftmost => Some((*shared, *shared)),
+            _ => None,
         };
-        return shared.map(|hash| (hash, hash));
     }
     let (sibling, rest) = path.split_last()?;
     let left = left_half(size);

@@ -9,7 +9,8 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 use tonic::{Status, Streaming};
 
-/// The longest silence of a node. It writes a checkpoint before the first message, and then sends one every few seconds.
+/// The timeout for the next message. A node writes a checkpoint before the first message, and then sends one
+/// every few seconds.
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The keeper of some accounts.
@@ -32,13 +33,14 @@ pub struct Accounts {
 }
 
 impl Client {
-    /// Begins to list the accounts of an area or a province, in the order in which their owners were enrolled.
+    /// Begins to list the accounts of an area or a province, in the order in which their owners were
+    /// enrolled.
     pub async fn accounts(&self, keeper: Keeper) -> Result<Accounts, Error> {
         self.list_accounts(keeper, false).await
     }
 
-    /// Returns only the number and the sums of these accounts. The node still reads all of them, so this may take
-    /// longer than the client's deadline.
+    /// Returns only the number and the sums of these accounts. The node still reads all of them, so this may
+    /// take longer than the client's deadline.
     pub async fn account_totals(&self, keeper: Keeper) -> Result<Read<pb::AccountTotals>, Error> {
         let mut accounts = self.list_accounts(keeper, true).await?;
         while accounts.next().await?.is_some() {}
@@ -51,12 +53,13 @@ impl Client {
             Keeper::Province(code) => list_accounts_request::Keeper::Province(code),
         });
         let request = pb::ListAccountsRequest { keeper, totals_only, consistency: self.consistency.into() };
-        let attempts = self.attempt(Instant::now() + self.settings.deadline, async |channel, timeout| {
-            let mut request = self.request(request.clone(), timeout);
-            // Only the beginning of the list has a time limit.
-            request.metadata_mut().remove("grpc-timeout");
-            Ok(querying(channel).list_accounts(request).await?.into_inner())
-        });
+        let attempts =
+            self.call_with_retries(Instant::now() + self.settings.deadline, async |channel, timeout| {
+                let mut request = self.request(request.clone(), timeout);
+                // Only the beginning of the list has a timeout.
+                request.metadata_mut().remove("grpc-timeout");
+                Ok(querying(channel).list_accounts(request).await?.into_inner())
+            });
         let stream = attempts.await.map_err(RetryError::into_error)?;
         let mut accounts = Accounts { header: None, stream, rows: Vec::new(), totals: None };
         accounts.receive().await?;
@@ -70,15 +73,19 @@ impl Accounts {
         super::reply_index(self.header.as_ref())
     }
 
-    /// Returns the next rows, or none after the last ones. Ask at least every two minutes, or the node gives up.
+    /// Returns the next rows, or none after the last ones. Call this at least every two minutes, or the node
+    /// aborts the list.
     ///
-    /// Fails with [`Error::NoAnswer`] if the list breaks off. No other node can continue it, because it has another
-    /// index: discard the rows, and begin again.
+    /// Fails with [`Error::NoAnswer`] if the list breaks off. No other node can continue it, because it has
+    /// another index: discard the rows, and begin again.
     pub async fn next(&mut self) -> Result<Option<Vec<pb::AccountRow>>, Error> {
         while self.rows.is_empty() && self.totals.is_none() {
             self.receive().await?;
         }
-        Ok(Some(std::mem::take(&mut self.rows)).filter(|rows| !rows.is_empty()))
+        if self.rows.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(std::mem::take(&mut self.rows)))
     }
 
     /// The number and the sums of all rows. They are known once [`next`](Accounts::next) has returned none.
@@ -98,9 +105,9 @@ impl Accounts {
             Ok(Err(status)) => status,
             Err(_) => Status::unavailable("the list does not go on"),
         };
-        Err(match classify(&status).is_retryable {
-            true => Error::NoAnswer { cause: describe(&status) },
-            false => Error::of(&status),
-        })
+        if classify(&status).is_retryable {
+            return Err(Error::NoAnswer { cause: describe(&status) });
+        }
+        Err(Error::of(&status))
     }
 }

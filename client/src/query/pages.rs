@@ -57,8 +57,9 @@ impl<Q: PagedQuestion> Pages<Q> {
         let deadline = Instant::now() + self.client.settings.deadline;
         let client = &self.client;
         let question = &self.question;
-        let attempts = client
-            .attempt(deadline, async |channel, timeout| question.clone().ask(client, channel, timeout).await);
+        let attempts = client.call_with_retries(deadline, async |channel, timeout| {
+            question.clone().ask(client, channel, timeout).await
+        });
         let (header, rows, token) = attempts.await.map_err(RetryError::into_error)?;
         self.ended = token.is_empty();
         self.question.turn(token);

@@ -68,7 +68,7 @@ impl Client {
             settings: ConnectSettings { attempt_timeout: self.settings.deadline, ..self.settings },
             ..self.clone()
         };
-        let attempts = client.attempt(deadline, async |channel, timeout| {
+        let attempts = client.call_with_retries(deadline, async |channel, timeout| {
             let mut stream =
                 querying(channel).reconcile(self.request(request.clone(), timeout)).await?.into_inner();
             let mut reconciliation = Reconciliation::default();

@@ -44,21 +44,21 @@ impl Holder {
     }
 }
 
-/// The problem of a file in PEM that cannot be read. The library's own words list its bytes.
+/// The message for a PEM file that cannot be read. The library's own message would list its bytes.
 pub(super) const DAMAGED: &str = "it is damaged or cut off";
 
 /// The reason why a certificate is refused.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("{why}")]
+#[error("{message}")]
 pub struct CertificateRefused {
-    why: String,
+    message: String,
     /// The reason as TLS reports it, which has only a few.
     kind: CertificateError,
 }
 
 impl CertificateRefused {
-    pub(super) fn new(why: impl Into<String>) -> CertificateRefused {
-        CertificateRefused { why: why.into(), kind: CertificateError::ApplicationVerificationFailure }
+    pub(super) fn new(message: impl Into<String>) -> CertificateRefused {
+        CertificateRefused { message: message.into(), kind: CertificateError::ApplicationVerificationFailure }
     }
 
     /// True if the certificate has only expired, is not valid yet, or was revoked.
@@ -81,7 +81,7 @@ impl CertificateRefused {
 }
 
 impl Authorities {
-    /// The names of the authorities, as TLS tells them.
+    /// The names of the authorities, as TLS sends them.
     pub(super) fn subjects(&self) -> Vec<DistinguishedName> {
         let anchors = self.national.iter().chain(self.provincial.values().flatten());
         anchors.map(|anchor| DistinguishedName::in_sequence(&anchor.subject)).collect()
@@ -91,9 +91,12 @@ impl Authorities {
     pub(super) fn of(files: &BTreeMap<String, Vec<u8>>) -> Result<Authorities, String> {
         let mut authorities = Authorities::default();
         for (name, bytes) in files {
-            authorities.add(name, bytes).map_err(|error| match error.is::<pem::Error>() {
-                true => format!("{name}: {DAMAGED}"),
-                false => format!("{name}: {error}"),
+            authorities.add(name, bytes).map_err(|error| {
+                if error.is::<pem::Error>() {
+                    format!("{name}: {DAMAGED}")
+                } else {
+                    format!("{name}: {error}")
+                }
             })?;
         }
         if authorities.national.is_empty() {
@@ -179,6 +182,7 @@ impl Authorities {
         let end_entity = EndEntityCert::try_from(certificate)
             .map_err(|error| CertificateRefused::new(error.to_string()))?;
         let names = names_of(&end_entity, ledger)?;
+
         // A province's authority may only issue certificates for that province, even if the
         // national authority has signed it.
         let not_through_a_province = |path: &VerifiedPath<'_>| {
@@ -211,6 +215,7 @@ impl Authorities {
                 .map(|intermediates| intermediates.der().into_owned())
                 .collect())
         };
+
         // A province's authority may issue a certificate if all its names are in that province.
         let province =
             names[0].province().filter(|first| names.iter().all(|name| name.province() == Some(*first)));
@@ -224,6 +229,7 @@ impl Authorities {
                 (false, anchors, intermediates.map_err(|error| self.refusal(&error, &end_entity))?)
             }
         };
+
         // Each list is checked by itself, because a list of another authority says nothing here.
         // Only the certificates in the verified path are checked. Otherwise, an attacker could add
         // others and hide behind their errors.
@@ -235,7 +241,9 @@ impl Authorities {
         if self.revoked.iter().any(is_revoked) {
             return Err(self.refusal(&webpki::Error::CertRevoked, &end_entity));
         }
-        // This time is after the end of every certificate, so the error names that end.
+
+        // The library reveals the expiry only in an error, so the certificate is verified for a time after
+        // the end of every certificate.
         let far_future = UnixTime::since_unix_epoch(Duration::from_secs(u64::from(u32::MAX) * 64));
         let until = match verify(national, anchors, &intermediates, far_future, None) {
             Err(webpki::Error::CertExpired { not_after, .. }) => not_after.as_secs(),
@@ -285,16 +293,16 @@ impl Authorities {
     }
 
     fn refusal(&self, error: &webpki::Error, certificate: &EndEntityCert<'_>) -> CertificateRefused {
-        let (why, kind) = match error {
+        let (message, kind) = match error {
             webpki::Error::UnknownIssuer => {
                 let trusted = self.national.iter().chain(self.provincial.values().flatten());
                 let trusted: Vec<String> = trusted.map(|anchor| common_name(&anchor.subject)).collect();
                 let issuer = common_name(certificate.issuer());
-                let why = format!(
+                let message = format!(
                     "it was issued by {issuer}; the authorities trusted here are {}",
                     trusted.join(", ")
                 );
-                (why, CertificateError::UnknownIssuer)
+                (message, CertificateError::UnknownIssuer)
             }
             webpki::Error::CertExpired { .. } => ("it has expired".into(), CertificateError::Expired),
             webpki::Error::CertNotValidYet { .. } => {
@@ -303,7 +311,7 @@ impl Authorities {
             webpki::Error::CertRevoked => ("it was revoked".into(), CertificateError::Revoked),
             other => (other.to_string(), CertificateError::BadSignature),
         };
-        CertificateRefused { why, kind }
+        CertificateRefused { message, kind }
     }
 }
 

@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 use std::{env, fmt, fs, io, thread};
 use webpki::KeyUsage;
 
-/// The shortest time between two checks of the files.
+/// The minimum interval between two reloads of the files.
 pub(super) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A folder of certificates. Clones are cheap and share the files that were read.
@@ -44,7 +44,7 @@ struct Inner {
 /// The files as they were last read.
 struct Loaded {
     checked_at: Instant,
-    /// True while a thread checks the files.
+    /// True while a thread reloads the files.
     is_reloading: bool,
     files: Files,
     keys: Arc<Keys>,
@@ -131,11 +131,11 @@ impl Keyring {
     /// The file that is missing or wrong.
     pub fn open(folder: impl Into<PathBuf>) -> Result<Keyring, Error> {
         let folder = folder.into();
-        let read = files_in(&folder).map_err(|error| error.to_string()).and_then(|(files, unreadable)| {
-            if let Some((name, error)) = unreadable.into_iter().next() {
-                return Err(format!("{name}: {error}"));
+        let read = files_in(&folder).map_err(|error| error.to_string()).and_then(|contents| {
+            if let Some(error) = contents.first_error() {
+                return Err(error);
             }
-            Ok((Keys::of(&files)?, files))
+            Ok((Keys::of(&contents.files)?, contents.files))
         });
         match read {
             Ok((keys, files)) => {
@@ -185,7 +185,7 @@ impl Keyring {
         self.0.loaded.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The current certificates. If a check of the files is due, a thread does it, and this call
+    /// The current certificates. If a reload of the files is due, a thread does it, and this call
     /// does not wait.
     pub fn keys(&self) -> Arc<Keys> {
         let mut loaded = self.loaded();
@@ -196,7 +196,7 @@ impl Keyring {
         loaded.keys.clone()
     }
 
-    /// Reads the folder now, and returns its certificates.
+    /// Returns the current certificates. If a reload is due, it waits for that.
     pub(super) async fn reloaded_keys(&self) -> Arc<Keys> {
         let due = self.loaded().checked_at.elapsed() >= RELOAD_INTERVAL;
         if due {
@@ -207,35 +207,49 @@ impl Keyring {
         self.loaded().keys.clone()
     }
 
+    /// Reads the files again, and replaces the certificates if the files have changed.
     fn reload(&self) {
-        let found = self.0.files();
-        let (previous, keys) = {
-            let loaded = self.loaded();
-            (loaded.files.clone(), loaded.keys.clone())
-        };
-        // The files are read without the lock, so that no caller has to wait.
-        let found = found.map(|(mut files, unreadable)| {
-            for name in unreadable.keys() {
-                // An unreadable file keeps its last content.
-                files.extend(previous.get(name).map(|bytes| (name.clone(), bytes.clone())));
+        // The files are read and parsed without the lock, so that no caller has to wait.
+        let mut contents = match self.0.files() {
+            Ok(contents) => contents,
+            Err(error) => {
+                self.finish_reload().problem = Some(error.to_string());
+                return;
             }
-            let renewed = (files != previous).then(|| keys.renewed(&files));
-            let unreadable = unreadable.into_iter().next().map(|(name, error)| format!("{name}: {error}"));
-            (files, renewed, unreadable)
-        });
+        };
+        let loaded = self.loaded();
+        let previous = loaded.files.clone();
+        let keys = loaded.keys.clone();
+        drop(loaded);
+
+        // An unreadable file keeps its last content.
+        for name in contents.unreadable.keys() {
+            if let Some(bytes) = previous.get(name) {
+                contents.files.insert(name.clone(), bytes.clone());
+            }
+        }
+        let read_error = contents.first_error();
+        if contents.files == previous {
+            let mut loaded = self.finish_reload();
+            if read_error.is_some() {
+                loaded.problem = read_error;
+            }
+            return;
+        }
+
+        let (keys, problem) = keys.renewed(&contents.files);
+        let mut loaded = self.finish_reload();
+        loaded.files = contents.files;
+        loaded.keys = Arc::new(keys);
+        loaded.problem = read_error.or(problem);
+    }
+
+    /// Marks a reload as finished, and returns the lock under which its result is stored.
+    fn finish_reload(&self) -> MutexGuard<'_, Loaded> {
         let mut loaded = self.loaded();
         loaded.checked_at = Instant::now();
         loaded.is_reloading = false;
-        match found {
-            Ok((files, Some((keys, problem)), unreadable)) => {
-                loaded.files = files;
-                loaded.keys = Arc::new(keys);
-                loaded.problem = unreadable.or(problem);
-            }
-            Ok((_, None, None)) => {}
-            Ok((_, None, unreadable)) => loaded.problem = unreadable,
-            Err(error) => loaded.problem = Some(error.to_string()),
-        }
+        loaded
     }
 
     /// The problem with a file that is ignored, if there is one.
@@ -244,43 +258,52 @@ impl Keyring {
     }
 }
 
-/// The files that were read, and the errors of those that cannot be read.
-type FolderContents = (Files, BTreeMap<String, io::Error>);
+/// The certificates, keys and revocation lists in a folder.
+#[derive(Default)]
+struct FolderContents {
+    files: Files,
+    /// The errors of the files that cannot be read.
+    unreadable: BTreeMap<String, io::Error>,
+}
+
+impl FolderContents {
+    /// Describes the first file that cannot be read.
+    fn first_error(&self) -> Option<String> {
+        self.unreadable.iter().next().map(|(name, error)| format!("{name}: {error}"))
+    }
+}
 
 impl Inner {
+    /// Reads the folder, and adds the revocation lists of the other one.
     fn files(&self) -> io::Result<FolderContents> {
-        let (mut files, mut unreadable) = files_in(&self.folder)?;
-        let lists = self.lists.as_deref().map(files_in);
-        match lists {
+        let mut contents = files_in(&self.folder)?;
+        match self.lists.as_deref().map(files_in) {
             Some(Ok(lists)) => {
-                files.extend(lists.0.into_iter().filter(|(_, list)| is_revocation_list(list)));
-                unreadable.extend(lists.1);
+                contents.files.extend(lists.files.into_iter().filter(|(_, list)| is_revocation_list(list)));
+                contents.unreadable.extend(lists.unreadable);
             }
             Some(Err(error)) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        Ok((files, unreadable))
+        Ok(contents)
     }
 }
 
-/// The certificates, keys and revocation lists in a folder.
+/// Reads the certificates, keys and revocation lists in a folder.
 fn files_in(folder: &Path) -> io::Result<FolderContents> {
-    let mut files = Files::new();
-    let mut unreadable = BTreeMap::new();
+    let mut contents = FolderContents::default();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
-        let is_relevant = path
-            .extension()
-            .is_some_and(|extension| ["crt", "key", "crl"].iter().any(|known| extension == *known));
-        let (true, Some(name)) = (is_relevant, path.file_name().and_then(|name| name.to_str())) else {
+        if !matches!(path.extension().and_then(|extension| extension.to_str()), Some("crt" | "key" | "crl")) {
             continue;
-        };
+        }
+        let Some(name) = path.file_name().and_then(|name| name.to_str()) else { continue };
         match read_private(&path) {
-            Ok(bytes) => _ = files.insert(name.to_owned(), bytes),
-            Err(error) => _ = unreadable.insert(name.to_owned(), error),
+            Ok(bytes) => _ = contents.files.insert(name.to_owned(), bytes),
+            Err(error) => _ = contents.unreadable.insert(name.to_owned(), error),
         }
     }
-    Ok((files, unreadable))
+    Ok(contents)
 }
 
 /// Reads a file. Refuses a private key that every user of this machine can read, as ssh does.
@@ -389,11 +412,12 @@ impl Keys {
         match Authorities::of(files).map(Arc::new) {
             Ok(authorities) => {
                 let (pairs, rejected) = self.merge_pairs(&read, &authorities);
-                let held =
+                // New authorities must not lock out a certificate that works now.
+                let was_accepted =
                     |file: &str| self.in_file(file).is_some_and(|old| self.authorities.own(old).is_ok());
-                let mut held = pairs.iter().filter(|pair| held(&pair.file));
+                let mut in_use = pairs.iter().filter(|pair| was_accepted(&pair.file));
                 let locked_out =
-                    held.find_map(|pair| authorities.own(pair).err().filter(|refused| !refused.was_good()));
+                    in_use.find_map(|pair| authorities.own(pair).err().filter(|refused| !refused.was_good()));
                 match locked_out {
                     None => return (Keys::new(authorities, pairs), problem.or(rejected)),
                     Some(refused) => {
@@ -468,7 +492,7 @@ impl Authorities {
     pub fn open(folder: impl Into<PathBuf>) -> Result<Authorities, Error> {
         let folder = folder.into();
         let read = files_in(&folder).map_err(|error| error.to_string());
-        let authorities = read.and_then(|(files, _)| Authorities::of(&files));
+        let authorities = read.and_then(|contents| Authorities::of(&contents.files));
         authorities.map_err(|problem| Error::Certificates { folder, problem })
     }
 

@@ -115,7 +115,7 @@ fn parse(text: &str) -> Option<Name> {
     let digits = |text: &str, count: usize| {
         let is_valid =
             text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit()) && !text.starts_with('0');
-        is_valid.then(|| text.parse::<u64>().ok()).flatten()
+        if is_valid { text.parse::<u64>().ok() } else { None }
     };
     Some(match (kind, rest) {
         ("national", None) => Name::National,

@@ -28,10 +28,11 @@ use tonic::codegen::Service;
 use tonic::codegen::http::Uri;
 use webpki::KeyUsage;
 
-/// The longest time for making a connection.
+/// The timeout for making a connection.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// HTTP/2, the only protocol of gRPC.
 const ALPN_HTTP2: &[u8] = b"h2";
+
 /// The programs for which a port of a node is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
@@ -195,10 +196,8 @@ fn client_config(
     pair: &CertificateKeyPair,
     node: Option<u64>,
 ) -> Result<ClientConfig, Error> {
-    let optional = false;
-    let root_hints = Vec::new();
-    let verifier =
-        PeerVerifier { keys: keys.clone(), ledger: pair.ledger.clone(), node, optional, root_hints };
+    let ledger = pair.ledger.clone();
+    let verifier = PeerVerifier { keys: keys.clone(), ledger, node, optional: false, root_hints: Vec::new() };
     let config = ClientConfig::builder_with_provider(provider().clone());
     let config = config.with_protocol_versions(&[&TLS13])?.dangerous();
     let config = config.with_custom_certificate_verifier(Arc::new(verifier));
@@ -272,10 +271,12 @@ impl NodeConnector {
             .connect(unspecified, stream)
             .await
             .map_err(unwrap_tls_error)?;
+
         // A node speaks first, with its HTTP/2 settings. If it refuses the certificate, an alert
         // comes instead.
         let first_read = stream.fill_buf().await.map(drop);
-        let theirs = stream.get_ref().1.peer_certificates().map(<[_]>::to_vec);
+        let (_, session) = stream.get_ref();
+        let theirs = session.peer_certificates().map(<[_]>::to_vec);
         if let Err(refused) = first_read {
             let ours = issuer_of(&pair.chain[0]);
             let theirs = theirs.as_deref().and_then(<[_]>::first).map(issuer_of);

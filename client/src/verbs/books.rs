@@ -25,8 +25,8 @@ impl Client {
         Call::new(self, pb::BookCredit { person, amount, kind: kind as i32, reference, period: None })
     }
 
-    /// Takes an amount out of what is available in a personal account, once for a reference. Frozen money is never
-    /// taken.
+    /// Takes an amount out of what is available in a personal account, once for a reference. Frozen money is
+    /// never taken.
     pub fn debit_account(
         &self,
         person: impl Into<String>,
@@ -37,8 +37,8 @@ impl Client {
         self.debit_available(person, reason, reference).with(|debit| debit.amount = Some(amount.to_string()))
     }
 
-    /// Takes all that is available out of a personal account. [`Receipt::debited`](crate::Receipt::debited) has the
-    /// amount.
+    /// Takes all that is available out of a personal account. [`Receipt::debited`](crate::Receipt::debited)
+    /// has the amount.
     pub fn debit_available(
         &self,
         person: impl Into<String>,
@@ -81,7 +81,8 @@ impl Client {
         Call::new(self, pb::DeclineApplication { application: application.into(), reason: reason as i32 })
     }
 
-    /// Funds a quota without an application. Freeze the amount in the province's book first, under this reference.
+    /// Funds a quota without an application. Freeze the amount in the province's book first, under this
+    /// reference.
     pub fn fund_quota(
         &self,
         relation: impl Into<String>,
@@ -94,8 +95,8 @@ impl Client {
         Call::new(self, pb::FundQuota { relation, amount, reference, expiry: None, imported: false })
     }
 
-    /// Takes over a relation that began on a day ("2025-03-01") in the province's books, as the agency that insures
-    /// the donor. It is active at once, and the receipt names it.
+    /// Takes over a relation that began on a day ("2025-03-01") in the province's books, as the agency that
+    /// insures the donor. It is active at once, and the receipt names it.
     pub fn import_relation(
         &self,
         donor: impl Into<String>,

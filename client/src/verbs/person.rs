@@ -1,5 +1,5 @@
-//! Transactions of persons, through the platform. Agencies may send those about wallets, relations and quotas for
-//! the persons whom they insure.
+//! Transactions of persons, through the platform. Agencies may send those about wallets, relations and quotas
+//! for the persons whom they insure.
 
 use crate::amount::Yuan;
 use crate::call::Call;
@@ -62,7 +62,8 @@ impl Client {
     ///
     /// **Done does not mean that the beneficiary can pay.** The policy may require an offer that the
     /// beneficiary accepts. If the donor's province keeps its accounts in its own book, this makes an
-    /// application, which the province may decline. [`Receipt::raise`](crate::Receipt::raise) says which it is.
+    /// application, which the province may decline. [`Receipt::raise`](crate::Receipt::raise) says which it
+    /// is.
     ///
     /// The expiry of the quota does not change, unless you use [`Call::expires_at`] or
     /// [`Call::never_expires`].

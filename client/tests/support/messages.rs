@@ -40,7 +40,8 @@ pub fn entry(index: u64) -> pb::Entry {
     }
 }
 
-/// A feed with three events for each entry, one in a message. Like a node, it greets before it looks for the index.
+/// A feed with three events for each entry, one in a message. Like a node, it sends a heartbeat before it
+/// looks for the index.
 pub fn feed(entries: &[pb::Entry], from: u64, script: &mut WatchScript) -> ResponseStream<pb::FeedResponse> {
     let committed = entries.last().map_or(0, |last| last.index);
     let mut messages = vec![Ok(pb::FeedResponse { next: from, committed, ..Default::default() })];

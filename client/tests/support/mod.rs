@@ -1,4 +1,4 @@
-//! Scripted servers with real gRPC on 127.0.0.1. Several of them can share one memory, like the
+//! Scripted servers with real gRPC on 127.0.0.1. Several of them can share one fake ledger, like the
 //! nodes of a cluster.
 #![allow(dead_code)] // each test file uses a part of it
 
@@ -44,7 +44,7 @@ pub enum Reaction {
     Refuse(Reason),
     /// Answers a batch with "unknown", without deciding it.
     Unknown(Reason),
-    /// Answers a batch with "overloaded" and this pause, without deciding it.
+    /// Answers a batch with "overloaded" and this delay for the retry, without deciding it.
     Overloaded(Duration),
     /// Answers with the result of another transaction.
     WrongResult,
@@ -56,7 +56,7 @@ pub enum Reaction {
     Delay,
 }
 
-/// The memory of a cluster.
+/// The decisions that the nodes of a cluster share.
 #[derive(Default)]
 pub struct FakeLedger {
     decided: Mutex<HashMap<String, pb::Result>>,
@@ -142,7 +142,7 @@ pub struct FakeNode {
 }
 
 impl FakeNode {
-    /// Starts a server with a memory and a script.
+    /// Starts a server with a ledger and a script.
     pub async fn start(ledger: &Arc<FakeLedger>, reactions: impl IntoIterator<Item = Reaction>) -> FakeNode {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = format!("http://{}", listener.local_addr().expect("bound"));
