@@ -1,4 +1,4 @@
-//! Work that has the lowest priority, until somebody waits for it.
+//! Runs work at the lowest priority, until a caller waits for it.
 
 use futures::FutureExt;
 use platform::{TaskError, Worker};
@@ -8,15 +8,16 @@ use tokio::sync::oneshot;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// A thread that gives way to all others.
+/// A thread with the lowest scheduling priority.
 pub(super) struct Background(Worker<Job>);
 
 impl Background {
     pub(super) fn start() -> io::Result<Background> {
         let mut is_lowered = false;
         let work = move |job: Job| {
-            if !std::mem::replace(&mut is_lowered, true) {
+            if !is_lowered {
                 platform::lower_priority();
+                is_lowered = true;
             }
             job();
             true
@@ -24,8 +25,8 @@ impl Background {
         Worker::start("notary", 1, work).map(Background)
     }
 
-    /// Does some work, which must change nothing. A busy machine may not get to it for long. So once it is `wanted`, an
-    /// ordinary thread does it again.
+    /// Runs work that has no side effects. A busy machine may starve the background thread. So once `urgent`
+    /// completes, an ordinary thread does the work again.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         work: impl Fn() -> T + Send + Sync + 'static,
@@ -37,9 +38,13 @@ impl Background {
             // A job that waits must not keep the state of a node that stops.
             let weak = Arc::downgrade(&work);
             let (reply, done) = oneshot::channel();
-            // Nobody may need the result any more.
             self.0.try_send(Box::new(move || {
-                _ = weak.upgrade().map(|work| work()).map(|done| reply.send(done))
+                if let Some(work) = weak.upgrade() {
+                    let result = work();
+                    drop(work);
+                    // The caller may have stopped waiting.
+                    reply.send(result).ok();
+                }
             }));
             tokio::select! {
                 biased;

@@ -1,4 +1,5 @@
-//! A log entry as the tree has it: the messages that clients get, in the order of the log.
+//! Converts a log entry to its leaf in the Merkle tree. The leaf covers the entry's decisions, encoded as
+//! clients get them.
 
 use client::proof::EntryLeaf;
 use client::proof::tree::{self, TreeHash, leaf_hash};
@@ -51,7 +52,8 @@ fn leaf_over(index: u64, time_ms: u64, hashes: &[TreeHash]) -> EntryLeaf {
     EntryLeaf { index, time_ms, decisions, root }
 }
 
-/// The same as [`DecidedEntry::leaf`], without keeping the messages. Every node makes this of every entry.
+/// The same as [`DecidedEntry::leaf`], without keeping the messages. Every node computes this for every
+/// entry.
 fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
     let mut message = Vec::new();
     let hash = |(_, (transaction, answer))| {
@@ -62,7 +64,8 @@ fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
     Ok(leaf_over(record.index, record.stamp, &decisions(record)?.map(hash).collect::<Vec<_>>()))
 }
 
-/// The hashes of the leaves for a page of the journal, which begins at the log index `next`. Each entry is checked first.
+/// The hashes of the leaves for a page of the journal, which begins at the log index `next`. Each entry is
+/// checked first.
 pub(super) fn leaf_hashes(
     mut next: u64,
     page: &JournalPage,

@@ -1,4 +1,4 @@
-//! The notary: keeps a tree of hashes over all decisions, and signs its root.
+//! The notary: keeps a Merkle tree over all decisions, and signs its root.
 //!
 //! A signed root lets anybody check a decision without trusting a node: see [`client::proof`]. This module
 //! makes what is checked there:
@@ -11,7 +11,7 @@
 //! ```
 //!
 //! The notary reads the journal as a watcher does, so no payment waits for it. Everything in its folder
-//! `tree/` but the last signed head is derived. In doubt, the tree is built again from the journal.
+//! `tree/` but the last signed head is derived. If damage is suspected, the tree is rebuilt from the journal.
 //!
 //! A signature is a promise that the tree only grows. So a node signs a head only if it continues the last
 //! one that it has signed, and it stores the new one durably before anybody sees it.
@@ -50,7 +50,7 @@ use tree_files::TreeFiles;
 
 /// The number of journal bytes that are read at a time.
 const PAGE_BYTES: usize = 1 << 20;
-/// The longest time for reaching the size of a head, here or on another node.
+/// The timeout for the tree to catch up with the size of a head.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(800);
 /// The file with the node's secret key. Another key would be another witness.
 const SECRET_FILE: &str = "witness.key";
@@ -64,7 +64,7 @@ pub(crate) struct Notary {
     dir: PathBuf,
     /// Reads and hashes the pages of the journal.
     background: Background,
-    /// Somebody has waited for the log entries before this index. They are hashed at once.
+    /// A caller waits for the log entries before this index, so they are hashed at normal priority.
     urgent_until: watch::Sender<u64>,
     seals: Option<Arc<SealCheck>>,
     /// Locked for a few reads and writes of files, never in a task of the runtime.
@@ -76,15 +76,31 @@ pub(crate) struct Notary {
     pub(crate) evidence: Evidence,
     /// The reason why the tree is not up to date.
     last_error: Mutex<Option<String>>,
-    /// The first log entry with a transaction that its sender has not signed, and the problem with it. This
-    /// node signs no history that contains it.
-    unsealed: Arc<OnceLock<(u64, String)>>,
+    /// The first log entry without a valid seal. This node signs no history that contains it.
+    unsealed: Arc<OnceLock<UnsealedEntry>>,
     /// The log index of the first leaf, once the tree is opened.
     first_index: OnceLock<u64>,
-    /// This node's public key, once the tree was opened. The tree's lock is held while the disk is written.
+    /// This node's public key, once the tree was opened. It has its own lock, because the tree's lock is held
+    /// during disk writes.
     key: Mutex<Option<String>>,
     /// The public keys of the nodes that have signed since the start.
     pub(crate) keys: Mutex<BTreeMap<NodeId, WitnessKey>>,
+}
+
+/// A log entry with a transaction that its sender has not signed.
+struct UnsealedEntry {
+    index: u64,
+    reason: String,
+}
+
+/// The extent of an open tree.
+struct TreeExtent {
+    /// The log index of the first leaf.
+    first_index: u64,
+    /// The number of leaves.
+    size: u64,
+    /// The number of leaves in the last head that this node has signed.
+    signed: u64,
 }
 
 /// The tree of a cluster. It is opened with the first entry.
@@ -129,14 +145,19 @@ impl Notary {
 
     /// The reason why this node does not sign the ledger's history. The ledger itself goes on.
     pub(crate) fn error(&self) -> Option<String> {
-        let unsealed = self.unsealed.get();
-        let unsealed = unsealed.map(|(index, reason)| format!("log entry {index} may be invented: {reason}"));
-        unsealed.or_else(|| self.last_error.lock().clone())
+        match self.unsealed.get() {
+            Some(UnsealedEntry { index, reason }) => {
+                Some(format!("log entry {index} may be invented: {reason}"))
+            }
+            None => self.last_error.lock().clone(),
+        }
     }
 
     pub(crate) fn set_error(&self, fault: Option<&Fault>) {
         let text = fault.map(Fault::to_string);
-        if let Some(text) = text.as_ref().filter(|text| self.last_error.lock().as_ref() != Some(text)) {
+        if let Some(text) = &text
+            && self.last_error.lock().as_ref() != Some(text)
+        {
             tracing::error!(text, "this node does not sign the history of the ledger");
         }
         *self.last_error.lock() = text;
@@ -171,41 +192,51 @@ impl Notary {
         self.first_index.get().map_or(leaf, |first| first + leaf)
     }
 
-    /// Waits until the tree has this many leaves. None if that takes too long. Then it still hurries to get there.
+    /// Waits until the tree has this many leaves. None after a timeout. The missing entries stay urgent even
+    /// then.
     pub(crate) async fn wait_for_size(&self, size: u64) -> Option<()> {
         // Another node can ask for any size.
         let end = self.state.applied().index() + 1;
         let until = self.log_index(size.min(end)).min(end);
-        self.urgent_until.send_modify(|wanted| *wanted = until.max(*wanted));
+        self.urgent_until.send_modify(|urgent_until| *urgent_until = until.max(*urgent_until));
         let mut sizes = self.size.subscribe();
         let reached = tokio::time::timeout(CATCH_UP_TIMEOUT, sizes.wait_for(|reached| *reached >= size));
         reached.await.is_ok_and(|reached| reached.is_ok()).then_some(())
     }
 
-    /// Opens the tree, which was signed up to some head. What lies behind that head is built again.
-    fn open(&self, cluster: [u8; 16], applied: u64) -> Result<Tree, Fault> {
-        let io_fault = |error| Fault::io("open tree", &self.dir, error);
-        files::make_dir(&self.dir)?;
+    /// Reads the seed of the node's secret key, or creates it.
+    fn load_seed(&self) -> Result<[u8; 32], Fault> {
         let path = self.state.dir().join(SECRET_FILE);
-        let secret: [u8; 32] = match files::read(&path)? {
-            Some(secret) => secret.try_into().map_err(|_| {
-                let hint = "restore the file; if it is lost, remove it, and publish the node's new key (gongji witnesses)";
-                Fault::corrupt(path.display(), "it is not a key of 32 bytes", hint)
-            })?,
-            None => {
-                let secret = client::trust::random_secret();
-                files::replace(&path, &secret)?;
-                secret
-            }
+        let Some(seed) = files::read(&path)? else {
+            let seed = client::trust::random_secret();
+            files::replace(&path, &seed)?;
+            return Ok(seed);
         };
-        let origin = origin(&wire::cluster_to_proto(cluster));
+        seed.try_into().map_err(|_| {
+            let hint = "restore the file; if it is lost, remove it, and publish the node's new key (gongji witnesses)";
+            Fault::corrupt(path.display(), "it is not a key of 32 bytes", hint)
+        })
+    }
+
+    /// Reads the last head that this node has signed.
+    fn load_signed_head(&self) -> Result<Option<SignedHead>, Fault> {
         let path = self.dir.join(SIGNED_HEAD_FILE);
-        let signed = files::read(&path)?.map(|text| String::from_utf8_lossy(&text).parse::<SignedHead>());
-        let signed = signed.transpose().map_err(|_| {
+        let Some(text) = files::read(&path)? else { return Ok(None) };
+        String::from_utf8_lossy(&text).parse().map(Some).map_err(|_| {
             let hint =
                 "remove it together with witness.key, and publish the node's new key (gongji witnesses)";
             Fault::corrupt(path.display(), "it is not a signed head", hint)
-        })?;
+        })
+    }
+
+    /// Opens the tree, and truncates it to the last signed head. Later leaves are rebuilt from the journal.
+    fn open(&self, cluster: [u8; 16], applied: u64) -> Result<Tree, Fault> {
+        let io_fault = |error| Fault::io("open tree", &self.dir, error);
+        files::make_dir(&self.dir)?;
+        let seed = self.load_seed()?;
+        let origin = origin(&wire::cluster_to_proto(cluster));
+        let signed = self.load_signed_head()?;
+
         let mut files = TreeFiles::open(&self.dir).map_err(io_fault)?;
         if let Some(SignedHead { head, .. }) = &signed {
             let truncated = files.truncate(head.size).and_then(|()| tree::root(&files, head.size));
@@ -214,8 +245,9 @@ impl Notary {
                 files.clear().map_err(io_fault)?;
             }
         }
-        let seed = secret;
-        let secret = WitnessSecret::new(&origin, self.node, &secret);
+
+        // A key that does not fit the last signature was damaged or replaced.
+        let secret = WitnessSecret::new(&origin, self.node, &seed);
         let own = |signed| OwnHead { signed, key: secret.key().to_string() };
         if signed.clone().map(own).is_some_and(|own| compare(self.node, &own, &own) == Comparison::Unsigned) {
             let damage = Fault::corrupt(
@@ -238,7 +270,10 @@ impl Notary {
         work: impl FnOnce(&mut Tree, &Notary) -> Result<Option<T>, Fault> + Send + 'static,
     ) -> Result<Option<T>, Fault> {
         let notary = self.clone();
-        let job = move || notary.tree.lock().as_mut().map_or(Ok(None), |tree| work(tree, &notary));
+        let job = move || match notary.tree.lock().as_mut() {
+            Some(tree) => work(tree, &notary),
+            None => Ok(None),
+        };
         platform::blocking(job).await?
     }
 
@@ -249,35 +284,22 @@ impl Notary {
         cluster: [u8; 16],
     ) -> Result<Option<MissingLeaves>, Fault> {
         let notary = self.clone();
-        let opened = platform::blocking(move || {
-            let mut tree = notary.tree.lock();
-            if tree.is_none() {
-                let opened = notary.open(cluster, notary.state.applied().index())?;
-                notary.first_index.get_or_init(|| opened.first_index);
-                notary.size.send_replace(opened.files.size());
-                *notary.key.lock() = Some(opened.secret.key().to_string());
-                *tree = Some(opened);
-            }
-            let tree = tree.as_ref().expect("it was opened");
-            let signed = tree.signed.as_ref().map_or(0, |signed| signed.head.size);
-            Ok::<_, Fault>((tree.first_index, tree.files.size(), signed))
-        });
-        let (first, size, signed) = opened.await??;
+        let extent = platform::blocking(move || notary.ensure_open(cluster)).await??;
+        let TreeExtent { first_index, size, signed } = extent;
+
         let state = self.state.clone();
-        let next = first + size;
-        let page = self
-            .background
-            .run(move || state.journal_read(next, PAGE_BYTES), self.wait_until_urgent(next))
-            .await??;
+        let next = first_index + size;
+        let read = move || state.journal_read(next, PAGE_BYTES);
+        let page = self.background.run(read, self.wait_until_urgent(next)).await??;
         if let Some((_, last)) = page.missing {
-            return Ok(Some(MissingLeaves { size: last + 1 - first, signed }));
+            return Ok(Some(MissingLeaves { size: last + 1 - first_index, signed }));
         }
-        // A node that stops must not wait for the hashes, so they do not hold its state.
-        let check = self.seal_check(first + signed);
-        let leaves = self
-            .background
-            .run(move || entry::leaf_hashes(next, &page, &check), self.wait_until_urgent(next))
-            .await??;
+
+        // A node that stops must not wait for the hashes, so this job does not hold its state.
+        let check = self.seal_check(first_index + signed);
+        let hash = move || entry::leaf_hashes(next, &page, &check);
+        let leaves = self.background.run(hash, self.wait_until_urgent(next)).await??;
+
         self.with_tree(move |tree, notary| {
             tree.files.add(&leaves).map_err(|error| Fault::io("write tree", &notary.dir, error))?;
             notary.size.send_replace(tree.files.size());
@@ -286,28 +308,44 @@ impl Notary {
         .await
     }
 
-    /// Returns when somebody waits for this log entry.
-    async fn wait_until_urgent(&self, index: u64) {
-        // The sender is in `self`, so the channel stays open.
-        self.urgent_until.subscribe().wait_for(|wanted| *wanted > index).await.ok();
+    /// Opens the tree unless it is open. This blocks on the disk.
+    fn ensure_open(&self, cluster: [u8; 16]) -> Result<TreeExtent, Fault> {
+        let mut tree = self.tree.lock();
+        if tree.is_none() {
+            let opened = self.open(cluster, self.state.applied().index())?;
+            self.first_index.get_or_init(|| opened.first_index);
+            self.size.send_replace(opened.files.size());
+            *self.key.lock() = Some(opened.secret.key().to_string());
+            *tree = Some(opened);
+        }
+        let tree = tree.as_ref().expect("it was opened");
+        let signed = tree.signed.as_ref().map_or(0, |signed| signed.head.size);
+        Ok(TreeExtent { first_index: tree.first_index, size: tree.files.size(), signed })
     }
 
-    /// Checks the seals of entries from this log index on, from which this node has signed nothing yet. Older ones were
-    /// checked before, and their authorities may be gone when a damaged tree is built again.
+    /// Returns when a caller waits for this log entry.
+    async fn wait_until_urgent(&self, index: u64) {
+        // The sender is in `self`, so the channel stays open.
+        self.urgent_until.subscribe().wait_for(|urgent_until| *urgent_until > index).await.ok();
+    }
+
+    /// Returns a check for the seals of the entries that this node has not signed yet. Older ones were
+    /// checked before, and their authorities may be gone by the time that a damaged tree is rebuilt.
     fn seal_check(&self, unsigned_from: u64) -> impl Fn(&JournalRecord) -> Result<(), Fault> + use<> {
         let seals = self.seals.clone();
         let unsealed = self.unsealed.clone();
         move |record| {
             let content = entry::decode_content(record)?;
-            let seals = seals.as_ref().filter(|_| record.index >= unsigned_from);
-            let checked = seals.map(|seals| seals.check_decided(record.index, content, &record.answers));
-            if let Some(Err(reason)) = checked {
+            if record.index >= unsigned_from
+                && let Some(seals) = &seals
+                && let Err(reason) = seals.check_decided(record.index, content, &record.answers)
+            {
                 tracing::error!(
                     index = record.index,
                     problem = reason,
                     "an entry was not sent by its senders"
                 );
-                unsealed.get_or_init(|| (record.index, reason));
+                unsealed.get_or_init(|| UnsealedEntry { index: record.index, reason });
             }
             Ok(())
         }
@@ -321,7 +359,7 @@ impl Notary {
             if let Some(signed) = tree.signed.clone().filter(|signed| signed.head.size >= size) {
                 return Ok(Some(OwnHead { signed, key }));
             }
-            let is_unsealed = notary.unsealed.get().is_some_and(|(index, _)| *index < notary.log_index(size));
+            let is_unsealed = notary.unsealed.get().is_some_and(|entry| entry.index < notary.log_index(size));
             if tree.files.size() < size || is_unsealed {
                 return Ok(None);
             }
@@ -330,6 +368,7 @@ impl Notary {
         .await
     }
 
+    /// Signs a new head, after checking that the tree still has the root of the last one.
     fn sign_new(&self, tree: &mut Tree, size: u64) -> Result<SignedHead, Fault> {
         let io_fault = |error| Fault::io("read tree", &self.dir, error);
         if let Some(SignedHead { head, .. }) = &tree.signed {
@@ -349,6 +388,7 @@ impl Notary {
                 return Err(Fault::corrupt(self.dir.display(), what, hint));
             }
         }
+
         let root = tree::root(&tree.files, size).map_err(io_fault)?;
         let head = TreeHead { origin: tree.origin.clone(), size, root };
         let now = clock::time_of_day().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_secs());
@@ -368,9 +408,9 @@ impl Notary {
         self.with_tree(|tree, _| Ok(Some(tree.secret.key().to_string()))).await
     }
 
-    /// Proves that a log entry is in a head: its place in the tree, and the way from there. None if the files
-    /// are damaged. Then the tree is built again. Fails if the files cannot be read, or this node lacks old
-    /// entries.
+    /// Proves that a log entry is in a head. Returns the position of its leaf and the inclusion path. None if
+    /// the files are damaged. Then the tree is built again. Fails if the files cannot be read, or this node
+    /// lacks old entries.
     pub(crate) async fn prove(
         self: &Arc<Self>,
         entry: &EntryLeaf,
@@ -429,7 +469,7 @@ impl Notary {
         .await
     }
 
-    /// Continues the tree behind entries that this node lacks. Returns false if the hashes do not continue
+    /// Continues the tree after entries that this node lacks. Returns false if the hashes do not continue
     /// the last head that it has signed.
     pub(crate) async fn continue_at(self: &Arc<Self>, size: u64, ends: TreeEnds) -> Result<bool, Fault> {
         let job = self.with_tree(move |tree, notary| {

@@ -1,17 +1,18 @@
-//! Finds damage in the notary's files, and mends it.
+//! Scrubs the notary's files, and repairs the damage that it finds.
 
 use super::tree_files::Tile;
 use super::{Notary, SECRET_FILE, SIGNED_HEAD_FILE};
 use platform::fault::Fault;
 use state::files;
+use std::path::Path;
 use std::sync::Arc;
 
 /// The tiles that are read in one step.
 const TILES_PER_STEP: usize = 8;
 
 impl Notary {
-    /// Checks some tiles of the tree, and after the last one the key and the signed head. Returns the bytes that were
-    /// read, and the next tile.
+    /// Checks some tiles of the tree, and after the last one the key and the signed head. Returns the bytes
+    /// that were read, and the next tile.
     pub(crate) async fn scrub(self: &Arc<Self>, first: Tile) -> Result<(u64, Option<Tile>), Fault> {
         let scrubbed = self.with_tree(move |tree, notary| {
             let io_fault = |error| Fault::io("read tree", &notary.dir, error);
@@ -27,26 +28,29 @@ impl Notary {
                     notary.state.record_repair(&damage, "the tree is built again");
                     return Ok(None);
                 };
-                bytes_read = bytes_read + bytes;
+                bytes_read += bytes;
                 next = tree.files.next_tile(tile);
             }
-            let key = (notary.state.dir().join(SECRET_FILE), tree.seed.to_vec());
-            let head = tree
-                .signed
-                .as_ref()
-                .map(|signed| (notary.dir.join(SIGNED_HEAD_FILE), signed.to_string().into_bytes()));
-            for (path, bytes) in [key].into_iter().chain(head).filter(|_| next.is_none()) {
-                // An operator may have removed it on purpose.
-                if files::read(&path)?.is_some_and(|stored| stored != bytes) {
-                    files::replace(&path, &bytes)?;
-                    notary.state.record_repair(
-                        &Fault::corrupt(path.display(), "it has changed", ""),
-                        "written again",
-                    );
+
+            if next.is_none() {
+                notary.repair_file(&notary.state.dir().join(SECRET_FILE), &tree.seed)?;
+                if let Some(signed) = &tree.signed {
+                    notary.repair_file(&notary.dir.join(SIGNED_HEAD_FILE), signed.to_string().as_bytes())?;
                 }
             }
             Ok(Some((bytes_read, next)))
         });
         Ok(scrubbed.await?.unwrap_or_default())
+    }
+
+    /// Rewrites a file that differs from its copy in memory. A missing file stays missing, because an
+    /// operator may have removed it on purpose.
+    fn repair_file(&self, path: &Path, expected: &[u8]) -> Result<(), Fault> {
+        if files::read(path)?.is_some_and(|stored| stored != expected) {
+            files::replace(path, expected)?;
+            let damage = Fault::corrupt(path.display(), "it has changed", "");
+            self.state.record_repair(&damage, "written again");
+        }
+        Ok(())
     }
 }

@@ -20,6 +20,10 @@ const TILE_HASHES: usize = 256;
 /// The levels of a tree with 2^64 leaves.
 const LEVELS: usize = 8;
 
+/// The height of a tile's subtree: a tile has 2^8 hashes.
+const TILE_HEIGHT: usize = 8;
+const HASH_BYTES: u64 = 32;
+
 /// A level, and the number of a tile in it.
 pub(crate) type Tile = (usize, u64);
 
@@ -47,24 +51,24 @@ impl Level {
     }
 
     fn read(&self, first: u64, count: usize) -> io::Result<Vec<TreeHash>> {
-        let mut bytes = vec![0; count * 32];
-        self.file.read_exact_at(&mut bytes, first * 32)?;
+        let mut bytes = vec![0; count * HASH_BYTES as usize];
+        self.file.read_exact_at(&mut bytes, first * HASH_BYTES)?;
         let hashes: Vec<TreeHash> = bytes.as_chunks().0.to_vec();
-        match hashes.contains(&[0; 32]) {
-            true => {
-                Err(io::Error::new(io::ErrorKind::NotFound, "this node does not have the oldest log entries"))
-            }
-            false => Ok(hashes),
+        if hashes.contains(&[0; 32]) {
+            let message = "this node does not have the oldest log entries";
+            return Err(io::Error::new(io::ErrorKind::NotFound, message));
         }
+        Ok(hashes)
     }
 
-    /// Cuts the file, so that `partial_tile` ends it. There are `count` hashes then, some perhaps in a hole.
+    /// Truncates or extends the file, so that it ends with this partial tile. There are `count` hashes then,
+    /// some perhaps in a hole.
     fn set(&mut self, count: u64, partial_tile: Vec<TreeHash>) -> io::Result<()> {
         let first = count - partial_tile.len() as u64;
         let length = self.file.metadata()?.len();
-        self.file.set_len(length.min(first * 32))?;
-        self.file.write_all_at(partial_tile.as_flattened(), first * 32)?;
-        self.file.set_len(count * 32)?;
+        self.file.set_len(length.min(first * HASH_BYTES))?;
+        self.file.write_all_at(partial_tile.as_flattened(), first * HASH_BYTES)?;
+        self.file.set_len(count * HASH_BYTES)?;
         self.count = count;
         self.partial_tile = partial_tile;
         Ok(())
@@ -72,7 +76,7 @@ impl Level {
 
     /// Adds hashes, and returns those of the tiles that they fill.
     fn add(&mut self, hashes: &[TreeHash]) -> io::Result<Vec<TreeHash>> {
-        self.file.write_all_at(hashes.as_flattened(), self.count * 32)?;
+        self.file.write_all_at(hashes.as_flattened(), self.count * HASH_BYTES)?;
         self.count += hashes.len() as u64;
         let mut full = Vec::new();
         for hash in hashes {
@@ -114,7 +118,7 @@ impl TreeFiles {
     /// them. Fails if the tree is smaller, or lacks them.
     pub(super) fn ends(&self, size: u64) -> io::Result<Vec<Vec<TreeHash>>> {
         let end = |(level, files): (usize, &Level)| {
-            let count = size >> (8 * level);
+            let count = size >> (TILE_HEIGHT * level);
             files.read(count - count % TILE_HASHES as u64, (count % TILE_HASHES as u64) as usize)
         };
         self.levels.iter().enumerate().map(end).collect()
@@ -129,13 +133,13 @@ impl TreeFiles {
     /// Sets the size to one whose [`TreeFiles::ends`] are these.
     pub(super) fn continue_at(&mut self, size: u64, ends: Vec<Vec<TreeHash>>) -> io::Result<()> {
         for (level, (files, end)) in self.levels.iter_mut().zip(ends).enumerate() {
-            files.set(size >> (8 * level), end)?;
+            files.set(size >> (TILE_HEIGHT * level), end)?;
         }
         Ok(())
     }
 
-    /// Compares a tile with its hash in the next level, or with memory if it is not full. Returns its size, or none if
-    /// they differ.
+    /// Compares a tile with its hash in the next level, or with memory if it is not full. Returns its size,
+    /// or none if they differ.
     pub(super) fn verify_tile(&self, (level, tile): Tile) -> io::Result<Option<u64>> {
         let ours = &self.levels[level];
         let first = tile * TILE_HASHES as u64;
@@ -151,14 +155,22 @@ impl TreeFiles {
             // It lies in a hole.
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Some(0)),
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
-            is_intact => Ok(is_intact?.then_some(32 * count as u64)),
+            Err(error) => Err(error),
+            Ok(true) => Ok(Some(HASH_BYTES * count as u64)),
+            Ok(false) => Ok(None),
         }
     }
 
-    /// The tile behind one, in the same level or the next.
+    /// The tile after this one, in the same level or the next.
     pub(super) fn next_tile(&self, (level, tile): Tile) -> Option<Tile> {
         let is_last = (tile + 1) * TILE_HASHES as u64 >= self.levels[level].count;
-        if is_last { (level + 1 < LEVELS).then_some((level + 1, 0)) } else { Some((level, tile + 1)) }
+        if !is_last {
+            Some((level, tile + 1))
+        } else if level + 1 < LEVELS {
+            Some((level + 1, 0))
+        } else {
+            None
+        }
     }
 
     /// Removes all hashes.
@@ -179,8 +191,8 @@ impl Subtrees for TreeFiles {
     type Error = io::Error;
 
     fn subtree(&self, height: u32, position: u64) -> io::Result<TreeHash> {
-        let level = height as usize / 8;
-        let height = height % 8;
+        let level = height as usize / TILE_HEIGHT;
+        let height = height % TILE_HEIGHT as u32;
         let hashes = self.levels[level].read(position << height, 1 << height)?;
         let Ok(hash) = tree::root(&hashes[..], hashes.len() as u64);
         Ok(hash)
@@ -190,7 +202,7 @@ impl Subtrees for TreeFiles {
 /// The root of a tree of this size, from its [`TreeFiles::ends`]. None if they do not fit the size.
 pub(crate) fn root_of_ends(size: u64, ends: &[Vec<TreeHash>]) -> Option<TreeHash> {
     let fits = |(level, end): (usize, &Vec<TreeHash>)| {
-        end.len() as u64 == (size >> (8 * level)) % TILE_HASHES as u64
+        end.len() as u64 == (size >> (TILE_HEIGHT * level)) % TILE_HASHES as u64
     };
     if ends.len() != LEVELS || !ends.iter().enumerate().all(fits) {
         return None;
@@ -208,10 +220,10 @@ impl Subtrees for Ends<'_> {
     type Error = std::convert::Infallible;
 
     fn subtree(&self, height: u32, position: u64) -> Result<TreeHash, Self::Error> {
-        let level = height as usize / 8;
-        let height = height % 8;
-        // The complete subtrees of a root lie behind the last full tile of their level.
-        let before = (self.size >> (8 * level)) / TILE_HASHES as u64 * TILE_HASHES as u64;
+        let level = height as usize / TILE_HEIGHT;
+        let height = height % TILE_HEIGHT as u32;
+        // The complete subtrees of a root lie after the last full tile of their level.
+        let before = (self.size >> (TILE_HEIGHT * level)) / TILE_HASHES as u64 * TILE_HASHES as u64;
         let first = ((position << height) - before) as usize;
         tree::root(&self.ends[level][first..first + (1 << height)], 1 << height)
     }

@@ -57,6 +57,7 @@ pub fn audit(state: &State, node: NodeId, progress: &AuditProgress) -> Result<pb
     let findings = |number: u8| {
         audit.findings.iter().filter(|finding| finding.invariant.number() == number).count() as u64
     };
+
     let of_ledger = audit.checks.iter().map(|(invariant, checked)| pb::AuditedInvariant {
         number: invariant.number().into(),
         what: invariant.counts().into(),
@@ -66,6 +67,7 @@ pub fn audit(state: &State, node: NodeId, progress: &AuditProgress) -> Result<pb
     let (of_node, differs) = compare_memory_with_disk(same, different);
     let mut invariants: Vec<_> = of_ledger.chain([of_node]).collect();
     invariants.sort_by_key(|invariant| invariant.number);
+
     let listed = audit.findings.iter().map(|finding| pb::AuditFinding {
         invariant: finding.invariant.number().into(),
         place: finding.record.clone(),
@@ -82,7 +84,7 @@ pub fn audit(state: &State, node: NodeId, progress: &AuditProgress) -> Result<pb
     })
 }
 
-/// The invariant that only the node can check, from the numbers of equal and of different parts.
+/// Reports on the invariant that only the node can check, given the numbers of equal and of different parts.
 fn compare_memory_with_disk(same: u64, different: u64) -> (pb::AuditedInvariant, Option<pb::AuditFinding>) {
     let what = "parts of the state that are the same in memory and on disk".into();
     let finding = (different > 0).then(|| pb::AuditFinding {
@@ -101,7 +103,7 @@ fn compare_memory_with_disk(same: u64, different: u64) -> (pb::AuditedInvariant,
     )
 }
 
-/// Audits the files of a stopped node. The state is opened as in a normal start. Log entries behind it are
+/// Audits the files of a stopped node. The state is opened as in a normal start. Later log entries are
 /// not read. Fails if the directory is in use, is not a node's, or cannot be read.
 pub fn audit_stopped(dir: &Path, progress: &AuditProgress) -> Result<pb::AuditReport, AuditError> {
     let data_dir = DataDir::open(dir)?;

@@ -6,8 +6,8 @@
 //!
 //! # From a backup
 //!
-//! A folder of backups has two kinds of files. A backup is the whole state at one log index, or the changes since such a one. An archive
-//! has the log entries from one index to another:
+//! A folder of backups has two kinds of files. A backup is the whole state at one log index, or the changes
+//! since an earlier backup. An archive has the log entries from one index to another:
 //!
 //! ```text
 //! backup     ▌100                            ▌500
@@ -15,9 +15,9 @@
 //! restore                          ▲ 400: backup 100, then the entries 101 to 400
 //! ```
 //!
-//! [`BackupFolder::plan_restore`] chooses the newest backup that fits, and the archives that continue it. [`rebuild`]
-//! loads the backup and applies the archived entries, with the same function as a running node. The head
-//! of each archive names the digest that its entries must lead to. So a damaged file cannot go
+//! [`BackupFolder::plan_restore`] chooses the newest backup that fits, and the archives that continue it.
+//! [`rebuild`] loads the backup and applies the archived entries, with the same function as a running node.
+//! The head of each archive names the digest that its entries must lead to. So a damaged file cannot go
 //! unnoticed, and neither can a program version that decides differently.
 //!
 //! # From surviving nodes
@@ -70,7 +70,8 @@ pub const BACKUP_EXTENSION: &str = ".backup";
 pub const CHANGES_EXTENSION: &str = ".changes";
 /// The file extension of log archives.
 pub const ARCHIVE_EXTENSION: &str = ".log";
-/// The most log entries of a cluster per millisecond. Each entry takes a sync, so no cluster writes more.
+/// An upper bound for the log entries that a cluster writes per millisecond. Each entry takes a sync, so no
+/// cluster writes more.
 const MAX_ENTRIES_PER_MS: u64 = 10;
 const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The number of journal bytes that are read at a time.
@@ -122,7 +123,7 @@ pub struct BackupFolder {
     pub backups: Vec<(PathBuf, BackupHead)>,
     /// Archives, by cluster and first index.
     pub archives: Vec<(PathBuf, ArchiveHead)>,
-    /// The problems of files that cannot be used.
+    /// The errors of files that cannot be used.
     pub damaged: Vec<Fault>,
 }
 
@@ -166,11 +167,14 @@ impl BackupFolder {
             };
             folder.damaged.extend(read.err());
         }
+
+        // An incremental backup is useless without its base.
         let all = folder.backups.clone();
         let has_base =
             |head: &BackupHead| head.base.is_none() || all.iter().any(|(_, other)| other.is_base_of(head));
         let orphans = folder.backups.extract_if(.., |(_, head)| !has_base(head));
         folder.damaged.extend(orphans.map(|(path, head)| missing_base_fault(&path, &head)));
+
         folder.backups.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.index));
         folder.archives.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.from, head.until));
         Ok(folder)
@@ -207,11 +211,14 @@ impl BackupFolder {
             }
         }
         let until = until.unwrap_or(reached);
-        let plan = RestorePlan { path: path.to_path_buf(), backup: backup.clone(), archives, until };
-        (backup.index..=reached).contains(&until).then_some(plan)
+        if !(backup.index..=reached).contains(&until) {
+            return None;
+        }
+        Some(RestorePlan { path: path.to_path_buf(), backup: backup.clone(), archives, until })
     }
 
-    /// The first and the last log entry that are missing after a source, if there are archives of later ones.
+    /// The first and the last log entry that are missing after the end of a plan, if there are archives of
+    /// later ones.
     pub fn gap(&self, plan: &RestorePlan) -> Option<(u64, u64)> {
         let archives = self.archives.iter().filter(|(_, head)| head.cluster == plan.backup.cluster);
         let next_archived =
@@ -221,7 +228,7 @@ impl BackupFolder {
 
     /// The last index up to which a cluster can be restored without a gap. None without a backup.
     ///
-    /// Usually, this continues the newest backup. If nothing is archived behind it yet, an earlier
+    /// Usually, this continues the newest backup. If nothing is archived after it yet, an earlier
     /// backup may reach further.
     pub fn archived_until(&self, cluster: &str) -> Option<u64> {
         let mut reached = None;
@@ -235,7 +242,7 @@ impl BackupFolder {
     }
 }
 
-/// Rebuilds the state from a source in an empty folder. Fails if a file is damaged, or cannot be read or
+/// Rebuilds the state by a plan in an empty folder. Fails if a file is damaged, or cannot be read or
 /// written.
 pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
     let BackupHead { term, node, index, .. } = restore_backup(&plan.path, dir)?;
@@ -318,6 +325,7 @@ fn bootstrap(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -
     let ledger_time = state.applied().time;
     let index = new_first_index(last.index, now)?;
     let log = LogId { term: last.term + 1, node, index };
+
     let member = Member { instance: data_dir.instance, ..founder.member.clone() };
     let membership = Some(founding_membership(log, node, member));
     state.apply(Entry { log, membership, batch: None })?;
@@ -325,6 +333,7 @@ fn bootstrap(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -
     let digest = hex(&state.build_snapshot()?.applied.digest);
     state.close();
     drop(state);
+
     LogStore::create_after(&data_dir.path.join("log"), node, log, LogSettings::default())?;
     // This must be last, because a node can start in the directory from now on.
     data_dir.set_cluster(cluster)?;
@@ -335,8 +344,9 @@ fn bootstrap(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -
 /// The first index in the log of a cluster that has reached an index. It is 0, except for a restored
 /// cluster. That one begins at the time in its id, as in [`new_first_index`].
 pub(crate) fn first_index(cluster: [u8; 16], reached: u64) -> u64 {
-    let time = uuid::Uuid::from_bytes(cluster).get_timestamp().map_or((0, 0), |time| time.to_unix());
-    let begins = (time.0 * 1_000 + u64::from(time.1) / 1_000_000) * MAX_ENTRIES_PER_MS;
+    let created = uuid::Uuid::from_bytes(cluster).get_timestamp();
+    let (seconds, nanos) = created.map_or((0, 0), |created| created.to_unix());
+    let begins = (seconds * 1_000 + u64::from(nanos) / 1_000_000) * MAX_ENTRIES_PER_MS;
     if reached < begins { 0 } else { begins }
 }
 

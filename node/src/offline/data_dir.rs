@@ -29,13 +29,13 @@ use uuid::Uuid;
 /// parts, and format 5 stored values of version 4.
 const FORMAT: u64 = 5;
 const VERSION: &str = "VERSION";
-/// The first words of the lines in `VERSION`.
+/// The keys of the lines in `VERSION`.
 const VERSION_KEYS: [&str; 6] = ["format", "node", "instance", "file", "cluster", "check"];
 const LOCK: &str = "LOCK";
 /// This file exists from the first start with a copied directory until the node has caught up.
 const COPIED: &str = "COPIED";
-/// This file exists while `gongji restore` or another command fills the directory. What it has written is removed at the
-/// next try, because it may be incomplete.
+/// This file exists while `gongji restore` or another command fills the directory. What it has written is
+/// removed at the next try, because it may be incomplete.
 const UNFINISHED: &str = "UNFINISHED";
 /// The files and folders that such a command writes.
 const RESTORED_FILES: [&str; 9] =
@@ -74,9 +74,9 @@ struct Version {
     format: u64,
     node: u64,
     instance: Instance,
-    /// The file in which this was written: see [`platform::file_id`].
+    /// The id of the file when this was written: see [`platform::file_id`].
     recorded_file_id: String,
-    /// The file from which this was read.
+    /// The id of the file from which this was read. It differs in a copy.
     actual_file_id: String,
     cluster: Option<[u8; 16]>,
 }
@@ -97,8 +97,8 @@ impl DataDir {
         check_format_and_node(path, &version, node)?;
         let dir = DataDir::locked(path, &version)?;
         if expected == Expected::Copied {
-            // Written first, because later starts do not see that the directory is a copy. Nor does this one if the whole
-            // disk was reverted.
+            // The mark is written first, because later starts cannot see that the directory is a copy. It is
+            // written even if the file id is unchanged, which is the case after a whole disk was reverted.
             files::replace(&path.join(COPIED), b"")?;
         } else if !platform::is_same_file(&version.recorded_file_id, &version.actual_file_id) {
             return Err(copied_fault(path, node));
@@ -195,10 +195,11 @@ impl DataDir {
         self.write_version(self.cluster())
     }
 
-    /// Writes `VERSION` again if it is damaged. Returns that damage.
+    /// Repairs `VERSION` if it is damaged. Returns that damage.
     pub(crate) fn repair(&self) -> Result<Option<Fault>, Fault> {
-        let damage = read_version(&self.path.join(VERSION)).err();
-        damage.map(|damage| self.rewrite_version().map(|()| damage)).transpose()
+        let Err(damage) = read_version(&self.path.join(VERSION)) else { return Ok(None) };
+        self.rewrite_version()?;
+        Ok(Some(damage))
     }
 
     fn write_version(&self, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
@@ -279,6 +280,7 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(Fault::io("read VERSION", path, error)),
     };
+
     let damaged = |what: &str| {
         let hint = "keep the directory for study, and replace this node under a new id: gongji start --new, gongji cluster replace";
         Fault::corrupt(path.display(), what, hint)
@@ -290,6 +292,7 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
         let (key, value) = field.ok_or_else(|| damaged(&format!("line {line:?} is not understood")))?;
         fields.insert(key, value);
     }
+
     let wrong = |key: &str| damaged(&format!("its {key} is wrong or missing"));
     let number = |key| fields.get(key)?.parse::<u64>().ok();
     let (format, node) = number("format").zip(number("node")).ok_or_else(|| wrong("format or node"))?;
@@ -304,7 +307,8 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     if let Some(key) = fields.keys().find(|key| !VERSION_KEYS.contains(key)) {
         return Err(damaged(&format!("line {key:?} is not understood")));
     }
-    // An id has one form only.
+
+    // An id has one canonical form.
     let id = |key: &str, form: fn(Uuid) -> String| match fields.get(key) {
         Some(text) => match Uuid::try_parse(text) {
             Ok(id) if form(id) == *text => Ok(Some(id.into_bytes())),

@@ -1,6 +1,6 @@
 //! The work on a node's files that needs no running cluster.
 //!
-//! * [`data_dir`] opens and locks a data directory, and knows whose it is.
+//! * [`data_dir`] opens and locks a data directory, and checks that it belongs to the node.
 //! * [`audit`] checks every sum of the state.
 //! * [`backup`] creates a new cluster after a loss.
 

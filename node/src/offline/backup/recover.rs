@@ -1,7 +1,8 @@
 //! Creates a new cluster from the data directories of stopped nodes, and changes nothing there.
 //!
-//! All entries of the newest log count, as they would under a new leader. Entries that are not known to be committed may
-//! have been acknowledged. A part or an entry that is damaged in one directory is taken from another.
+//! All entries of the newest log count, as they would under a new leader. Entries that are not known to be
+//! committed may have been acknowledged. A part or an entry that is damaged in one directory is taken from
+//! another.
 
 use super::{Founder, NewCluster, PAGE_BYTES, Restore, bootstrap, clear};
 use crate::offline::data_dir::DataDir;
@@ -40,8 +41,8 @@ struct Survivor {
     covered: u64,
 }
 
-/// Creates a new cluster from the data directories of stopped nodes, or only inspects them. Fails if something is damaged
-/// in all of them, a file cannot be read or written, or a directory is in use.
+/// Creates a new cluster from the data directories of stopped nodes, or only inspects them. Fails if
+/// something is damaged in all of them, a file cannot be read or written, or a directory is in use.
 pub fn recover(
     old: &[PathBuf],
     founder: &Founder,
@@ -78,21 +79,23 @@ fn recover_into(
         survivors.iter().max_by_key(|survivor| survivor.covered).ok_or_else(no_directory)?;
     let old = &newest.dir.path;
     let new = &data_dir.path;
+
+    // Find the newest snapshot and the last entry.
     let logs: Vec<&Salvage> = survivors.iter().map(|survivor| &survivor.log).collect();
-    let snapshot =
-        SalvagedSnapshot::newest(&survivors.iter().map(|survivor| &*survivor.dir.path).collect::<Vec<_>>())?;
-    let snapshot_index = snapshot.as_ref().map_or(0, |remnant| remnant.applied.index());
-    let last = newest.log.last().into_iter().chain(snapshot.as_ref().and_then(|remnant| remnant.applied.log));
+    let dirs: Vec<&Path> = survivors.iter().map(|survivor| &*survivor.dir.path).collect();
+    let snapshot = SalvagedSnapshot::newest(&dirs)?;
+    let snapshot_index = snapshot.as_ref().map_or(0, |snapshot| snapshot.applied.index());
+    let snapshot_log_id = snapshot.as_ref().and_then(|snapshot| snapshot.applied.log);
+    let last = newest.log.last().into_iter().chain(snapshot_log_id);
     let Some(mut last) = last.max_by_key(|log_id| log_id.index) else {
         let hint = "gongji recover with another node's data directory";
         return Err(Fault::wrong_directory(old, "it holds no ledger yet", hint));
     };
+
+    // Every entry after the snapshot must be in a log or in the journal.
     let lost = |index: u64| {
-        Fault::corrupt(
-            old.display(),
-            format!("neither a whole snapshot nor a log has entry {index}"),
-            RECOVERY_HINT,
-        )
+        let what = format!("neither a whole snapshot nor a log has entry {index}");
+        Fault::corrupt(old.display(), what, RECOVERY_HINT)
     };
     let entries = (snapshot_index + 1..=last.index).map(|index| (index, Salvage::entry_of(&logs, index)));
     if let Some((index, _)) =
@@ -100,6 +103,7 @@ fn recover_into(
     {
         return Err(lost(index));
     }
+
     let newest_batch = entries.rev().map_while(|(_, entry)| entry).find_map(|entry| entry.batch().ok()?);
     last.index = last.index.max(longest_journal.covered);
     let committed =
@@ -118,7 +122,11 @@ fn recover_into(
     if dry_run {
         return Ok((report, None));
     }
-    snapshot.map(|snapshot| snapshot.load(new)).transpose()?;
+
+    // Load the snapshot and the journal, and replay the remaining entries.
+    if let Some(snapshot) = snapshot {
+        snapshot.load(new)?;
+    }
     let history = longest_journal.dir.path.join("journal");
     let without_history = |fault| match fault {
         Fault::Corrupt { place, what, .. } => {
@@ -139,12 +147,17 @@ fn recover_into(
             reached += 1;
             continue;
         }
-        match apply_journal(&state, reached, last).map_err(without_history)? {
-            further if further > reached => reached = further,
-            _ if reached < last.index => return Err(lost(reached + 1)),
-            _ => break,
+        let further = apply_journal(&state, reached, last).map_err(without_history)?;
+        if further > reached {
+            reached = further;
+        } else if reached < last.index {
+            return Err(lost(reached + 1));
+        } else {
+            break;
         }
     }
+
+    // The new cluster inherits the longest history of restores.
     let mut earlier = Vec::new();
     for survivor in survivors {
         earlier = std::cmp::max_by_key(earlier, Restore::read_earlier(&survivor.dir.path)?, Vec::len);

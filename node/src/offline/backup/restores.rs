@@ -1,13 +1,14 @@
-//! The restores in a cluster's past. Each one has taken back the log entries behind some index.
+//! The restores in a cluster's past. Each one has rolled back the log entries after some index.
 //!
-//! The id of a restored cluster names its own restore, so every node knows it, however it has joined. The id is
-//! still a UUID of version 7:
+//! The id of a restored cluster names its own restore, so every node knows it, however it has joined. The id
+//! is still a UUID of version 7:
 //!
 //! ```text
 //! time, 48 bits | version | check, 4 bits | random, 8 bits | variant | check, 14 bits | restored index, 48 bits
 //! ```
 //!
-//! Earlier restores are in the file `RESTORES` of the first node. Only that node can have the journal from before them.
+//! Earlier restores are in the file `RESTORES` of the first node. Only that node can have the journal from
+//! before them.
 
 use super::MAX_ENTRIES_PER_MS;
 use ledger::Stamp;
@@ -30,17 +31,20 @@ pub struct Restore {
 }
 
 impl Restore {
-    /// The restore that has created the cluster with this id. None if it was formed anew, or by a program that did not note
-    /// the index.
+    /// The restore that has created the cluster with this id. None if it was formed anew, or by a program
+    /// that did not note the index.
     pub fn of(cluster: &str) -> Option<Restore> {
         let id = Uuid::parse_str(cluster).ok()?.into_bytes();
         let number = |bytes: &[u8]| bytes.iter().fold(0_u64, |number, byte| (number << 8) | u64::from(*byte));
         let to = number(&id[10..]);
         let begins = number(&id[..6]) * MAX_ENTRIES_PER_MS;
-        (id == with_check_bits(id) && to < begins).then_some(Restore { to, begins })
+        if id != with_check_bits(id) || to >= begins {
+            return None;
+        }
+        Some(Restore { to, begins })
     }
 
-    /// True if somebody who goes on at this index has been past entries that were taken back.
+    /// True if a reader that resumes at this index has seen entries that this restore has rolled back.
     pub fn has_rolled_back(&self, next: u64) -> bool {
         self.to + 1 < next && next < self.begins
     }
@@ -49,13 +53,13 @@ impl Restore {
     pub(crate) fn read_earlier(data_dir: &Path) -> Result<Vec<Restore>, Fault> {
         let path = data_dir.join(RESTORES);
         let Some(bytes) = files::read(&path)? else { return Ok(Vec::new()) };
-        let read = serde_json::from_slice::<(Vec<Restore>, u32)>(&bytes).ok();
-        read.filter(|(restores, sum)| checksum(restores) == *sum).map(|(restores, _)| restores).ok_or_else(
-            || {
-                let place = path.display();
-                Fault::corrupt(&place, "its checksum does not fit", format!("mv {place} {place}.damaged"))
-            },
-        )
+        if let Ok((restores, sum)) = serde_json::from_slice::<(Vec<Restore>, u32)>(&bytes)
+            && checksum(&restores) == sum
+        {
+            return Ok(restores);
+        }
+        let place = path.display();
+        Err(Fault::corrupt(&place, "its checksum does not fit", format!("mv {place} {place}.damaged")))
     }
 
     /// Stores the earlier restores in a new data directory. Fails if they cannot be written.
@@ -73,7 +77,8 @@ fn checksum(restores: &[Restore]) -> u32 {
     crc32fast::hash(&numbers.flat_map(u64::to_be_bytes).collect::<Vec<u8>>())
 }
 
-/// Returns the id of a cluster that is restored to an index at this time. Indexes fit into 48 bits until the year 2861.
+/// Returns the id of a cluster that is restored to an index at this time. Indexes fit into 48 bits until the
+/// year 2861.
 pub(super) fn restored_cluster_id(now: Stamp, to: u64) -> [u8; 16] {
     let mut id = platform::random_id();
     id[..6].copy_from_slice(&now.0.to_be_bytes()[2..]);

@@ -80,7 +80,7 @@ fn write_backups_from(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
 }
 
 #[test]
-fn every_index_behind_a_backup_comes_back_with_its_digest() {
+fn every_index_after_a_backup_is_restored_with_its_digest() {
     let folder = tempfile::tempdir().expect("a folder");
     let digests = backups(folder.path());
     let found = BackupFolder::read(folder.path()).expect("read");
@@ -190,7 +190,7 @@ fn a_new_log_begins_where_no_cluster_with_the_same_past_can_have_been() {
 }
 
 #[test]
-fn a_flipped_bit_is_told_and_a_failed_restore_leaves_the_directory_free() {
+fn a_flipped_bit_is_reported_and_a_failed_restore_leaves_the_directory_free() {
     let folder = tempfile::tempdir().expect("a folder");
     let place = tempfile::tempdir().expect("a folder");
     backups(folder.path());
