@@ -10,8 +10,8 @@ use tonic::codegen::http::StatusCode;
 /// The names and contents of all files in `node/console/`.
 static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/console.rs"));
 
-/// Returns the requested file, compressed if the browser accepts that. `folder` replaces the files in the program
-/// while somebody develops the page.
+/// Returns the requested file, compressed if the browser accepts that. `folder` replaces the files in the
+/// program while somebody develops the page.
 pub(super) fn serve_file(folder: Option<&Path>, request: &Request) -> Response {
     let name = match request.uri().path().trim_start_matches('/') {
         "" => "index.html",
@@ -22,7 +22,7 @@ pub(super) fn serve_file(folder: Option<&Path>, request: &Request) -> Response {
     // Both forms of a file have tags of their own.
     let etag =
         format!("\"{}{}\"", &blake3::hash(&bytes).to_hex()[..16], if is_compressed { "-gzip" } else { "" });
-    // The browser keeps the file, and asks each time if it is still the same.
+    // The browser caches the file, and revalidates it each time.
     let headers = [
         ("content-type", content_type(name)),
         ("cache-control", "no-cache"),
@@ -44,7 +44,10 @@ fn read(folder: Option<&Path>, name: &str) -> Option<Cow<'static, [u8]>> {
     };
     let name = PathBuf::from(name);
     let is_inside = name.components().all(|part| matches!(part, Component::Normal(_)));
-    std::fs::read(folder.join(name)).ok().filter(|_| is_inside).map(Cow::Owned)
+    if !is_inside {
+        return None;
+    }
+    std::fs::read(folder.join(name)).ok().map(Cow::Owned)
 }
 
 fn content_type(name: &str) -> &'static str {

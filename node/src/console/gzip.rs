@@ -1,4 +1,4 @@
-//! Compresses what the first page waits for, because browsers reach a node over slow lines.
+//! Compresses what the first page waits for, because browsers reach a node over slow links.
 
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
@@ -21,8 +21,8 @@ pub(super) fn compress(bytes: &[u8]) -> Vec<u8> {
     compressed
 }
 
-/// Compresses the status of the cluster. Records of persons stay as they are: the length of a compressed answer
-/// tells something about its contents, even through TLS.
+/// Compresses the status of the cluster. Records of persons stay as they are: the length of a compressed
+/// answer leaks something about its contents, even through TLS.
 pub(super) async fn compress_status(request: Request, next: Next) -> Response {
     if request.uri().path() != "/v1/cluster" || !is_accepted(&request) {
         return next.run(request).await;

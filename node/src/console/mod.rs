@@ -8,8 +8,8 @@
 //! /livez, /readyz, /metrics    for monitoring
 //! ```
 //!
-//! Everybody who can reach the port may open the page, which shows nothing by itself, and the addresses
-//! for monitoring. Data needs a certificate: the browser's own, or the one behind a link (`listener::Sessions`).
+//! Everybody who can reach the port may open the page, which shows nothing by itself, and the addresses for
+//! monitoring. Data needs a certificate: the browser's own, or the one behind a link (`listener::Sessions`).
 //! From there on, all checks are those of gRPC.
 
 mod files;
@@ -35,8 +35,8 @@ use tonic::codegen::http::{HeaderValue, StatusCode};
 
 /// The flow-control window of a connection, in bytes.
 const WINDOW_BYTES: u32 = 256 << 10;
-/// Headers of every response that has none of its own. The page may load and ask only what this port serves, so nothing that gets
-/// into it can send data elsewhere.
+/// Headers of every response that has none of its own. The page may load and ask only what this port serves,
+/// so nothing that gets into it can send data elsewhere.
 const SECURITY_HEADERS: [(&str, &str); 3] = [
     ("content-security-policy", "default-src 'self'; frame-ancestors 'none'"),
     ("x-content-type-options", "nosniff"),
@@ -65,16 +65,21 @@ pub(crate) async fn serve(
     connections: impl Stream<Item = Connection>,
 ) {
     let stop = until_stop(shared.stopping.clone());
-    let [enters, checks, ready, measured, known] = std::array::from_fn(|_| shared.clone());
+    // Each handler owns a clone.
+    let for_sign_in = shared.clone();
+    let for_receipts = shared.clone();
+    let for_readiness = shared.clone();
+    let for_metrics = shared.clone();
+    let for_cookies = shared.clone();
     let ConsoleSettings { files, drill, .. } = settings;
     let mut routes = rest::routes(&services)
-        .route("/sign-in", get(async move |request: Request| sign_in(&enters, &request)))
-        .route("/verify.html", get(async move || receipt_page(&checks).await))
+        .route("/sign-in", get(async move |request: Request| sign_in(&for_sign_in, &request)))
+        .route("/verify.html", get(async move || receipt_page(&for_receipts).await))
         .route("/livez", get(async || "ok\n"))
-        .route("/readyz", get(async move || readiness(&ready).await))
+        .route("/readyz", get(async move || readiness(&for_readiness).await))
         .route(
             "/metrics",
-            get(async move || ([("content-type", OPEN_METRICS)], metrics::render(&measured).await)),
+            get(async move || ([("content-type", OPEN_METRICS)], metrics::render(&for_metrics).await)),
         );
     if let Some(file) = drill {
         let start = async move || match std::fs::write(file, "") {
@@ -86,7 +91,9 @@ pub(crate) async fn serve(
     let routes = routes
         .fallback(async move |request: Request| files::serve_file(files.as_deref(), &request))
         .layer(middleware::from_fn(gzip::compress_status))
-        .layer(middleware::map_request(move |request| std::future::ready(authenticate(&known, request))))
+        .layer(middleware::map_request(move |request| {
+            std::future::ready(authenticate(&for_cookies, request))
+        }))
         .layer(middleware::map_response(with_security_headers));
     listener::serve(routes, connections, WINDOW_BYTES, stop).await;
 }
@@ -142,8 +149,8 @@ fn sign_in(shared: &Shared, request: &Request) -> Response {
     (StatusCode::SEE_OTHER, [("location", "/"), ("set-cookie", &cookie)]).into_response()
 }
 
-/// Gives a request without a certificate the identity behind its cookie. Refuses pages of others if the
-/// console is open to everybody on this machine.
+/// Gives a request without a certificate the identity behind its cookie. Refuses foreign host names (DNS
+/// rebinding) if the console is open to everybody on this machine.
 fn authenticate(shared: &Shared, mut request: Request) -> Result<Request, (StatusCode, &'static str)> {
     let connection = request.extensions().get::<ConnectionInfo>();
     let connection = connection.ok_or((StatusCode::UNAUTHORIZED, "nobody is known to ask\n"))?;

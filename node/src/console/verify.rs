@@ -25,13 +25,14 @@ pub fn page(witnesses: &str) -> String {
     let hash = |text: &str| format!("'sha256-{}'", BASE64_STANDARD.encode(sha256(text.as_bytes())));
     let script = hash(between(PAGE, "<script type=\"module\">", "</script>"));
     let style = hash(between(PAGE, "<style>", "</style>"));
-    // The last word comes first, so that nothing that is filled in is taken for a later word.
+    // The placeholders are replaced from last to first, so that inserted text is never taken for one.
     PAGE.replacen("DATA", &data, 1).replacen("STYLE", &style, 1).replacen("SCRIPT", &script, 1)
 }
 
 fn between<'a>(text: &'a str, begin: &str, end: &str) -> &'a str {
     let found = text.split_once(begin).and_then(|(_, rest)| rest.split_once(end));
-    found.expect("these files are part of the program").0
+    let (inner, _) = found.expect("these files are part of the program");
+    inner
 }
 
 /// The fields of a message and of all messages below it, by their numbers. A field has a name, and its

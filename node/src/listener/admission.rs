@@ -1,10 +1,14 @@
-//! Limits the number of open calls and the size of unfinished messages, and records administrative calls.
+//! Admission control and authorization for each call.
+//!
+//! [`LimitedRoutes`] wraps the gRPC services of a port. It checks that the client's certificate permits the
+//! method, and records administrative calls. It refuses a call as overload if the client has too many open,
+//! or if partly received messages use up their memory budget.
 
 use super::{Budget, ConnectionInfo, LogThrottle, Origin, Permit};
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
 use crate::raft::NodeId;
-use crate::trust::identity::is_administration;
+use crate::trust::identity::{Identity, is_administration};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use http_body::{Body as _, Frame};
@@ -23,11 +27,11 @@ use tonic::codegen::{Service, http};
 use tonic::service::Routes;
 use tonic::{Code, Status};
 
-/// The most open calls at a port.
+/// The maximum number of open calls at a port.
 const MAX_OPEN_CALLS: usize = 16_384;
-/// The longest time for receiving one message.
+/// The timeout for receiving one message.
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The most bytes of a body that is too large, before its connection is closed.
+/// An oversized body is read and discarded up to this size. Then its connection is closed.
 const MAX_DISCARDED_BYTES: usize = 64 << 20;
 /// The header of a gRPC message: one byte for compression, and four for the length.
 const FRAME_HEADER_BYTES: usize = 5;
@@ -37,6 +41,7 @@ const FRAME_HEADER_BYTES: usize = 5;
 pub(crate) struct LimitedRoutes {
     routes: Routes,
     calls: Budget,
+    /// The memory for partly received messages, in bytes.
     buffers: Budget,
     max_message_bytes: usize,
     call_times: CallTimes,
@@ -51,8 +56,8 @@ pub(crate) struct LimitedRoutes {
 }
 
 impl LimitedRoutes {
-    /// Limits the size of one message and of all unfinished messages, in bytes. Adds the duration of each
-    /// call to `call_times`.
+    /// Limits the size of one message and of all partly received messages. Records the duration of each call
+    /// in `call_times`.
     pub(crate) fn new(
         routes: Routes,
         max_message_bytes: usize,
@@ -108,8 +113,8 @@ impl LimitedRoutes {
         tokio::time::timeout(MESSAGE_TIMEOUT, read).await.map_err(|_| message_timed_out())?
     }
 
-    /// Restricts methods by identity, and records administrative calls. Once `removed` is true, all calls are
-    /// refused.
+    /// Authorizes each method by the client's identity, and records administrative calls. Once `removed` is
+    /// true, all calls are refused.
     pub(crate) fn with_authorization(
         self,
         node: NodeId,
@@ -117,6 +122,33 @@ impl LimitedRoutes {
         admin_log: Option<Arc<AdminLog>>,
     ) -> LimitedRoutes {
         LimitedRoutes { node: Some(node), removed: Some(removed), admin_log, ..self }
+    }
+
+    /// Checks that this node serves calls, and that the client may call the method at this path.
+    fn authorize(&self, identity: Option<&Identity>, path: &str) -> Result<(), Status> {
+        if self.removed.as_ref().is_some_and(|removed| *removed.borrow()) {
+            return Err(status::status(Reason::NodeRemoved, ""));
+        }
+        match (identity, self.node) {
+            (Some(identity), Some(node)) => identity.authorize_method(path, node),
+            (Some(_), None) => Ok(()),
+            (None, _) => Err(Status::unauthenticated("nobody is known to ask")),
+        }
+    }
+
+    /// Begins the record of a call for the administration log, if it needs one.
+    fn begin_admin_call(&self, identity: Option<&Identity>, origin: Origin, path: &str) -> Option<AdminCall> {
+        let admin_log = self.admin_log.as_ref()?;
+        let identity = identity?;
+        if !is_administration(path) {
+            return None;
+        }
+        Some(AdminCall {
+            admin_log: admin_log.clone(),
+            caller: format!("{identity} at {}", origin.address),
+            method: path.to_owned(),
+            outcome: Some("the caller went away".into()),
+        })
     }
 }
 
@@ -133,42 +165,30 @@ impl Service<http::Request<Body>> for LimitedRoutes {
         let origin = Origin::of(request.extensions());
         let identity =
             request.extensions().get::<ConnectionInfo>().map(|connection| connection.identity.clone());
-        let authorized = match (&identity, self.node) {
-            (Some(identity), Some(node)) => identity.authorize_method(request.uri().path(), node),
-            (Some(_), None) => Ok(()),
-            (None, _) => Err(Status::unauthenticated("nobody is known to ask")),
-        };
-        let is_removed = self.removed.as_ref().is_some_and(|removed| *removed.borrow());
-        let authorized = if is_removed { Err(status::status(Reason::NodeRemoved, "")) } else { authorized };
-        let administration = self
-            .admin_log
-            .as_ref()
-            .zip(identity.as_ref())
-            .filter(|_| is_administration(request.uri().path()));
-        let mut admin_call = administration.map(|(admin_log, identity)| AdminCall {
-            admin_log: admin_log.clone(),
-            caller: format!("{identity} at {}", origin.address),
-            method: request.uri().path().to_owned(),
-            outcome: Some("the caller went away".into()),
-        });
-        if let Err(refused) = authorized {
-            // Refused calls are counted, because anybody with a certificate could make them without end.
+
+        let path = request.uri().path();
+        let mut admin_call = self.begin_admin_call(identity.as_ref(), origin, path);
+        if let Err(refused) = self.authorize(identity.as_ref(), path) {
+            // The records of refused calls are throttled, because anybody with a certificate could fill the
+            // log with them.
             if let Some(admin_call) = &mut admin_call {
                 admin_call.outcome =
-                    self.refusal_throttle.lock().record().map(|times| format!("refused {times} times"));
+                    self.refusal_throttle.lock().record().map(|count| format!("refused {count} times"));
             }
             return Box::pin(std::future::ready(Ok(refused.into_http())));
         }
         if let Some(identity) = identity {
             request.extensions_mut().insert(identity);
         }
+
         let Some(permit) = self.calls.try_acquire(origin, 1) else {
             let refused = status::status(Reason::Overloaded, "too many calls are open").into_http();
             return Box::pin(std::future::ready(Ok(refused)));
         };
+
         let buffers = self.buffers.clone();
         let max_message_bytes = self.max_message_bytes;
-        let times = self.call_times.clone();
+        let call_times = self.call_times.clone();
         let method = request.uri().clone();
         let started = Instant::now();
         let body = |body| RequestBody::new(body, origin, buffers, max_message_bytes).limited();
@@ -179,7 +199,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
             let failure =
                 Status::from_header_map(response.headers()).filter(|status| status.code() != Code::Ok);
             let code = failure.as_ref().map_or(Code::Ok, Status::code);
-            times.add(method.path(), code, started.elapsed());
+            call_times.add(method.path(), code, started.elapsed());
             if let Some(admin_call) = &mut admin_call {
                 admin_call.outcome =
                     Some(failure.map_or_else(|| "done".into(), |status| status.message().to_owned()));
@@ -257,7 +277,7 @@ impl FramePosition {
     }
 }
 
-/// The error if messages of all clients already take up all room.
+/// The error for overload: partly received messages have used up the memory budget.
 fn buffers_full() -> Status {
     status::status(Reason::Overloaded, "too many messages are arriving at the same time")
 }
@@ -271,7 +291,7 @@ fn message_timed_out() -> Status {
 
 /// The body of a request, which reserves memory for unfinished messages.
 ///
-/// If a message arrives in several pieces, its length is taken from the budget until it is complete. If the
+/// If a message arrives in several frames, its length is taken from the budget until it is complete. If the
 /// budget is used up, the call fails. Waiting instead would block all other calls of the connection.
 struct RequestBody {
     body: Body,
@@ -281,7 +301,7 @@ struct RequestBody {
     position: FramePosition,
     /// The memory for the current message.
     permit: Option<Permit>,
-    /// The time until which the current message must be complete.
+    /// The deadline for the rest of the current message.
     deadline: Option<Instant>,
 }
 
@@ -296,7 +316,7 @@ impl RequestBody {
         Body::new(StreamBody::new(futures::stream::unfold(self, next)))
     }
 
-    /// The next frame. Fails if its message is too large, takes too long, or finds no room.
+    /// The next frame. Fails if its message is too large, takes too long, or exceeds the budget.
     async fn next(&mut self) -> Option<Result<Frame<Bytes>, Status>> {
         let frame = self.body.frame();
         let frame = match self.deadline {
@@ -352,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_is_the_same_however_the_bytes_are_cut() {
+    fn the_position_is_the_same_however_the_bytes_are_split() {
         let bytes = [message(0), message(3), message(1), message(300)].concat();
         for piece in 1..bytes.len() {
             let mut position = FramePosition::default();
@@ -379,7 +399,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_has_begun_takes_room_until_it_is_whole() {
+    async fn a_partial_message_uses_the_budget_until_it_is_complete() {
         let buffers = Budget::new(4_000);
         let (sender, mut first) = arriving(&buffers, 1);
         let (other, mut second) = arriving(&buffers, 1);
@@ -387,10 +407,10 @@ mod tests {
         // The header comes in two pieces.
         for piece in [&bytes[..2], &bytes[2..100]] {
             sender.send(piece.to_vec()).expect("it is read");
-            first.next().await.expect("a frame").expect("there is room");
+            first.next().await.expect("a frame").expect("the budget suffices");
         }
         other.send(message(600)).expect("it is read");
-        second.next().await.expect("a frame").expect("a message in one piece takes no room");
+        second.next().await.expect("a frame").expect("a message in one piece takes no budget");
         other.send(message(600)[..100].to_vec()).expect("it is read");
         let refused = second.next().await.expect("an end").expect_err("the connection has its quarter");
         assert_eq!(status::reason_of(&refused), Some(Reason::Overloaded));
@@ -399,7 +419,7 @@ mod tests {
         assert!(first.permit.is_none() && first.deadline.is_none());
         let (again, mut third) = arriving(&buffers, 1);
         again.send(message(1_000)[..100].to_vec()).expect("it is read");
-        third.next().await.expect("a frame").expect("there is room again");
+        third.next().await.expect("a frame").expect("the budget suffices again");
         let (large, mut fourth) = arriving(&buffers, 2);
         large.send(message(1_001)[..100].to_vec()).expect("it is read");
         let refused = fourth.next().await.expect("an end").expect_err("it is too large");
@@ -411,14 +431,14 @@ mod tests {
         let buffers = Budget::new(4_000);
         let (sender, mut arriving) = arriving(&buffers, 1);
         sender.send(message(600)[..100].to_vec()).expect("it is read");
-        arriving.next().await.expect("a frame").expect("there is room");
+        arriving.next().await.expect("a frame").expect("the budget suffices");
         assert!(arriving.deadline.is_some());
         arriving.deadline = Some(Instant::now());
         let ended = arriving.next().await.expect("an end").expect_err("it was too slow");
         assert!(ended.message().contains("not finished within 30 seconds"), "{ended}");
         assert!(
             buffers.try_acquire(Origin::new([192, 0, 2, 1].into(), 1), 1_000).is_some(),
-            "its room is free"
+            "its budget is released"
         );
     }
 }

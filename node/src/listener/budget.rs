@@ -1,4 +1,4 @@
-//! Shares limited resources between clients, so that none of them can use up everything.
+//! Fair-share budgets and rate limits, so that no client can overload a node for all others.
 
 use super::ConnectionInfo;
 use client::trust;
@@ -17,9 +17,23 @@ const CONNECTION_SHARE_DIVISOR: usize = 4;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Origin {
     pub(crate) address: IpAddr,
-    /// Hashes of the certificate and of its names.
-    certificate: Option<(u64, u64)>,
+    certificate: Option<CertificateHashes>,
     connection: u64,
+}
+
+/// Identifies the certificate of a client.
+#[derive(Clone, Copy, Debug)]
+struct CertificateHashes {
+    /// The key for budgets, which each certificate has for itself.
+    names_and_serial: u64,
+    /// The key for rate limits, which all certificates with the same names share.
+    names: u64,
+}
+
+fn hash_of(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 impl Origin {
@@ -30,25 +44,24 @@ impl Origin {
 
     /// Adds the certificate of the connection.
     pub(crate) fn with_certificate(self, holder: &trust::Holder) -> Origin {
-        let hash = |value: &dyn Fn(&mut DefaultHasher)| {
-            let mut hasher = DefaultHasher::new();
-            value(&mut hasher);
-            hasher.finish()
+        let hashes = CertificateHashes {
+            names_and_serial: hash_of((&holder.names, &holder.serial)),
+            names: hash_of(&holder.names),
         };
-        let certificate = hash(&|hasher| (&holder.names, &holder.serial).hash(hasher));
-        Origin { certificate: Some((certificate, hash(&|hasher| holder.names.hash(hasher)))), ..self }
+        Origin { certificate: Some(hashes), ..self }
     }
 
-    /// The clients whose usage counts for this origin: the connection, and its certificate or address.
+    /// The owners that are charged for this origin's usage: its certificate or address, and its connection.
     ///
     /// If there is a certificate, the address does not count. All hospitals of a province may come
     /// through one gateway, and one hospital may use many addresses. IPv6 addresses of one network
     /// (/64) count as one, because most clients have a whole network.
     fn owners(self) -> [BudgetOwner; 2] {
         let owner = match (self.certificate, self.address) {
-            (Some((certificate, _)), _) => BudgetOwner::Certificate(certificate),
+            (Some(hashes), _) => BudgetOwner::Certificate(hashes.names_and_serial),
             (None, IpAddr::V6(address)) => {
-                BudgetOwner::Address(Ipv6Addr::from_bits(address.to_bits() & !u128::from(u64::MAX)).into())
+                let network = Ipv6Addr::from_bits(address.to_bits() & !u128::from(u64::MAX));
+                BudgetOwner::Address(network.into())
             }
             (None, address) => BudgetOwner::Address(address),
         };
@@ -72,7 +85,7 @@ enum BudgetOwner {
 /// A limited resource: connections, calls, watches, or bytes of unfinished messages.
 ///
 /// A client may use as much as is still left for all others. So a single client gets at most half,
-/// and there is always room for new ones. One connection may use a quarter.
+/// and capacity always remains for new ones. One connection may use a quarter.
 #[derive(Clone, Debug)]
 pub(crate) struct Budget {
     capacity: usize,
@@ -96,7 +109,7 @@ impl Budget {
         self.usage.lock().total
     }
 
-    /// Reserves units until the share is dropped. Returns none if the client already uses too much.
+    /// Reserves units until the permit is dropped. Returns none if the client already uses too much.
     pub(crate) fn try_acquire(&self, origin: Origin, units: usize) -> Option<Permit> {
         let [client, connection] = origin.owners();
         let mut usage = self.usage.lock();
@@ -139,10 +152,10 @@ impl Drop for Permit {
     }
 }
 
-/// The longest time that a client may be ahead of its rate.
+/// A client may use the units of this much time in one burst.
 const MAX_BURST: Duration = Duration::from_secs(10);
 
-/// Limits the average number of units per second for each client.
+/// A rate limit for each client, in units per second, with bursts up to [`MAX_BURST`].
 #[derive(Debug)]
 pub(crate) struct RateLimiter {
     per_second: u32,
@@ -155,9 +168,10 @@ impl RateLimiter {
         RateLimiter { per_second, used_until: Mutex::default() }
     }
 
-    /// Uses up units. Returns false if the client is too far ahead of its rate.
+    /// Uses up units. Returns false if the client exceeds its rate limit. Clients without a certificate have
+    /// none.
     pub(crate) fn try_acquire(&self, origin: Origin, units: usize, now: Instant) -> bool {
-        let Some((_, names)) = origin.certificate else { return true };
+        let Some(CertificateHashes { names, .. }) = origin.certificate else { return true };
         let mut used = self.used_until.lock();
         let next = used.get(&names).copied().unwrap_or(now).max(now);
         if next - now > MAX_BURST {
@@ -178,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_gets_half_and_the_next_ones_always_find_room() {
+    fn an_address_gets_half_and_capacity_remains_for_the_next_ones() {
         let budget = Budget::new(64);
         let mut usage = Vec::new();
         for (address, capacity) in [("192.0.2.1", 32), ("192.0.2.2", 16), ("192.0.2.3", 8)] {
@@ -232,13 +246,13 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_lets_somebody_be_ahead_for_a_while() {
+    fn a_rate_limit_allows_a_burst() {
         let rate = RateLimiter::new(100);
         let started = Instant::now();
         let hospital = named(&[trust::Name::Platform], "192.0.2.1", 1);
         let take = |seconds: u64| rate.try_acquire(hospital, 100, started + Duration::from_secs(seconds));
         assert_eq!((0..20).filter(|_| take(0)).count(), 11);
-        assert!(!take(0) && take(1) && !take(1), "a second later there is room for a second's units");
+        assert!(!take(0) && take(1) && !take(1), "a second later a second's units are refilled");
         let other = named(&[trust::Name::Auditor], "192.0.2.1", 2);
         assert!(rate.try_acquire(other, 100, started), "others have their own");
         let nobody = origin("192.0.2.1", 3);

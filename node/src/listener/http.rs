@@ -16,18 +16,18 @@ use tonic::codegen::{Bytes, Service, http};
 
 /// Interval and timeout of HTTP/2 pings, which detect connections whose other end has vanished.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
-/// The most open calls of one connection. Client libraries hold further calls back.
+/// The maximum number of open calls on one connection. Client libraries queue further calls.
 const MAX_CONCURRENT_STREAMS: u32 = 1_024;
-/// The longest time between two requests of an HTTP/1.1 connection. Programs of hospitals keep
+/// The idle timeout of an HTTP/1.1 connection. Programs of hospitals keep
 /// theirs open, and some cannot cope with a connection that ends just when they need it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 
-/// Answers requests until `stop`, and then until the last one has its answer. `window` is the
-/// flow-control window of an HTTP/2 connection in bytes. One call gets half of it.
+/// Serves requests until `stop`, and then drains those in flight. `window_bytes` is the flow-control window
+/// of an HTTP/2 connection. One call gets half of it.
 ///
-/// tonic's own server cannot do this. It ends an HTTP/1.1 connection after 30 seconds without a
-/// request. If it takes HTTP/1.1, it also waits for the first bytes of HTTP/2 clients, which wait for its
-/// own: they learn from them that their certificate was accepted.
+/// tonic's own server cannot do this. It ends an HTTP/1.1 connection after 30 seconds without a request. If
+/// it accepts HTTP/1.1, it also waits for the first bytes of an HTTP/2 client. But our clients wait for the
+/// server's first bytes, from which they learn that their certificate was accepted.
 pub(crate) async fn serve<S, B>(
     service: S,
     connections: impl Stream<Item = Connection>,
@@ -50,6 +50,7 @@ pub(crate) async fn serve<S, B>(
         .initial_connection_window_size(window_bytes)
         .keep_alive_interval(KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(KEEP_ALIVE_INTERVAL);
+
     let graceful = GracefulShutdown::new();
     let mut connections = pin!(connections.take_until(stop));
     while let Some(connection) = connections.next().await {
@@ -63,7 +64,7 @@ pub(crate) async fn serve<S, B>(
         });
         let server = if connection.is_http2 { server.clone().http2_only() } else { server.clone() };
         let served = server.serve_connection(TokioIo::new(connection), service).into_owned();
-        // A connection that breaks has nobody who would hear of it.
+        // The error of a broken connection is dropped, because there is nobody to report it to.
         tokio::spawn(graceful.watch(served));
     }
     graceful.shutdown().await;

@@ -4,9 +4,10 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-/// The shortest time between two log lines about the same problem.
+/// The minimum interval between two log lines about the same event.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
-/// The most addresses and reasons that are told apart within that time. Further ones share their lines.
+/// The maximum number of pairs of address and reason that are counted separately. Further ones share a
+/// counter.
 const MAX_TRACKED_KEYS: usize = 1_024;
 
 /// Counts repeated events, so that they are logged once a minute only.
@@ -32,7 +33,8 @@ impl LogThrottle {
     }
 }
 
-/// Counts refused connections by their address and the reason. So one who is refused all the time hides nobody else.
+/// Counts refused connections by their address and the reason. So a client that is refused all the time does
+/// not hide the others.
 #[derive(Default)]
 pub(super) struct RefusalThrottle {
     by_key: HashMap<(IpAddr, String), LogThrottle>,

@@ -1,20 +1,21 @@
-//! Accepts connections at the node's ports, checks their certificates, and limits their number.
+//! Accepts connections at the node's ports: authentication by certificate, authorization of methods, and
+//! admission control against overload.
 //!
 //! Everything that arrives here comes from somebody else's program. It may be broken, slow or hostile.
 //! So a connection has to pass three checks before a service sees a call:
 //!
 //! ```text
 //! TCP ──► connections ──► TlsIdentity ──► LimitedRoutes ──► service
-//!         too many?       certificate?    method? too much?
+//!         too many?       certificate?    permitted? overload?
 //! ```
 //!
-//! 1. `connections` accepts the connection, unless its client already has too many. Each connection
-//!    needs a file descriptor of the process, and some must be left for the node itself. Who connects
-//!    and then sends nothing is cut off after five seconds.
-//! 2. `TlsIdentity` does the TLS handshake, in which both ends check each other's certificate. At the
-//!    port for nodes, only certificates of nodes are accepted. The result is an
-//!    [`Identity`](crate::trust::identity::Identity), which every request carries from now on. Browsers may come
-//!    without a certificate, and sign in later. The certificate is checked again while the connection is
+//! 1. `connections` accepts the connection, unless its client already has too many. Each connection needs a
+//!    file descriptor of the process, and some must be left for the node itself. A connection that sends
+//!    nothing is closed after five seconds.
+//! 2. `TlsIdentity` does the TLS handshake, in which both ends check each other's certificate. At the port
+//!    for nodes, only certificates of nodes are accepted. The result is an
+//!    [`Identity`](crate::trust::identity::Identity), which every request carries from now on. Browsers may
+//!    come without a certificate, and sign in later. The certificate is checked again while the connection is
 //!    open, because it may expire or be revoked.
 //! 3. `LimitedRoutes` checks for each call if the client may make it. It also limits the open calls, and
 //!    the bytes of messages that have arrived only in part. Administrative calls are recorded in the
@@ -24,7 +25,7 @@
 //!
 //! Everything that clients can use up is taken from a `Budget`: connections, calls, watches and memory.
 //! A client may take as much as is still left for all others. So a single client gets at most half, the
-//! next one half of the rest, and there is always room for another:
+//! next one half of the rest, and capacity always remains for another:
 //!
 //! ```text
 //! budget of 16    first client: at most 8    second: at most 4    third: at most 2 …
@@ -35,61 +36,56 @@
 //!
 //! # Where to read on
 //!
-//! * `budget` has the shares, and the limits of rates.
-//! * `admission` has `LimitedRoutes`.
-//! * `log_throttle` keeps the log short, and hides nobody who was refused.
+//! * `budget` has the fair shares and the rate limit.
+//! * `admission` has `LimitedRoutes`, `tls` the handshake, and `connection` the accepted stream.
+//! * `log_throttle` limits repeated log lines, without hiding any client that was refused.
+//! * `sessions` has the browsers that have signed in.
 //! * `http` serves the connections, which speak HTTP/1.1 or HTTP/2.
 //! * [`crate::trust::identity`] has the table of the methods that each kind of holder may call.
 
 mod admission;
 mod budget;
+mod connection;
 mod http;
 mod log_throttle;
 mod sessions;
+mod tls;
 
 pub(crate) use admission::LimitedRoutes;
 pub(crate) use budget::{Budget, Origin, Permit, RateLimiter};
+pub(crate) use connection::Connection;
 pub(crate) use http::serve;
 pub(crate) use log_throttle::LogThrottle;
 pub(crate) use sessions::{SESSION_LIFETIME, Sessions};
+pub(crate) use tls::TlsIdentity;
 
 use crate::health::admin_log::AdminLog;
-use crate::raft::NodeId;
 use crate::trust::identity::Identity;
-use client::trust::{Audience, Checked, Holder, KeyUsage, Keyring, Keys, Name, Purpose, server_config};
+use client::trust::Holder;
+use connection::{FIRST_BYTES_TIMEOUT, FirstBytesTimer};
 use futures::Stream;
 use log_throttle::RefusalThrottle;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use rustls::ServerConfig;
 use std::io;
 use std::net::IpAddr;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
-use tokio::time::{Sleep, timeout};
-use tokio_rustls::TlsAcceptor;
-use tokio_rustls::server::TlsStream;
+use tls::TlsSession;
+use tokio::net::TcpListener;
+use tokio::task::{JoinError, JoinSet};
 use tokio_util::either::Either;
 
-/// The most connections from clients, if the process may open enough files.
+/// The maximum number of connections from clients, if the process may open enough files.
 const MAX_CLIENT_CONNECTIONS: usize = 4_096;
-/// The most connections from other nodes, if the process may open enough files. Each of the 31
+/// The maximum number of connections from other nodes, if the process may open enough files. Each of the 31
 /// other nodes has three.
 const MAX_PEER_CONNECTIONS: usize = 1_024;
-/// The longest time until a new connection has sent its first bytes.
-const FIRST_BYTES_TIMEOUT: Duration = Duration::from_secs(5);
-/// The first bytes of every HTTP/2 connection (RFC 9113, 3.4).
-const PREFACE_BYTES: usize = 24;
-/// The pause after a connection could not be accepted.
-const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
-/// The most connections from browsers.
+/// The maximum number of connections from browsers.
 const MAX_BROWSER_CONNECTIONS: usize = 128;
+/// The backoff after a connection could not be accepted.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// The most connections at each port.
+/// The maximum number of connections at each port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ConnectionLimits {
     pub(crate) clients: usize,
@@ -146,76 +142,8 @@ impl ConnectionInfo {
     }
 }
 
-/// A TLS connection. Only browsers may come without a certificate that is checked again and again.
-type SecureStream = Either<TlsStream<TcpStream>, Checked<TlsStream<TcpStream>>>;
-
-/// The result of a successful TLS handshake.
-struct TlsSession {
-    stream: SecureStream,
-    holder: Option<Holder>,
-    is_http2: bool,
-}
-
-/// An accepted connection.
-pub(crate) struct Connection {
-    stream: Either<TcpStream, Box<SecureStream>>,
-    /// True if both ends have agreed on HTTP/2 during the TLS handshake.
-    is_http2: bool,
-    info: ConnectionInfo,
-    /// The number of bytes received, and the timer for the first ones. None after those.
-    opening: Option<(usize, Pin<Box<Sleep>>)>,
-    _permit: Permit,
-}
-
-impl AsyncRead for Connection {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        let before = into.filled().len();
-        let read = Pin::new(&mut self.stream).poll_read(cx, into);
-        if let Some((received, timer)) = &mut self.opening {
-            *received += into.filled().len() - before;
-            if *received >= PREFACE_BYTES {
-                self.opening = None;
-            } else if read.is_pending() {
-                ready!(timer.as_mut().poll(cx));
-                return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
-            }
-        }
-        read
-    }
-}
-
-impl AsyncWrite for Connection {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, from)
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        from: &[io::IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(cx, from)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(cx)
-    }
-}
-
-/// Accepts connections at a port, at most `most` at a time. Further ones are closed, so that their
-/// clients try another node.
+/// Accepts up to `max_connections` connections at a port. Further ones are closed, so that their clients try
+/// another node.
 ///
 /// The stream never ends. If the process has no free file descriptor, it waits for one. `tls` is
 /// this node's certificate. Without it, anybody may connect.
@@ -240,10 +168,16 @@ pub(crate) fn connections(
     futures::stream::unfold(acceptor, |mut acceptor| async { Some((acceptor.next().await, acceptor)) })
 }
 
-/// The result of a TLS handshake: a connection, or the address for which it failed. None if nothing was sent, as by the
+/// The result of a TLS handshake. None if nothing was sent, as by the
 /// checks of a load balancer.
-type Handshake = Result<Option<Connection>, (IpAddr, io::Error)>;
+type Handshake = Result<Option<Connection>, HandshakeError>;
 
+struct HandshakeError {
+    from: IpAddr,
+    error: io::Error,
+}
+
+/// Accepts the connections of one port, and runs their handshakes concurrently.
 struct Acceptor {
     listener: TcpListener,
     port_name: &'static str,
@@ -257,90 +191,14 @@ struct Acceptor {
     handshakes: JoinSet<Handshake>,
 }
 
-/// The certificate that this node uses at a port.
-pub(crate) struct TlsIdentity {
-    node: NodeId,
-    keyring: Keyring,
-    audience: Audience,
-    current: Option<(Arc<Keys>, Arc<ServerConfig>)>,
-}
-
-impl TlsIdentity {
-    pub(crate) fn new(node: NodeId, keyring: Keyring, audience: Audience) -> TlsIdentity {
-        TlsIdentity { node, keyring, audience, current: None }
-    }
-
-    /// Starts a TLS handshake with the current certificate. It has no result if the other end sends nothing.
-    fn handshake(
-        &mut self,
-        stream: TcpStream,
-        admin_log: &AdminLog,
-    ) -> io::Result<impl Future<Output = io::Result<Option<TlsSession>>> + Send + use<>> {
-        let keys = self.keyring.keys();
-        let pair = keys.pair(&Purpose::Node(self.node));
-        let config = match &self.current {
-            Some((known, config)) if Arc::ptr_eq(known, &keys) => config.clone(),
-            _ => {
-                let config = Arc::new(server_config(&keys, pair, self.audience).map_err(io::Error::other)?);
-                if self.current.is_some() {
-                    let node = format!("node/{}", self.node);
-                    admin_log.record(&node, "read the certificates again", "in force");
-                }
-                self.current = Some((keys.clone(), config.clone()));
-                config
-            }
-        };
-        let keyring = self.keyring.clone();
-        let ledger = pair.ledger.clone();
-        let audience = self.audience;
-        Ok(async move {
-            let first = timeout(FIRST_BYTES_TIMEOUT, stream.peek(&mut [0])).await;
-            if !matches!(first, Ok(Ok(1..))) {
-                return Ok(None);
-            }
-            let finished = timeout(FIRST_BYTES_TIMEOUT, TlsAcceptor::from(config).accept(stream)).await;
-            let stream = finished.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
-            let session = stream.get_ref().1;
-            let chain = session.peer_certificates().map(<[_]>::to_vec);
-            // The certificate of a browser may be for something else.
-            let is_trusted = |chain: &Vec<_>| {
-                Checked::new((), &keyring, &ledger, Some(chain), KeyUsage::client_auth()).is_ok()
-            };
-            let chain = chain.filter(|chain| audience != Audience::Browsers || is_trusted(chain));
-            let is_http2 = session.alpn_protocol() == Some(b"h2");
-            if chain.is_none() && audience == Audience::Browsers {
-                return Ok(Some(TlsSession { stream: Either::Left(stream), holder: None, is_http2 }));
-            }
-            let checked = Checked::new(stream, &keyring, &ledger, chain.as_deref(), KeyUsage::client_auth());
-            let (stream, holder) = checked.map_err(io::Error::other)?;
-            if audience == Audience::Nodes && !matches!(holder.names[..], [Name::Node(_)]) {
-                return Err(io::Error::other(format!("{} is not a node", holder.names[0])));
-            }
-            Ok(Some(TlsSession { stream: Either::Right(stream), holder: Some(holder), is_http2 }))
-        })
-    }
-}
-
 impl Acceptor {
     async fn next(&mut self) -> Connection {
         loop {
             let accepted = tokio::select! {
                 accepted = self.listener.accept() => accepted,
-                Some(finished) = self.handshakes.join_next() => match finished {
-                    Ok(Ok(Some(connection))) => return connection,
-                    Ok(Ok(None)) => continue,
-                    Err(ended) => {
-                        tracing::error!(%ended, "a handshake has panicked");
-                        continue;
-                    }
-                    Ok(Err((from, error))) => {
-                        let error = error.to_string();
-                        if let Some(times) = self.handshake_failures.record(from, &error) {
-                            let what = format!("connect to the port for {}", self.port_name);
-                            self.admin_log.record(&from.to_string(), &what, &format!("refused {times} times: {error}"));
-                        }
-                        continue;
-                    }
+                Some(finished) = self.handshakes.join_next() => match self.finish_handshake(finished) {
+                    Some(connection) => return connection,
+                    None => continue,
                 },
             };
             let (stream, address) = match accepted {
@@ -353,6 +211,7 @@ impl Acceptor {
                     continue;
                 }
             };
+
             self.count += 1;
             let origin = Origin::new(address.ip(), self.count);
             let Some(permit) = self.budget.try_acquire(origin, 1) else {
@@ -362,18 +221,20 @@ impl Acceptor {
                 }
                 continue;
             };
+
             // If the connection is already broken, reading from it will fail.
             stream.set_nodelay(true).ok();
-            let opening = Some((0, Box::pin(tokio::time::sleep(FIRST_BYTES_TIMEOUT))));
+            let opening = Some(FirstBytesTimer::start(FIRST_BYTES_TIMEOUT));
             let Some(tls) = &mut self.tls else {
                 let stream = Either::Left(stream);
                 let info = ConnectionInfo { origin, identity: Identity::Anyone };
                 return Connection { stream, is_http2: false, info, opening, _permit: permit };
             };
+
             let handshake = tls.handshake(stream, &self.admin_log);
             self.handshakes.spawn(async move {
                 let session = async { handshake?.await };
-                let session = session.await.map_err(|error| (address.ip(), error))?;
+                let session = session.await.map_err(|error| HandshakeError { from: address.ip(), error })?;
                 let Some(TlsSession { stream, holder, is_http2 }) = session else { return Ok(None) };
                 let info = match holder {
                     Some(holder) => ConnectionInfo::of_holder(origin, Arc::new(holder)),
@@ -382,6 +243,29 @@ impl Acceptor {
                 let stream = Either::Right(Box::new(stream));
                 Ok(Some(Connection { stream, is_http2, info, opening, _permit: permit }))
             });
+        }
+    }
+
+    /// Returns the connection of a finished handshake, or logs why there is none.
+    fn finish_handshake(&mut self, finished: Result<Handshake, JoinError>) -> Option<Connection> {
+        match finished {
+            Ok(Ok(connection)) => connection,
+            Ok(Err(HandshakeError { from, error })) => {
+                let error = error.to_string();
+                if let Some(times) = self.handshake_failures.record(from, &error) {
+                    let what = format!("connect to the port for {}", self.port_name);
+                    self.admin_log.record(
+                        &from.to_string(),
+                        &what,
+                        &format!("refused {times} times: {error}"),
+                    );
+                }
+                None
+            }
+            Err(error) => {
+                tracing::error!(ended = %error, "a handshake has panicked");
+                None
+            }
         }
     }
 }
@@ -393,6 +277,7 @@ mod tests {
     use futures::stream::BoxStream;
     use std::net::SocketAddr;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
 
     /// The connections at a port, and its address.
     async fn listening() -> (SocketAddr, BoxStream<'static, Connection>) {
@@ -423,7 +308,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_more_than_the_limit_is_closed_and_one_that_ends_makes_room() {
+    async fn connections_beyond_the_limit_are_closed_until_another_ends() {
         let (address, mut accepted) = listening().await;
         let mut held = Vec::new();
         for _ in 0..8 {
@@ -447,7 +332,7 @@ mod tests {
         let mut client = TcpStream::connect(address).await.expect("connected");
         let mut connection = accepted.next().await.expect("never ends");
         assert!(connection.opening.is_some());
-        connection.opening = Some((0, Box::pin(tokio::time::sleep(Duration::from_millis(1)))));
+        connection.opening = Some(FirstBytesTimer::start(Duration::from_millis(1)));
         client.write_all(b"PRI * HTTP/2.0").await.expect("written");
         let read = connection.read_to_end(&mut Vec::new()).await;
         assert_eq!(read.map_err(|error| error.kind()), Err(io::ErrorKind::TimedOut));

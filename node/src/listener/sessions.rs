@@ -16,9 +16,9 @@ use std::time::{Duration, SystemTime};
 
 /// The time in which a link must be opened.
 const LINK_LIFETIME: Duration = Duration::from_secs(5 * 60);
-/// The longest time for which a browser stays signed in.
+/// The time for which a browser stays signed in.
 pub(crate) const SESSION_LIFETIME: Duration = Duration::from_secs(8 * 3_600);
-/// The most links and sessions at the same time. One certificate gets at most half.
+/// The maximum number of links and sessions. One certificate gets at most half.
 const MAX_SESSIONS: usize = 1_024;
 
 /// The links and sessions of a node, by their secrets.
@@ -54,7 +54,7 @@ impl Sessions {
     /// Creates a link for the holder of a certificate, and returns its secret. None if there are too many.
     pub(crate) fn create_link(&self, origin: Origin, holder: Arc<Holder>, keys: Arc<Keys>) -> Option<String> {
         let mut open = self.open.lock();
-        // Their shares return to the budget first.
+        // Expired sessions release their permits first.
         open.retain(|_, session| session.is_valid(&keys));
         let permit = self.budget.try_acquire(origin, 1)?;
         let expires_at = clock::time_of_day() + LINK_LIFETIME;
@@ -66,7 +66,9 @@ impl Sessions {
     /// Opens a link, and returns the secret of the new session. None if the link is not valid any more.
     pub(crate) fn sign_in(&self, link: &str, keys: &Arc<Keys>) -> Option<String> {
         let mut open = self.open.lock();
-        open.get(link).filter(|session| session.is_link && session.is_valid(keys))?;
+        if !open.get(link).is_some_and(|session| session.is_link && session.is_valid(keys)) {
+            return None;
+        }
         let secret = hex(&random_secret());
         let mut session = open.remove(link)?;
         session.is_link = false;

@@ -15,6 +15,8 @@ use tonic::Status;
 
 /// The interval of progress reports.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+/// The number of progress reports that may wait for a slow client.
+const QUEUED_MESSAGES: usize = 4;
 
 /// A progress report or the final report of an audit, or the reason why it ended.
 pub(super) type AuditMessage = Result<pb::AuditResponse, Status>;
@@ -26,20 +28,22 @@ pub(super) fn start(
 ) -> Result<mpsc::Receiver<AuditMessage>, Status> {
     let permit =
         permits.clone().try_acquire_owned().map_err(|_| status::status(Reason::AuditUnderWay, ""))?;
-    let run = Arc::new(AuditProgress::default());
+    let audit_progress = Arc::new(AuditProgress::default());
     let state = shared.state.clone();
     let node = shared.pool.node();
     let mut task = tokio::task::spawn_blocking({
-        let run = run.clone();
+        let audit_progress = audit_progress.clone();
         move || {
-            let result = audit::audit(&state, node, &run);
-            // The next audit may start only now, because this one has used much memory until here.
+            let result = audit::audit(&state, node, &audit_progress);
+            // The next audit may start only now, because this one has held much memory until here.
             drop(permit);
             result
         }
     });
-    let (sender, messages) = mpsc::channel(4);
-    let (shared, stopping) = (shared.clone(), shared.stopping.clone());
+
+    let (sender, messages) = mpsc::channel(QUEUED_MESSAGES);
+    let shared = shared.clone();
+    let stopping = shared.stopping.clone();
     tokio::spawn(async move {
         let stop = crate::shared::until_stop(stopping.clone());
         tokio::pin!(stop);
@@ -47,20 +51,21 @@ pub(super) fn start(
             tokio::select! {
                 result = &mut task => break result,
                 () = &mut stop => {
-                    run.stop();
+                    audit_progress.stop();
                     break task.await;
                 }
                 () = sender.closed() => {
-                    run.stop();
+                    audit_progress.stop();
                     break task.await;
                 }
                 () = tokio::time::sleep(PROGRESS_INTERVAL) => {
-                    let progress = pb::AuditProgress { records_read: run.records_read() };
+                    let progress = pb::AuditProgress { records_read: audit_progress.records_read() };
                     // A slow client misses some of the progress reports.
                     sender.try_send(Ok(response(Kind::Progress(progress)))).ok();
                 }
             }
         };
+
         if let Ok(Ok(report)) = &result {
             let findings = report.findings.len() as u64 + report.more_findings;
             shared.audit_findings.store(findings, Ordering::Relaxed);

@@ -1,5 +1,7 @@
-//! Decides for whom a client may send transactions, and which records it may see. Forbidden and
-//! missing records get the same answer.
+//! Authorization of callers and records: for whom a client may send transactions, and which records it may
+//! read. Forbidden and missing records get the same answer, so that nobody learns that a record exists.
+//!
+//! The permissions for methods are in `crate::trust::identity`, and are checked before a call arrives here.
 
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
@@ -47,9 +49,8 @@ impl Parties {
 impl Viewer {
     pub(super) fn of<T>(request: &Request<T>) -> Result<Viewer, Status> {
         let identity = Identity::of(request.extensions())?;
-        let person =
-            request.metadata().get(PERSON_METADATA).map(|message| message.to_str().unwrap_or_default());
-        let person = person.map(|message| wire::person_from_proto(PERSON_METADATA, message)).transpose()?;
+        let person = request.metadata().get(PERSON_METADATA).map(|value| value.to_str().unwrap_or_default());
+        let person = person.map(|value| wire::person_from_proto(PERSON_METADATA, value)).transpose()?;
         Ok(Viewer { identity, person })
     }
 
@@ -57,14 +58,17 @@ impl Viewer {
         &self.identity
     }
 
-    /// Notes for the trail whose records the viewer reads. The app only shows persons their own ones.
+    /// Buffers an entry for the audit trail that says whose records the viewer reads. The app needs none,
+    /// because it shows persons only their own records.
     pub(super) fn note_access(&self, shared: &Shared, subject: &str) {
-        if let Some(log) = shared.admin_log.get().filter(|_| !self.identity.is_app()) {
+        if let Some(log) = shared.admin_log.get()
+            && !self.identity.is_app()
+        {
             log.note_access(&self.identity.with_serial(), subject);
         }
     }
 
-    /// Writes a look into the trail at once. The ledger must not be locked.
+    /// Writes an access to the audit trail at once. The ledger must not be locked.
     pub(super) fn record_access(&self, shared: &Shared, subject: &str) {
         self.note_access(shared, subject);
         if let Some(log) = shared.admin_log.get() {
@@ -91,11 +95,13 @@ impl Viewer {
     /// True if the viewer may read what concerns a caller. The app reads for the person for whom it asks, and
     /// otherwise for all persons.
     pub(super) fn reads_for(&self, state: &State, caller: &Caller) -> bool {
-        self.identity.reads_everything()
-            || match caller {
-                Caller::Person(person) => self.is_app_for(state, *person),
-                _ => self.speaks_for(state, caller),
-            }
+        if self.identity.reads_everything() {
+            return true;
+        }
+        match caller {
+            Caller::Person(person) => self.is_app_for(state, *person),
+            _ => self.speaks_for(state, caller),
+        }
     }
 
     /// True for the app, unless it asks for somebody else.
@@ -111,28 +117,30 @@ impl Viewer {
 
     /// True if the viewer speaks for one of these parties.
     pub(super) fn is_party(&self, state: &State, parties: &Parties) -> bool {
-        let speaks = |caller| self.speaks_for(state, &caller);
-        let is_named_party = |id| {
-            state
-                .find_person(id)
-                .is_some_and(|person| parties.persons.iter().any(|party| state.owner(*party) == person))
-        };
-        self.identity.reads_everything()
-            || self.person.is_some_and(|person| is_named_party(person) && speaks(Caller::Person(person)))
-            || parties
-                .institutions
-                .iter()
-                .flat_map(|code| state.succession(*code))
-                .any(|heir| speaks(Caller::Institution(heir)))
-            || parties
-                .areas
-                .iter()
-                .flat_map(|area| [*area, state.effective_area(*area)])
-                .any(|area| speaks(Caller::Agency(area)))
-            || parties
-                .persons
-                .iter()
-                .any(|person| areas_of(state, *person).into_iter().any(|area| speaks(Caller::Agency(area))))
+        if self.identity.reads_everything() {
+            return true;
+        }
+        let speaks_for = |caller| self.speaks_for(state, &caller);
+
+        // The app speaks for the person on whose behalf it asks.
+        if let Some(id) = self.person
+            && let Some(person) = state.find_person(id)
+            && parties.persons().any(|party| state.owner(party) == person)
+            && speaks_for(Caller::Person(id))
+        {
+            return true;
+        }
+
+        // A successor reads the records of the institution that it has replaced.
+        let mut institutions = parties.institutions.iter().flat_map(|code| state.succession(*code));
+        if institutions.any(|institution| speaks_for(Caller::Institution(institution))) {
+            return true;
+        }
+
+        // An agency reads the records of its area, of areas that were merged into it, and of its persons.
+        let named_areas = parties.areas.iter().flat_map(|area| [*area, state.effective_area(*area)]);
+        let persons_areas = parties.persons().flat_map(|person| areas_of(state, person));
+        named_areas.chain(persons_areas).any(|area| speaks_for(Caller::Agency(area)))
     }
 
     /// Refuses a list of payments between provinces, unless it is limited to the viewer's own province.
@@ -175,7 +183,7 @@ pub(super) async fn authorize_callers<'a>(
     // The state is only read if the register is needed.
     let area = |caller: &Caller| area_of(&*shared.state.reader().ok()?, caller);
     let speaks = |caller: &Caller| identity.speaks_for(caller, || area(caller));
-    // The institution may have been registered a moment ago, and this node may be behind.
+    // The institution may have been registered a moment ago, and this node may lag.
     let may_be_stale = |caller: &Caller| matches!(caller, Caller::Institution(_)) && !speaks(caller);
     if identity.is_agency() && callers.clone().any(may_be_stale) {
         shared.wait_until_fresh(None).await?;
@@ -238,7 +246,7 @@ impl Visible for OfferNo {
 }
 
 impl Visible for ApplicationNo {
-    /// An application is between the donor and the province. Its answer may tell of the donor's balance.
+    /// An application is between the donor and the province. Its answer may reveal the donor's balance.
     fn parties(self, state: &State) -> Option<Parties> {
         state.relations[state.applications[self].relation].donor.parties(state)
     }

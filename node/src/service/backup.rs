@@ -1,4 +1,4 @@
-//! Sends backups to operators: the ledger as a file, and the log entries behind it.
+//! Sends backups to operators: the ledger as a file, and the log entries after it.
 
 use super::{check_free_space, fault_status, task_status};
 use crate::listener::{Budget, Origin, Permit};
@@ -18,15 +18,15 @@ use std::time::Duration;
 use tokio::time::timeout;
 use tonic::Status;
 
-/// The interval of messages while the snapshot is still being written.
+/// The interval of empty keep-alive messages while the snapshot is still being written.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
-/// The most bytes of log entries in one response, except for the last entry.
+/// A response takes no further log entry once it has this size.
 const PAGE_BYTES: usize = 1 << 20;
-/// The most backups at the same time: one per connection, and two per address. Each one keeps a
+/// The maximum number of concurrent backups: one per connection, and two per address. Each one keeps a
 /// file on disk until it has been sent.
 pub(super) const MAX_CONCURRENT_BACKUPS: usize = 4;
 
-/// A backup that is being sent. The next piece is read when the client has taken the last one.
+/// A backup that is being sent. The next chunk is read when the client has taken the last one.
 enum BackupProgress {
     Opening(BoxFuture<'static, Result<(Box<BackupStream>, Permit), Status>>),
     Open(Box<BackupStream>, Permit),
@@ -44,7 +44,7 @@ pub(super) fn stream_backup(
     let permit = permit.ok_or_else(|| status::status(Reason::Overloaded, "other backups are being taken"))?;
     let state = shared.state.clone();
     let node = shared.pool.node();
-    // The work continues even if its client has gone, so it keeps the share of the budget.
+    // The work continues even if its client has gone, so it holds the permit.
     let open = move || write_backup(&state, since, cluster, node).map(|backup| (Box::new(backup), permit));
     let progress =
         BackupProgress::Opening(async { platform::blocking(open).await.map_err(task_status)? }.boxed());
@@ -73,13 +73,10 @@ fn write_backup(
     static WRITE_LOCK: Mutex<()> = Mutex::new(());
     let _guard = WRITE_LOCK.lock();
     let snapshot = state.build_snapshot().map_err(fault_status)?;
-    check_free_space(
-        &snapshot.path,
-        state
-            .suspect_on_corruption(BackupStream::disk_bytes_needed(&snapshot, since))
-            .map_err(fault_status)?,
-        0,
-    )?;
+    let needed_bytes = state
+        .suspect_on_corruption(BackupStream::disk_bytes_needed(&snapshot, since))
+        .map_err(fault_status)?;
+    check_free_space(&snapshot.path, needed_bytes, 0)?;
     state
         .suspect_on_corruption(BackupStream::open(&snapshot, since, cluster, node, clock::now()))
         .map_err(fault_status)
@@ -141,9 +138,11 @@ async fn read_log_page(
     Ok((response, page.next.max(from + 1)))
 }
 
+/// Returns the cluster's id, or an error if no cluster was formed yet.
 fn require_cluster(shared: &Shared) -> Result<String, Status> {
-    match shared.cluster_text() {
-        cluster if cluster.is_empty() => Err(status::status(Reason::NotFormed, "")),
-        cluster => Ok(cluster),
+    let cluster = shared.cluster_text();
+    if cluster.is_empty() {
+        return Err(status::status(Reason::NotFormed, ""));
     }
+    Ok(cluster)
 }

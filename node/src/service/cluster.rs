@@ -12,7 +12,7 @@ use crate::listener::{Budget, Origin};
 use crate::read::Freshness;
 use crate::shared::Shared;
 use crate::tasks::survey;
-use crate::trust::identity::Identity;
+use crate::trust::identity::{Identity, province_code};
 use futures::StreamExt;
 use futures::TryStreamExt;
 use futures::stream::BoxStream;
@@ -33,8 +33,10 @@ use tonic::{Request, Response, Status};
 /// Provinces whose in-province scope has all eight kinds of relatives, as published by November 2024.
 const WIDE_KINSHIP_PROVINCES: [u8; 23] =
     [12, 13, 14, 21, 22, 23, 32, 33, 36, 37, 41, 42, 43, 45, 46, 51, 52, 53, 54, 61, 62, 64, 65];
-/// The longest time until a new cluster has its first leader.
+/// The timeout for the election of a new cluster's first leader.
 const FORM_TIMEOUT: Duration = Duration::from_secs(30);
+/// The timeout for writing a snapshot that an operator has requested.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The gRPC service `gongji.v1.Cluster`.
@@ -42,7 +44,7 @@ pub struct ClusterService {
     pub(super) shared: Arc<Shared>,
     /// Has one permit, for one audit at a time.
     audit_permits: Arc<Semaphore>,
-    /// Limits the backups at the same time.
+    /// Limits the concurrent backups.
     backups: Budget,
 }
 
@@ -62,6 +64,7 @@ impl ClusterService {
         }
         // A new ledger begins with the newest rules.
         calls.push(Call::ActivateRules(ActivateRules { level: ActivateRules::KNOWN }));
+
         let now = self.shared.consensus.now().await;
         let transactions = calls.into_iter().map(|call| unsigned_transaction(now, Caller::National, call));
         let answers = self.shared.proposer.submit(transactions.collect::<Vec<_>>()).await;
@@ -97,22 +100,23 @@ impl ClusterService {
 #[tonic::async_trait]
 impl pb::cluster_server::Cluster for ClusterService {
     async fn init(&self, request: Request<pb::InitRequest>) -> Reply<pb::InitResponse> {
-        let asked = request.into_inner();
+        let request = request.into_inner();
         let node = self.shared.pool.node();
-        let mut voters = members_from_proto("voters", &asked.voters)?;
+        let mut voters = members_from_proto("voters", &request.voters)?;
         if !voters.contains_key(&node) {
             let message = format!("this is node {node}: it must be one of the voters, or ask one of them");
             return Err(status::bad_field("voters", &message));
         }
-        let policy = match &asked.policy {
+        let policy = match &request.policy {
             Some(policy) => wire::policy_from_proto("policy", policy)?,
             None => Policy::default(),
         };
         if self.has_genesis()? {
             return Err(status::status(Reason::AlreadyFormed, "this node is part of a cluster already"));
         }
+
         // An `init` that was interrupted continues with the same cluster.
-        let cluster = match (self.shared.pool.cluster(), asked.cluster.as_str()) {
+        let cluster = match (self.shared.pool.cluster(), request.cluster.as_str()) {
             (Some(known), _) => known,
             (None, "") => uuid::Uuid::now_v7().into_bytes(),
             (None, message) => wire::cluster_from_proto("cluster", message)?,
@@ -125,6 +129,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         for (node, member) in &voters {
             self.join_peer(*node, member).await?;
         }
+
         tracing::info!(cluster = wire::cluster_to_proto(cluster), voters = voters.len(), "forming a cluster");
         if self.shared.consensus.status().members.is_empty() {
             let formed = self.shared.consensus.initialize(voters).await;
@@ -184,7 +189,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         };
         let timed_out = |_| Status::deadline_exceeded("the snapshot is still being written");
         let Snapshot { applied, bytes, .. } =
-            tokio::time::timeout(FORM_TIMEOUT, written).await.map_err(timed_out)??;
+            tokio::time::timeout(SNAPSHOT_TIMEOUT, written).await.map_err(timed_out)??;
         Ok(Response::new(pb::SnapshotResponse {
             index: applied.index(),
             bytes,
@@ -249,7 +254,8 @@ impl pb::cluster_server::Cluster for ClusterService {
     }
 
     async fn server_info(&self, request: Request<pb::ServerInfoRequest>) -> Reply<pb::ServerInfoResponse> {
-        /// The most names of a certificate that are told. A gateway has one for each of its institutions.
+        /// The maximum number of a certificate's names in the response. A gateway has one for each of its
+        /// institutions.
         const MAX_NAMES: usize = 100;
         let identity = Identity::of(request.extensions())?;
         let mut names: Vec<_> = identity.names().unwrap_or_default().iter().collect();
@@ -260,7 +266,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         Ok(Response::new(pb::ServerInfoResponse {
             version: env!("CARGO_PKG_VERSION").into(),
             node,
-            province: (node / 1_000_000).to_string(),
+            province: province_code(node).to_string(),
             cluster: self.shared.cluster_text(),
             batch_max: crate::propose::BATCH_MAX as u32,
             message_bytes_max: super::MAX_API_MESSAGE_BYTES as u64,

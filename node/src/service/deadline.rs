@@ -18,7 +18,7 @@ use tonic::body::Body;
 use tonic::codegen::{Service, http};
 use tonic::server::NamedService;
 
-/// The longest time by which a call ends before its deadline. Otherwise, the timer of tonic or of
+/// A call ends up to this long before its deadline. Otherwise, the timer of tonic or of
 /// the client could end it first.
 const MAX_MARGIN: Duration = Duration::from_millis(5);
 /// Read-only methods. Their callers lose nothing with a late response.
@@ -54,9 +54,11 @@ where
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         let timeout =
             request.headers().get("grpc-timeout").and_then(|text| parse_timeout(text.to_str().ok()?));
-        // A time that the clock cannot represent is no deadline.
-        let deadline =
-            timeout.and_then(|time| Instant::now().checked_add(time - (time / 10).min(MAX_MARGIN)));
+        let deadline = timeout.and_then(|timeout| {
+            let margin = (timeout / 10).min(MAX_MARGIN);
+            // A timeout that the clock cannot represent is no deadline.
+            Instant::now().checked_add(timeout - margin)
+        });
         let is_read_only = READ_ONLY_METHODS.iter().any(|path| request.uri().path().starts_with(path));
         let reason = if is_read_only { Reason::AnswerLate } else { Reason::OutcomeUnknown };
         let call = self.0.call(request);
@@ -78,9 +80,13 @@ fn deadline_status(reason: Reason) -> Status {
 
 /// Parses a gRPC timeout: "300m" stands for 300 milliseconds.
 fn parse_timeout(text: &str) -> Option<Duration> {
-    let unit = text.len().checked_sub(1).filter(|digits| (1..=8).contains(digits))?;
-    let (number, unit) = text.split_at_checked(unit)?;
-    let number: u64 = number.parse().ok().filter(|_| number.bytes().all(|digit| digit.is_ascii_digit()))?;
+    // The protocol allows one to eight digits, followed by the unit.
+    let digits = text.len().checked_sub(1)?;
+    let (number, unit) = text.split_at_checked(digits)?;
+    if !(1..=8).contains(&digits) || !number.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let number: u64 = number.parse().ok()?;
     match unit {
         "H" => Some(Duration::from_secs(number * 3_600)),
         "M" => Some(Duration::from_secs(number * 60)),
@@ -94,7 +100,7 @@ fn parse_timeout(text: &str) -> Option<Duration> {
 
 /// Ends the body of a response at the deadline.
 fn body_with_deadline(deadline: Instant, reason: Reason, body: Body) -> Body {
-    // Then the call has failed, with a status in the headers.
+    // An empty body means that the call has failed, with a status in the headers.
     if body.is_end_stream() {
         return body;
     }

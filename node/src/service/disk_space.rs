@@ -5,7 +5,8 @@ use proto::v1::Reason;
 use std::path::Path;
 use tonic::Status;
 
-/// Checks that a snapshot leaves half of the free space, because the new state needs some, too.
+/// Checks that a snapshot leaves half of the free space, because the new state needs some, too. `received` of
+/// its `total` bytes are on disk already.
 pub(super) fn check_free_space(path: &Path, total: u64, received: u64) -> Result<(), Status> {
     let folder = path.parent().unwrap_or(path);
     let disk = rustix::fs::statvfs(folder)

@@ -1,7 +1,7 @@
 //! Sends each event to everybody whom it concerns, whoever caused it (rule 5g.7).
 //!
-//! The ledger says whom an event concerns. Here it is decided if the reader is among them, and everything is left out
-//! that a query would hide from this reader.
+//! The ledger says whom an event concerns. This module checks if the viewer is among them, and redacts
+//! everything that a query would hide from that viewer.
 
 use super::authorization::Viewer;
 use super::fault_status;
@@ -17,9 +17,12 @@ use state::{JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use tonic::{Request, Status};
 
-/// The most bytes of the events in one message.
+/// The maximum size of the events in one message.
 const MAX_MESSAGE_BYTES: usize = 1_000_000;
-/// The transactions that are looked at in one step. No entry is applied meanwhile, and their records may be on disk.
+/// The bytes that protobuf adds to each event, for its tag and its length.
+const EVENT_OVERHEAD_BYTES: usize = 4;
+/// The transactions that are visited under one read lock of the state. No entry is applied meanwhile, and
+/// their records may have to be read from disk.
 const TRANSACTIONS_PER_LOCK: usize = 64;
 
 /// Sends the events from an index on to a client.
@@ -30,11 +33,13 @@ pub(super) fn feed(
     let origin = Origin::of(request.extensions());
     let viewer = Viewer::of(request)?;
     viewer.record_access(shared, "the feed");
-    subscription::open(shared, origin, request.get_ref().from_index, FeedEncoder(viewer))
+    subscription::open(shared, origin, request.get_ref().from_index, FeedEncoder { viewer })
 }
 
-/// The feed of one reader.
-struct FeedEncoder(Viewer);
+/// Encodes the feed of one viewer.
+struct FeedEncoder {
+    viewer: Viewer,
+}
 
 impl StreamEncoder for FeedEncoder {
     type Message = pb::FeedResponse;
@@ -49,7 +54,7 @@ impl StreamEncoder for FeedEncoder {
         let mut events = Vec::new();
         for record in &page.entries {
             for_each_decision(state, record, |ledger, decision| {
-                events.extend(decision.visible_events(ledger, &self.0)?.events);
+                events.extend(decision.visible_events(ledger, &self.viewer)?.events);
                 Ok(())
             })?;
         }
@@ -57,7 +62,7 @@ impl StreamEncoder for FeedEncoder {
     }
 }
 
-/// Divides the events before `next` into messages of at most so many bytes.
+/// Splits the events before `next` into messages of at most `max_bytes`.
 fn split_into_messages(
     events: Vec<pb::FeedEvent>,
     committed: u64,
@@ -68,9 +73,10 @@ fn split_into_messages(
     let mut pending = Vec::<pb::FeedEvent>::new();
     let mut bytes = 0;
     for event in events {
-        // Each event has a tag and a length, too.
-        let length = event.encoded_len() + 4;
-        if let Some(last) = pending.last().filter(|_| bytes + length > max_bytes) {
+        let length = event.encoded_len() + EVENT_OVERHEAD_BYTES;
+        if let Some(last) = pending.last()
+            && bytes + length > max_bytes
+        {
             let next = event.index;
             let more = last.index == event.index;
             messages.push(pb::FeedResponse { events: std::mem::take(&mut pending), next, committed, more });
@@ -107,16 +113,16 @@ pub(super) fn for_each_decision(
     Ok(())
 }
 
-/// The part of a decision that a reader may know.
+/// The part of a decision that a viewer may know.
 #[derive(Default)]
 pub(super) struct VisibleEvents {
     pub events: Vec<pb::FeedEvent>,
-    /// True if the reader may know who asked for what, and not only the consequences.
+    /// True if the viewer may know the caller and the transaction, and not only the consequences.
     pub shows_cause: bool,
 }
 
 impl Decision<'_> {
-    /// The events that concern a reader. A refusal has none.
+    /// Returns the events that concern a viewer. A refusal has none.
     pub(super) fn visible_events(
         &self,
         state: &::ledger::State,
@@ -125,29 +131,31 @@ impl Decision<'_> {
         let Outcome::Done(events) = &self.answer.outcome else { return Ok(VisibleEvents::default()) };
         let position = self.answer.position;
         let caller = self.transaction.caller;
-        let occasion = EventContext { position, at: self.at, caller };
-        let audiences = feed::concerned(state, occasion, events);
+        let context = EventContext { position, at: self.at, caller };
+        let audiences = feed::concerned(state, context, events);
         let audiences = audiences
             .ok_or_else(|| Status::data_loss(format!("decision {position} names an unknown record")))?;
+
         let visibility = Visibility { state, viewer };
         let shows_cause = caller == Caller::Node
             || viewer.may_watch(state, &caller)
             || audiences.get(feed::main_event(events)).is_some_and(|main| visibility.receives(main));
-        let visible = events
-            .iter()
-            .zip(&audiences)
-            .enumerate()
-            .filter(|(_, (_, concerned))| visibility.receives(concerned));
-        let events = visible.map(|(number, (event, concerned))| {
-            let mut event = wire::feed_event_to_proto(&occasion, number, event, concerned);
+
+        let mut visible = Vec::new();
+        for (number, (event, concerned)) in events.iter().zip(&audiences).enumerate() {
+            if !visibility.receives(concerned) {
+                continue;
+            }
+            let mut event = wire::feed_event_to_proto(&context, number, event, concerned);
             event.caller = shows_cause.then(|| wire::caller_to_proto(caller));
-            visibility.redact(event, concerned)
-        });
-        Ok(VisibleEvents { events: events.collect(), shows_cause })
+            visible.push(visibility.redact(event, concerned));
+        }
+        Ok(VisibleEvents { events: visible, shows_cause })
     }
 }
 
-/// The rights of a reader, by the areas that persons had at the moment of an event.
+/// Decides what a viewer may see of an event. It uses the areas that the persons had at the time of the
+/// event.
 struct Visibility<'a> {
     state: &'a ::ledger::State,
     viewer: &'a Viewer,
@@ -158,7 +166,7 @@ impl Visibility<'_> {
         self.viewer.reads_for(self.state, &caller)
     }
 
-    /// True if the reader may see the person's own record, with the account.
+    /// True if the viewer may see the person's own record, with the account.
     fn sees_party(&self, party: &FeedParty) -> bool {
         self.viewer.is_app_for(self.state, party.person)
             || self.reads_for(Caller::Agency(party.areas.insurance))
@@ -170,10 +178,10 @@ impl Visibility<'_> {
             .institution
             .iter()
             .flat_map(|code| self.state.succession(*code))
-            .any(|heir| self.reads_for(Caller::Institution(heir)))
+            .any(|successor| self.reads_for(Caller::Institution(successor)))
     }
 
-    /// True if an event concerns the reader.
+    /// True if an event concerns the viewer.
     fn receives(&self, concerned: &Concerned) -> bool {
         let identity = self.viewer.identity();
         identity.reads_everything()
@@ -183,17 +191,20 @@ impl Visibility<'_> {
             || self.reads_for_institution(concerned)
     }
 
-    /// Adds the parties and the postings that the reader may know, and removes the balances of others.
+    /// Adds the parties and the postings that the viewer may know, and removes the balances of others.
     fn redact(&self, mut event: pb::FeedEvent, concerned: &Concerned) -> pb::FeedEvent {
-        let seen: Vec<bool> = concerned.parties.iter().map(|party| self.sees_party(party)).collect();
-        let parties = || concerned.parties.iter().zip(seen.iter().copied());
-        event.parties = parties().map(|(party, is_seen)| wire::party_to_proto(party, is_seen)).collect();
+        let visible_parties: Vec<bool> =
+            concerned.parties.iter().map(|party| self.sees_party(party)).collect();
+        let parties = || concerned.parties.iter().zip(visible_parties.iter().copied());
+        event.parties =
+            parties().map(|(party, is_visible)| wire::party_to_proto(party, is_visible)).collect();
         let postings = concerned.postings.iter().filter(|posting| {
             self.reads_for(Caller::Agency(posting.area))
-                || parties().any(|(party, is_seen)| is_seen && party.person == posting.person)
+                || parties().any(|(party, is_visible)| is_visible && party.person == posting.person)
         });
         event.postings = postings.map(wire::posting_to_proto).collect();
-        let sees = |role| parties().any(|(party, is_seen)| is_seen && party.role == role);
+
+        let sees = |role| parties().any(|(party, is_visible)| is_visible && party.role == role);
         match event.event.as_mut().and_then(|event| event.kind.as_mut()) {
             Some(
                 Kind::QuotaSet(pb::QuotaSet { available, .. })
@@ -201,14 +212,18 @@ impl Visibility<'_> {
                 | Kind::QuotaImported(pb::QuotaImported { available, .. })
                 | Kind::OfferMade(pb::OfferMade { available, .. }),
             ) if !sees(PartyRole::Donor) => available.clear(),
-            // The rest of a quota is for its two parties. The institution has it in its receipt.
+            // The unused rest of a quota is shown to its two parties, and to the institution, which has it in
+            // its result anyway.
             Some(
                 Kind::Settled(pb::Settled { legs, .. })
                 | Kind::SpendAuthorised(pb::SpendAuthorised { legs, .. }),
             ) if !sees(PartyRole::Beneficiary) && !self.reads_for_institution(concerned) => {
                 let donors = parties().filter(|(party, _)| party.role == PartyRole::Donor);
-                let hidden = legs.iter_mut().zip(donors).filter(|(_, (_, is_seen))| !is_seen);
-                hidden.for_each(|(leg, _)| leg.unused.clear());
+                for (leg, (_, is_visible)) in legs.iter_mut().zip(donors) {
+                    if !is_visible {
+                        leg.unused.clear();
+                    }
+                }
             }
             _ => {}
         }

@@ -14,7 +14,8 @@ use proto::{status, v1 as pb};
 use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming};
 
-/// The most messages of one submit stream that are processed at the same time.
+/// The maximum number of messages in flight on one submit stream. Beyond that, the stream is not read, so its
+/// client gets backpressure.
 const MAX_IN_FLIGHT_PER_STREAM: usize = 16;
 
 /// The gRPC service `gongji.v1.Ledger`.
@@ -50,8 +51,8 @@ impl ledger_server::Ledger for LedgerService {
         request: Request<Streaming<EncodedStreamBatch>>,
     ) -> Reply<Self::SubmitStreamStream> {
         let submitter = Submitter::of(&self.shared, &request)?;
-        // Clients keep their streams open for ever. When the node stops or was removed, it takes no more messages,
-        // and the clients move on to another node.
+        // Clients keep their streams open for ever. When the node stops or was removed, it takes no more
+        // messages, and the clients move on to another node.
         let stop = crate::shared::until_closed(self.shared.clone());
         let replies = request.into_inner().take_until(stop).map(move |message| {
             let submitter = submitter.clone();
@@ -66,17 +67,18 @@ impl ledger_server::Ledger for LedgerService {
 
     async fn get_receipt(&self, request: Request<pb::GetReceiptRequest>) -> Reply<pb::GetReceiptResponse> {
         let identity = Identity::of(request.extensions())?;
-        let asked = request.into_inner();
-        let request = wire::request_id_from_proto("request_id", &asked.request_id)?;
-        let caller = wire::caller_from_proto(asked.caller.as_ref())?;
+        let request = request.into_inner();
+        let request_id = wire::request_id_from_proto("request_id", &request.request_id)?;
+        let caller = wire::caller_from_proto(request.caller.as_ref())?;
         if !identity.reads_everything() {
             authorize_caller(&self.shared, &identity, &caller).await?;
         }
-        self.shared.wait_until_fresh(asked.consistency.as_ref()).await?;
+
+        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let reader = self.shared.reader()?;
-        // An empty result is valid, too. The header tells at which index nothing was found.
-        let record = reader.requests.get((request, caller));
-        let result = record.map(|record| wire::answer_to_proto(request, &record.first().into()));
+        // An empty result is valid, too. The header says at which index nothing was found.
+        let record = reader.requests.get((request_id, caller));
+        let result = record.map(|record| wire::answer_to_proto(request_id, &record.first().into()));
         Ok(Response::new(pb::GetReceiptResponse { result, header: Some(self.shared.reply_header(&reader)) }))
     }
 

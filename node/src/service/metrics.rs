@@ -1,12 +1,13 @@
 //! The node's metrics, as text in the format OpenMetrics.
 //!
 //! They name no person and no institution, and show no money. So they are open to everybody who can
-//! reach the port. Almost all of them are read when somebody asks.
+//! reach the port. Almost all of them are computed at each scrape.
 
 use crate::health::last_survey::Survey;
 use crate::raft::consensus::Role;
 use crate::shared::Shared;
 use crate::tasks::survey;
+use crate::trust::identity::province_code;
 use ledger::Refusal;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::{ConstCounter, Counter};
@@ -20,7 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::UNIX_EPOCH;
 
-/// Digests are shown at multiples of this log index, so that the same ones meet.
+/// Digests are shown at multiples of this log index, so that monitoring can compare those of different nodes.
 const DIGEST_INTERVAL: u64 = 1_000;
 
 /// Collects the metrics of one request.
@@ -57,7 +58,7 @@ pub(crate) async fn render(shared: &Arc<Shared>) -> String {
     let node = shared.pool.node();
     let labels = [
         ("node", node.to_string()),
-        ("province", (node / 1_000_000).to_string()),
+        ("province", province_code(node).to_string()),
         ("cluster", shared.cluster_text()),
     ];
     metrics.0.register("build", "The program", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
@@ -77,7 +78,7 @@ pub(crate) async fn render(shared: &Arc<Shared>) -> String {
 
 fn add_fitness(metrics: &mut Metrics, verdict: Fitness) {
     let verdicts = (1..).map_while(|number| Fitness::try_from(number).ok());
-    // Only the leader knows who is left behind.
+    // Only the leader knows which voters lag.
     let reasons =
         verdicts.filter(|reason| !matches!(reason, Fitness::Fit | Fitness::LeftBehind)).map(|reason| {
             (reason.as_str_name().trim_start_matches("FITNESS_").to_lowercase(), (reason == verdict).into())
@@ -122,6 +123,7 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
     metrics.0.register("apply_duration_seconds", help, shared.state.apply_times());
     let help = "The time until a call was answered, or until the answers to a stream began";
     metrics.0.register("rpc_duration_seconds", help, shared.call_times.family());
+
     // Entries that are applied again after a crash were counted before it.
     let total = shared.state.decisions();
     let replayed = shared.replayed.get().unwrap_or(&total);
@@ -139,6 +141,7 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
     let refused = refused.iter();
     let refused = refused.map(|(refusal, count)| (reason(refusal.number()).to_owned(), *count)).collect();
     metrics.counters("refusals", "Refused transactions by reason", "reason", refused);
+
     let waiting = shared.proposer.waiting_bytes() as f64;
     metrics.gauge("proposals_waiting_bytes", "Transactions that wait to be proposed or decided", waiting);
     metrics.gauge("watches", "Open watches", shared.watches.used() as f64);
@@ -155,11 +158,15 @@ fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
     if let Some(free) = survey.disk_free {
         metrics.gauge("disk_free_ratio", "The free part of the disk with the node's data", free);
     }
+
     let index = shared.state.applied().index() / DIGEST_INTERVAL * DIGEST_INTERVAL;
     // A number of 48 bits is exact in monitoring systems, which calculate with floats.
-    let part = |digest: [u8; 32]| digest[..6].iter().fold(0_u64, |part, byte| part << 8 | u64::from(*byte));
-    let digest = shared.state.digest_at(index).map(part);
-    let (index, digest) = digest.map_or((0, 0), |digest| (index, digest));
+    let prefix =
+        |digest: [u8; 32]| digest[..6].iter().fold(0_u64, |prefix, byte| prefix << 8 | u64::from(*byte));
+    let (index, digest) = match shared.state.digest_at(index) {
+        Some(digest) => (index, prefix(digest)),
+        None => (0, 0),
+    };
     metrics.gauge("digest_index", "The log index of gongji_digest_value", index as f64);
     metrics.gauge("digest_value", "A part of the state's digest, the same on all nodes", digest as f64);
 }

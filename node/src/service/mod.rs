@@ -25,6 +25,21 @@
 //! Then it reads through a `Reader`, which no entry can change meanwhile. Records that the client may
 //! not see are reported as missing, so that nobody can find out if they exist.
 //!
+//! # Authorization
+//!
+//! `crate::trust::identity` has the permissions of each certificate for each method. `authorization` decides
+//! for which callers a sender may act, and which records it may read.
+//!
+//! # Overload
+//!
+//! A node that is overloaded refuses work with `Reason::Overloaded`, and does not queue it without bound.
+//! Admission control has three stages:
+//!
+//! 1. `listener` limits connections, open calls and buffered bytes, with a fair share for each client.
+//! 2. `submit` applies the rate limit of institutions, and limits the undecided transactions of each client.
+//! 3. [`crate::propose`] has a bounded queue for each lane. If it is full, `submit` sheds the message and
+//!    tells the client when to retry. The SDK turns that into backpressure on its callers.
+//!
 //! # Errors
 //!
 //! Errors have reasons from the catalogue in `proto/gongji/v1/reason.proto`. The most important
@@ -36,7 +51,10 @@
 //!
 //! * [`ledger`], [`query`], [`cluster`] and [`peer`] have one service each. Start with [`ledger`].
 //! * `cluster/members`, `node_status`, `metrics`, `backup` and `audit` do the work of operators' calls.
-//! * `watch` sends decisions to their callers, and `feed` sends events to their parties. Both `subscription` the journal.
+//! * `watch` sends decisions to their callers, and `feed` sends events to their parties. Each is a
+//!   `subscription` to the journal.
+//! * `peer/serve_snapshot` serves snapshots and their parts to peers. `peer/receive_snapshot` and
+//!   `peer/fetch_parts` are the receiving side.
 //! * `prove` proves decisions with signatures of the other nodes.
 //! * `serve` puts the services behind the two ports. `rest` also answers HTTP requests with them.
 
@@ -55,6 +73,7 @@ pub mod peer;
 mod prove;
 pub mod query;
 pub(crate) mod rest;
+mod revocations;
 pub(crate) mod serve;
 mod submit;
 mod subscription;
@@ -77,14 +96,17 @@ use state::{JournalPage, Reader, State};
 use std::time::Duration;
 use tonic::{Response, Status};
 
-/// The most bytes of one message from a client.
+/// The maximum size of one message from a client.
 pub const MAX_API_MESSAGE_BYTES: usize = 4 << 20;
 
-/// The number of log entries by which messages need signatures before the log does. A message waits for some
-/// entries until it is in the log.
+/// Messages need a seal this many log entries before the log does, because other entries may be appended
+/// while a message waits to be proposed.
 const SEAL_LEAD_ENTRIES: u64 = 10_000;
 
-/// The longest time for finding out if this node is ready.
+/// The rule level from which the log omits the signatures that nobody checks.
+const STRIP_SIGNATURES_LEVEL: u16 = 2;
+
+/// The timeout of a readiness check.
 const READY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The response to a call.
@@ -100,18 +122,20 @@ fn parse_client_transaction(message: &pb::Transaction) -> Result<Transaction, wi
 }
 
 impl Shared {
-    /// Transactions of a message without a seal, as the log gets them. From level 2 on, they have no signature
-    /// there, because nobody checks it and the log keeps it for ever. A request keeps it if its answer is
-    /// remembered with it.
+    /// Prepares the transactions of an unsealed message for the log. Their `signature` field is cleared,
+    /// because nobody checks it and the log would keep it for ever. It stays if the ledger has remembered the
+    /// request's answer with it.
     fn strip_signatures(&self, mut transactions: Vec<Transaction>) -> SealedTransactions {
         if transactions.iter().any(|transaction| !transaction.signature.is_empty())
             // If the state is gone, the node stops and reports the reason elsewhere.
             && let Ok(reader) = self.state.reader()
-            && reader.rule_level() >= 2
+            && reader.rule_level() >= STRIP_SIGNATURES_LEVEL
         {
-            let unneeded =
-                transactions.iter_mut().filter(|transaction| !needs_signature(&reader, transaction));
-            unneeded.for_each(|transaction| transaction.signature.clear());
+            for transaction in &mut transactions {
+                if !needs_signature(&reader, transaction) {
+                    transaction.signature.clear();
+                }
+            }
         }
         transactions.into()
     }
@@ -161,7 +185,7 @@ impl From<ReadError> for Status {
     }
 }
 
-/// Clients do not get the text of a fault, so it is logged.
+/// Converts a fault to a status. Clients do not get the text of a fault, so it is logged.
 fn fault_status(fault: Fault) -> Status {
     tracing::error!(%fault, "a request could not be answered");
     status::status(Reason::NodeUnwell, "")
@@ -187,8 +211,8 @@ impl Shared {
         self.state.reader().map_err(fault_status)
     }
 
-    /// Reads a page of the journal, and converts it, outside of the runtime's threads. Fails if the journal does
-    /// not begin so early.
+    /// Reads a page of the journal, and converts it, outside of the runtime's threads. Fails if the entries
+    /// were compacted away.
     async fn read_journal<T: Send + 'static>(
         &self,
         from: u64,
@@ -208,28 +232,29 @@ impl Shared {
         read.await.map_err(task_status)?
     }
 
-    /// Takes a client's share of the open watches.
+    /// Admits a watch or a feed, unless the client has too many open.
     fn admit_subscription(&self, origin: Origin) -> Result<Permit, Status> {
         let permit = self.watches.try_acquire(origin, 1);
         permit.ok_or_else(|| status::status(Reason::Overloaded, "too many watches are open"))
     }
 
-    /// Returns the check of the senders' signatures, if messages need them now. The entry that begins the
-    /// ledger never does.
+    /// Returns the verifier of seals if messages must be sealed now. The genesis entry needs no seal.
     fn required_seal_check(&self) -> Option<&SealCheck> {
         let expected_index = *self.applied.borrow() + SEAL_LEAD_ENTRIES;
         let seals = self.seals.as_deref().filter(|seals| seals.is_required(expected_index))?;
-        (self.state.applied().time.0 > 0).then_some(seals)
+        let has_genesis = self.state.applied().time.0 > 0;
+        has_genesis.then_some(seals)
     }
 
-    /// True if this node is fit, and can decide transactions and answer every query now, by itself or through the leader.
+    /// True if this node is fit, and can decide transactions and answer every query now, by itself or through
+    /// the leader.
     pub(crate) async fn is_ready(&self) -> bool {
         let is_fresh =
             matches!(tokio::time::timeout(READY_TIMEOUT, self.wait_until_fresh(None)).await, Ok(Ok(())));
         is_fresh && self.fitness() == pb::Fitness::Fit
     }
 
-    /// Waits until this node's state is fresh enough.
+    /// Waits until this node's state has the requested consistency. The default is linearizable.
     async fn wait_until_fresh(&self, consistency: Option<&pb::Consistency>) -> Result<(), Status> {
         Ok(self.reads.wait(freshness(consistency)).await?)
     }

@@ -1,4 +1,4 @@
-//! The status of this node and of the other nodes.
+//! The status of this node and of the whole cluster: roles, replication lag, fitness and digests.
 
 use crate::health::fitness;
 use crate::health::last_survey::Survey;
@@ -7,7 +7,7 @@ use crate::raft::transport::TrafficClass;
 use crate::raft::{Member, NodeId};
 use crate::shared::Shared;
 use crate::tasks::survey;
-use bytes::Bytes;
+use crate::trust::identity::province_code;
 use ledger::rules::ActivateRules;
 use platform::clock;
 use platform::fault::hex;
@@ -18,15 +18,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
-/// The longest time for receiving another node's revocation lists.
-const REVOCATION_LISTS_TIMEOUT: Duration = Duration::from_secs(60);
-/// The most bytes of another node's revocation lists.
-const MAX_REVOCATION_LISTS_BYTES: usize = 8 << 20;
-/// The number of entries that a node may lack without a word about it.
+/// A lag of up to this many entries is not reported.
 const NEGLIGIBLE_LAG_ENTRIES: u64 = 20;
-/// The number of entries that a slow node may lack without a warning.
+/// A node that does not gain on the leader is reported once it lags by more entries.
 const WARNING_LAG_ENTRIES: u64 = 1_000;
-/// The longest time for another node's status.
+/// The timeout for another node's status.
 pub(super) const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Shared {
@@ -40,16 +36,19 @@ impl Shared {
         let applied = self.state.applied();
         let index = applied.index();
         let verdict = self.fitness();
-        let arrival = self.snapshot_progress.describe();
-        let notes = arrival.iter().chain(warnings.iter().map(|(_, text)| text));
-        let notes: Vec<&str> =
-            fitness::reason(verdict).into_iter().chain(notes.map(String::as_str)).collect();
+
+        let transfer = self.snapshot_progress.describe();
+        let mut notes: Vec<&str> = Vec::new();
+        notes.extend(fitness::reason(verdict));
+        notes.extend(transfer.as_deref());
+        notes.extend(warnings.iter().map(|(_, text)| text.as_str()));
         let mut kinds: Vec<i32> = warnings.iter().map(|(kind, _)| (*kind).into()).collect();
         kinds.dedup();
         let scrubbing = self.scrub_status.lock().clone();
+
         pb::NodeStatus {
             node: raft_status.node,
-            province: (raft_status.node / 1_000_000).to_string(),
+            province: province_code(raft_status.node).to_string(),
             member: Some(match raft_status.members.get(&raft_status.node) {
                 Some(member) => member_to_proto(raft_status.node, member),
                 None => pb::Member {
@@ -107,7 +106,7 @@ impl Shared {
         self.status_response(&survey, self.member_statuses(&survey, compared_index).await, compared_index)
     }
 
-    /// Asks all other members at once. Leaves out those without an answer.
+    /// Calls all other members concurrently, and leaves out those without a response.
     pub(crate) async fn call_members<T, F: Future<Output = Option<T>>>(
         self: &Arc<Self>,
         call: impl Fn(Arc<Shared>, NodeId, Member) -> F,
@@ -144,7 +143,7 @@ impl Shared {
             other => {
                 let mut status = pb::NodeStatus {
                     node,
-                    province: (node / 1_000_000).to_string(),
+                    province: province_code(node).to_string(),
                     member: Some(member_to_proto(node, member)),
                     role: pb::Role::Unreachable.into(),
                     voter: self.consensus.status().voters.contains(&node),
@@ -159,7 +158,7 @@ impl Shared {
         }
     }
 
-    /// Asks another node for its status.
+    /// Fetches the status of another node, and records the fitness that it reports.
     pub(crate) async fn fetch_status(
         &self,
         node: NodeId,
@@ -173,7 +172,7 @@ impl Shared {
         response
     }
 
-    /// Asks the node at an address for its status.
+    /// Fetches the status of a node at the address in `member`.
     pub(super) async fn fetch_status_at(
         &self,
         node: NodeId,
@@ -189,48 +188,6 @@ impl Shared {
         Ok(reply.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())
     }
 
-    /// Gets the revocation lists of another node in the background, if their hash is new. Stores
-    /// those that are newer than this node's.
-    pub(crate) fn fetch_revocation_lists(self: &Arc<Self>, node: NodeId, member: &Member, hash: &Bytes) {
-        let Some(certificate) = self.pool.certificate().filter(|ours| ours.should_fetch(node, hash)).cloned()
-        else {
-            return;
-        };
-        let shared = self.clone();
-        let address = self.pool.resolve(node, member).peer;
-        let header = Some(self.pool.header(node, member));
-        platform::spawn(async move {
-            let fetch = async {
-                let dialed = shared.pool.client_at(node, address, TrafficClass::Control);
-                let mut client = dialed
-                    .map_err(|error| error.to_string())?
-                    .max_decoding_message_size(MAX_REVOCATION_LISTS_BYTES);
-                let fetch = client.revocation_lists(pb::RevocationListsRequest { header });
-                let reply = tokio::time::timeout(REVOCATION_LISTS_TIMEOUT, fetch)
-                    .await
-                    .map_err(|elapsed| elapsed.to_string())?;
-                let lists = reply.map_err(|status| status.message().to_owned())?.into_inner().lists;
-                let stored = platform::blocking(move || certificate.store_newer_lists(&lists)).await;
-                stored.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
-            };
-            match fetch.await {
-                Ok(0) => {}
-                Ok(_) => {
-                    if let Some(log) = shared.admin_log.get() {
-                        let what = "give a newer revocation list to this node";
-                        log.record(&format!("node/{node}"), what, "taken");
-                    }
-                }
-                Err(error) => {
-                    tracing::warn!(node, error, "revocation lists cannot be fetched from another node");
-                    if let Some(certificate) = shared.pool.certificate() {
-                        certificate.allow_refetch(node);
-                    }
-                }
-            }
-        });
-    }
-
     pub(super) fn status_response(
         &self,
         survey: &Survey,
@@ -241,8 +198,10 @@ impl Shared {
         measure_lag(&mut nodes);
         let margin = assess_fitness(&mut nodes, &raft_status.voters);
         // This node may not know yet that it, or its leader, was replaced, or who has won the election.
-        let known = (raft_status.leader.unwrap_or(0), raft_status.term);
-        let (leader, term) = current_leader(&nodes).map_or(known, |leader| (leader.node, leader.term));
+        let (leader, term) = match current_leader(&nodes) {
+            Some(leader) => (leader.node, leader.term),
+            None => (raft_status.leader.unwrap_or(0), raft_status.term),
+        };
         let equal = digests_agree(&nodes, compared_index);
         pb::StatusResponse {
             cluster: self.cluster_text(),
@@ -272,8 +231,8 @@ fn member_to_proto(node: NodeId, member: &Member) -> pb::Member {
     pb::Member { node, peer_address: member.peer.clone(), api_address: member.api.clone() }
 }
 
-/// The leader of the highest term that has one, if it answers. One that was replaced may not know it yet. A node that
-/// nobody can call may stay in any term without a leader.
+/// The leader of the highest term that has one, if it answers. A deposed leader may not know it yet. Terms
+/// without a leader do not count, because a node that nobody can reach may stay in any term.
 fn current_leader(nodes: &[pb::NodeStatus]) -> Option<&pb::NodeStatus> {
     let term = nodes.iter().filter(|node| node.leader != 0).map(|node| node.term).max()?;
     nodes.iter().find(|node| node.role() == pb::Role::Leader && node.term == term)
@@ -281,12 +240,13 @@ fn current_leader(nodes: &[pb::NodeStatus]) -> Option<&pb::NodeStatus> {
 
 /// Adds the leader's verdicts to those of the nodes themselves, and counts the voters that may fail.
 fn assess_fitness(nodes: &mut [pb::NodeStatus], voters: &BTreeSet<NodeId>) -> pb::Margin {
-    let (leader, left_behind) =
-        current_leader(nodes).map(|leader| (leader.node, leader.left_behind.clone())).unzip();
-    let left_behind = left_behind.unwrap_or_default();
+    let leader = current_leader(nodes);
+    let left_behind = leader.map(|leader| leader.left_behind.clone()).unwrap_or_default();
+    let leader = leader.map(|leader| leader.node);
+
     let mut verdicts = BTreeMap::new();
     for node in nodes.iter_mut().filter(|node| is_reachable(node)) {
-        // A reason of a later version is a reason, too.
+        // An unknown verdict comes from a later version, and counts as unfit.
         let reported = pb::Fitness::try_from(node.fitness).unwrap_or(pb::Fitness::LeftBehind);
         let verdict = fitness::with_leader_view(reported, left_behind.contains(&node.node));
         if verdict != reported {
@@ -297,14 +257,14 @@ fn assess_fitness(nodes: &mut [pb::NodeStatus], voters: &BTreeSet<NodeId>) -> pb
     fitness::margin(voters, &verdicts, leader)
 }
 
-/// Gives a node a verdict that it has not told itself.
+/// Replaces the fitness that a node has reported, and adds the reason to its notes.
 fn override_fitness(node: &mut pb::NodeStatus, verdict: pb::Fitness) {
     node.set_fitness(verdict);
     let notes = fitness::reason(verdict).into_iter().chain([node.trouble.as_str()]);
     node.trouble = notes.filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ");
 }
 
-/// The highest index that all reachable nodes have applied. Nodes that are far behind do not count,
+/// The highest index that all reachable nodes have applied. Nodes with a large lag do not count,
 /// because the others no longer have their digests of that time.
 fn common_digest_index(nodes: &[pb::NodeStatus]) -> u64 {
     let applied = || nodes.iter().filter(|node| is_reachable(node)).map(|node| node.applied_index);
@@ -312,9 +272,8 @@ fn common_digest_index(nodes: &[pb::NodeStatus]) -> u64 {
     applied().filter(|index| newest - index < DIGEST_HISTORY_LEN as u64 / 2).min().unwrap_or(0)
 }
 
-/// Measures how far each reachable node is behind the leader. The answers are from slightly different
-/// moments, so only applied entries are compared, and the leader is never behind. Without a leader, the
-/// longest log counts.
+/// Measures the replication lag of each reachable node. The responses are from slightly different moments, so
+/// only applied entries are compared, and the leader never lags. Without a leader, the longest log counts.
 fn measure_lag(nodes: &mut [pb::NodeStatus]) {
     let leader = nodes.iter().filter(|node| node.role() == pb::Role::Leader).max_by_key(|node| node.term);
     let longest = nodes.iter().filter(|node| is_reachable(node)).map(|node| node.last_log_index).max();
@@ -330,18 +289,25 @@ fn measure_lag(nodes: &mut [pb::NodeStatus]) {
     }
 }
 
-/// The time until a node that lacks entries has caught up with the leader. Both apply so many in a minute.
+/// Describes when a lagging node will have caught up. `applied` is its rate and `written` the leader's, in
+/// entries per minute.
 fn describe_lag(lag: u64, applied: u64, written: u64) -> Option<String> {
-    let is_negligible = lag <= NEGLIGIBLE_LAG_ENTRIES || lag * 6 <= applied.max(written);
-    match applied.checked_sub(written) {
-        // It lacks the entries of ten seconds at most, was just started, or receives a snapshot.
-        _ if is_negligible || applied == 0 => None,
-        Some(gained @ 1..) => Some(format!("it catches up in {}", describe_duration(lag * 60_000 / gained))),
-        _ if lag <= WARNING_LAG_ENTRIES => None,
-        _ => Some(
-            "it gets log entries more slowly than they are written: give it a faster line or disk".into(),
-        ),
+    let is_within_ten_seconds = lag * 6 <= applied.max(written);
+    if lag <= NEGLIGIBLE_LAG_ENTRIES || is_within_ten_seconds {
+        return None;
     }
+    // The node was just started, or is receiving a snapshot.
+    if applied == 0 {
+        return None;
+    }
+    if applied > written {
+        let remaining_ms = lag * 60_000 / (applied - written);
+        return Some(format!("it catches up in {}", describe_duration(remaining_ms)));
+    }
+    if lag <= WARNING_LAG_ENTRIES {
+        return None;
+    }
+    Some("it gets log entries more slowly than they are written: give it a faster line or disk".into())
 }
 
 /// True if all reachable nodes that have applied this index had the same digest there. None if one of
@@ -349,8 +315,10 @@ fn describe_lag(lag: u64, applied: u64, written: u64) -> Option<String> {
 fn digests_agree(nodes: &[pb::NodeStatus], index: u64) -> Option<bool> {
     let compared = nodes.iter().filter(|node| is_reachable(node) && node.applied_index >= index);
     let digests: Vec<&str> = compared.map(|node| node.digest.as_str()).collect();
-    let known = index > 0 && digests.iter().all(|digest| !digest.is_empty());
-    known.then(|| digests.windows(2).all(|pair| pair[0] == pair[1]))
+    if index == 0 || digests.iter().any(|digest| digest.is_empty()) {
+        return None;
+    }
+    Some(digests.windows(2).all(|pair| pair[0] == pair[1]))
 }
 
 fn is_reachable(node: &pb::NodeStatus) -> bool {

@@ -1,4 +1,11 @@
 //! The service for other nodes: Raft's messages, forwarded transactions, read indexes, digests and snapshots.
+//!
+//! Every message is authenticated first, and its header must name this cluster, node and data directory.
+//! Snapshots are transferred by three modules:
+//!
+//! * `serve_snapshot` serves a snapshot and its parts to a peer.
+//! * `receive_snapshot` receives a snapshot that the leader sends, and installs it.
+//! * `fetch_parts` fetches the parts that this node lacks, from several peers at once.
 
 pub(crate) mod fetch_parts;
 mod receive_snapshot;
@@ -17,17 +24,15 @@ use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use receive_snapshot::receive_path;
-use state::PartId;
+use serve_snapshot::MAX_RESPONSE_BYTES;
+
 use state::batch::SealedTransactions;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tonic::{Request, Response, Status, Streaming};
 
-/// The most names of parts in one message, and the most bytes of parts before the last one.
-const MAX_PART_NAMES: usize = 1 << 14;
-const MAX_PARTS_BYTES: u32 = 4 << 20;
-/// The bytes in a piece of a list of pages.
+/// The size of the chunks in which the list of a snapshot's pages is streamed.
 const PAGE_LIST_CHUNK_BYTES: usize = 64 << 10;
 
 /// The gRPC service `gongji.v1.Peer`.
@@ -42,8 +47,9 @@ impl PeerService {
         PeerService { shared, receiving: Arc::default() }
     }
 
-    /// Checks that a message comes from this cluster, and is meant for this node with this data
-    /// directory. A node without a cluster joins the one whose membership names its directory.
+    /// Checks that a message comes from this cluster, and is meant for this node with this data directory. A
+    /// node without a cluster joins the one whose membership names its directory. Returns the header of the
+    /// response.
     fn check_header(
         &self,
         identity: &Identity,
@@ -57,6 +63,7 @@ impl PeerService {
             let message = format!("this is node {own_id}, not {}", header.to);
             return Err(status::status(Reason::WrongNode, &message));
         }
+
         let unnamed = |_| status::status(Reason::WrongCluster, "the message names no cluster");
         let cluster: [u8; 16] = header.cluster.as_ref().try_into().map_err(unnamed)?;
         let own_cluster = shared.pool.cluster();
@@ -74,8 +81,9 @@ impl PeerService {
             // This must be durable before the node answers anything for that cluster.
             shared.set_cluster(cluster)?;
         }
-        if let Some(promise) =
-            header.promise.as_ref().filter(|promise| !shared.consensus.keeps_promise(promise))
+
+        if let Some(promise) = &header.promise
+            && !shared.consensus.keeps_promise(promise)
         {
             // Any node with a certificate can claim this. So the members are asked before the node stops.
             let from = header.from;
@@ -87,7 +95,7 @@ impl PeerService {
         Ok(shared.pool.reply_header(header.from))
     }
 
-    /// Checks a message in which a node speaks for its clients. Removed nodes may not do so.
+    /// Checks a message that only members may send, such as forwarded transactions or requests for data.
     fn check_member(
         &self,
         identity: &Identity,
@@ -100,10 +108,10 @@ impl PeerService {
         Err(status::status(Reason::MemberUnknown, &format!("node {} is not a member", reply.to)))
     }
 
-    /// Checks a message that relies on this node's memory, or that changes its vote or log.
+    /// Checks a message that reads or changes this node's vote or log.
     ///
-    /// It waits until the members were asked for this node's promises. Under a newer vote, nobody
-    /// could tell any more what the node has forgotten.
+    /// It waits until the members have confirmed that this node has kept its promises (its votes and
+    /// acknowledged entries). After a newer vote, nobody could tell any more what the node has forgotten.
     async fn check_consensus_message(
         &self,
         identity: &Identity,
@@ -115,7 +123,7 @@ impl PeerService {
     }
 }
 
-/// The sender of a request, and the message.
+/// Splits a request into the authenticated sender and the message.
 fn authenticate<T>(request: Request<T>) -> Result<(Identity, T), Status> {
     Ok((Identity::of(request.extensions())?, request.into_inner()))
 }
@@ -123,10 +131,10 @@ fn authenticate<T>(request: Request<T>) -> Result<(Identity, T), Status> {
 #[tonic::async_trait]
 impl pb::peer_server::Peer for PeerService {
     async fn append(&self, request: Request<pb::AppendRequest>) -> Reply<pb::AppendResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_consensus_message(&identity, asked.header.as_ref()).await?);
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_consensus_message(&identity, request.header.as_ref()).await?);
         self.shared.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
-        let body = self.shared.consensus.on_append(&asked.body).await?;
+        let body = self.shared.consensus.on_append(&request.body).await?;
         Ok(Response::new(pb::AppendResponse { header, body: body.into() }))
     }
 
@@ -162,16 +170,16 @@ impl pb::peer_server::Peer for PeerService {
     }
 
     async fn vote(&self, request: Request<pb::VoteRequest>) -> Reply<pb::VoteResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_consensus_message(&identity, asked.header.as_ref()).await?);
-        let body = self.shared.consensus.on_vote(&asked.body, false).await?;
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_consensus_message(&identity, request.header.as_ref()).await?);
+        let body = self.shared.consensus.on_vote(&request.body, false).await?;
         Ok(Response::new(pb::VoteResponse { header, body: body.into() }))
     }
 
     async fn pre_vote(&self, request: Request<pb::PreVoteRequest>) -> Reply<pb::PreVoteResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_consensus_message(&identity, asked.header.as_ref()).await?);
-        let body = self.shared.consensus.on_vote(&asked.body, true).await?;
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_consensus_message(&identity, request.header.as_ref()).await?);
+        let body = self.shared.consensus.on_vote(&request.body, true).await?;
         Ok(Response::new(pb::PreVoteResponse { header, body: body.into() }))
     }
 
@@ -179,9 +187,9 @@ impl pb::peer_server::Peer for PeerService {
         &self,
         request: Request<pb::TransferLeaderRequest>,
     ) -> Reply<pb::TransferLeaderResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_consensus_message(&identity, asked.header.as_ref()).await?);
-        let body = self.shared.consensus.on_transfer_leader(&asked.body).await?;
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_consensus_message(&identity, request.header.as_ref()).await?);
+        let body = self.shared.consensus.on_transfer_leader(&request.body).await?;
         Ok(Response::new(pb::TransferLeaderResponse { header, body: body.into() }))
     }
 
@@ -189,9 +197,9 @@ impl pb::peer_server::Peer for PeerService {
         &self,
         request: Request<pb::SnapshotOffsetRequest>,
     ) -> Reply<pb::SnapshotOffsetResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_header(&identity, asked.header.as_ref())?);
-        let path = receive_path(&self.shared, &asked.snapshot)?;
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_header(&identity, request.header.as_ref())?);
+        let path = receive_path(&self.shared, &request.snapshot)?;
         let offset = std::fs::metadata(path).map_or(0, |metadata| metadata.len());
         Ok(Response::new(pb::SnapshotOffsetResponse { header, offset, collects: true }))
     }
@@ -209,72 +217,51 @@ impl pb::peer_server::Peer for PeerService {
     }
 
     async fn list_parts(&self, request: Request<pb::ListPartsRequest>) -> Reply<pb::ListPartsResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
-        let outgoing = self.shared.pool.transfers.parts().into_iter().find(|(id, _)| *id == asked.snapshot);
-        let (_, parts) = outgoing.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
-        self.shared.pool.transfers.keep_alive(header.as_ref().map_or(0, |header| header.to));
-        let names = platform::blocking(move || parts.names(&asked.from, &asked.until, MAX_PART_NAMES))
-            .await
-            .map_err(task_status)?;
-        let names = self
-            .shared
-            .state
-            .suspect_on_corruption(names)
-            .map_err(|fault| Status::data_loss(fault.to_string()))?;
-        Ok(Response::new(pb::ListPartsResponse { header, parts: codec::encode(&names).into() }))
+        let (identity, request) = authenticate(request)?;
+        let header = self.check_member(&identity, request.header.as_ref())?;
+        let parts = serve_snapshot::list_parts(&self.shared, header.to, request).await?;
+        Ok(Response::new(pb::ListPartsResponse { header: Some(header), parts }))
     }
 
     async fn get_parts(&self, request: Request<pb::GetPartsRequest>) -> Reply<pb::GetPartsResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
-        let mut wanted: Vec<PartId> =
-            codec::decode(&asked.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;
-        wanted.truncate(MAX_PART_NAMES);
-        self.shared.pool.transfers.keep_alive(header.as_ref().map_or(0, |header| header.to));
-        let outgoing: Vec<_> =
-            self.shared.pool.transfers.parts().into_iter().map(|(_, parts)| parts).collect();
-        let state = self.shared.state.clone();
-        let max_bytes = asked.most_bytes.min(MAX_PARTS_BYTES) as usize;
-        let parts = platform::blocking(move || state.parts_for_peer(&wanted, &outgoing, max_bytes))
-            .await
-            .map_err(task_status)?;
-        let parts = parts.into_iter().map(Bytes::from).collect();
+        let (identity, request) = authenticate(request)?;
+        let header = self.check_member(&identity, request.header.as_ref())?;
+        let parts = serve_snapshot::serve_parts(&self.shared, header.to, &request).await?;
         let stored_bytes = self.shared.state.parts_bytes();
-        Ok(Response::new(pb::GetPartsResponse { header, parts, stored_bytes }))
+        Ok(Response::new(pb::GetPartsResponse { header: Some(header), parts, stored_bytes }))
     }
 
     type GetSnapshotStream = BoxStream<'static, Result<pb::GetSnapshotResponse, Status>>;
 
     async fn get_snapshot(&self, request: Request<pb::GetSnapshotRequest>) -> Reply<Self::GetSnapshotStream> {
-        let (identity, asked) = authenticate(request)?;
-        if self.shared.was_removed(self.check_header(&identity, asked.header.as_ref())?.to) {
+        let (identity, request) = authenticate(request)?;
+        let peer = self.check_header(&identity, request.header.as_ref())?.to;
+        if self.shared.was_removed(peer) {
             return Err(status::status(Reason::NodeRemoved, ""));
         }
-        let header = self.check_member(&identity, asked.header.as_ref())?;
-        let list = serve_snapshot::serve_snapshot(&self.shared, header.to, &asked).await?;
-        let chunk =
+        let header = self.check_member(&identity, request.header.as_ref())?;
+        let list = serve_snapshot::serve_snapshot(&self.shared, header.to, &request).await?;
+        let to_response =
             |chunk| Ok(pb::GetSnapshotResponse { header: Some(header.clone()), list: list.slice_ref(chunk) });
-        Ok(Response::new(
-            futures::stream::iter(list.chunks(PAGE_LIST_CHUNK_BYTES).map(chunk).collect::<Vec<_>>()).boxed(),
-        ))
+        let responses: Vec<_> = list.chunks(PAGE_LIST_CHUNK_BYTES).map(to_response).collect();
+        Ok(Response::new(futures::stream::iter(responses).boxed()))
     }
 
     async fn get_records(&self, request: Request<pb::GetRecordsRequest>) -> Reply<pb::GetRecordsResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_member(&identity, request.header.as_ref())?);
         let state = self.shared.state.clone();
-        let max_bytes = asked.most_bytes.min(MAX_PARTS_BYTES) as usize;
-        let records = platform::blocking(move || state.journal_bytes_for_peer(asked.from, max_bytes))
+        let max_bytes = request.most_bytes.min(MAX_RESPONSE_BYTES) as usize;
+        let records = platform::blocking(move || state.journal_bytes_for_peer(request.from, max_bytes))
             .await
             .map_err(task_status)?;
         Ok(Response::new(pb::GetRecordsResponse { header, records: records.map_err(fault_status)?.into() }))
     }
 
     async fn propose(&self, request: Request<pb::ProposeRequest>) -> Reply<pb::ProposeResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
-        let content: SealedTransactions = codec::decode(&asked.transactions)
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_member(&identity, request.header.as_ref())?);
+        let content: SealedTransactions = codec::decode(&request.transactions)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
         if let Some(seals) = self.shared.required_seal_check() {
             // A stolen node must not bring invented transactions into the log.
@@ -285,7 +272,7 @@ impl pb::peer_server::Peer for PeerService {
             self.shared.check_rule_level(&transaction.call)?;
         }
         let mut reply = pb::ProposeResponse { header, ..Default::default() };
-        match self.shared.proposer.submit_forwarded(content, asked.were_short).await {
+        match self.shared.proposer.submit_forwarded(content, request.were_short).await {
             Ok(answers) => reply.answers = codec::encode(&&answers[..]).into(),
             Err(ProposeError::Unknown) => reply.unknown = true,
             Err(ProposeError::NotLeader(leader)) => reply.leader = leader.unwrap_or(0),
@@ -298,8 +285,8 @@ impl pb::peer_server::Peer for PeerService {
     }
 
     async fn read_index(&self, request: Request<pb::ReadIndexRequest>) -> Reply<pb::ReadIndexResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_member(&identity, request.header.as_ref())?);
         let (index, leader) = match self.shared.consensus.read_index().await {
             Ok(index) => (index, 0),
             Err(not_leader) => (0, not_leader.leader.map_or(0, |(node, _)| node)),
@@ -308,15 +295,17 @@ impl pb::peer_server::Peer for PeerService {
     }
 
     async fn node_status(&self, request: Request<pb::NodeStatusRequest>) -> Reply<pb::NodeStatusResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_header(&identity, asked.header.as_ref())?);
-        // Nodes compare digests all the time. The full status would need files each time.
-        let status = match asked.digest_only {
-            true => None,
-            false => Some(self.shared.node_status(&*self.shared.survey(survey::SHORT_TIMEOUT).await)),
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_header(&identity, request.header.as_ref())?);
+        // Nodes compare digests all the time, and the full status would read files each time.
+        let status = if request.digest_only {
+            None
+        } else {
+            let survey = self.shared.survey(survey::SHORT_TIMEOUT).await;
+            Some(self.shared.node_status(&survey))
         };
         let newest = || self.shared.state.applied().index();
-        let digest_index = if asked.digest_index == 0 { newest() } else { asked.digest_index };
+        let digest_index = if request.digest_index == 0 { newest() } else { request.digest_index };
         let digest = self.shared.state.digest_at(digest_index);
         let certificate = self.shared.pool.certificate();
         let (log, membership) = self.shared.consensus.log_and_membership();
@@ -324,8 +313,9 @@ impl pb::peer_server::Peer for PeerService {
             removed: header.as_ref().is_some_and(|header| self.shared.was_removed(header.to)),
             fitness: self.shared.fitness().into(),
             log: Some(log),
-            // Nodes compare digests every two seconds. With 32 members, this would take a quarter of a thin line.
-            membership: if asked.digest_index == 0 { membership.into() } else { Bytes::new() },
+            // Nodes compare digests every two seconds. With 32 members, sending the membership each time
+            // would take a quarter of a slow link's bandwidth.
+            membership: if request.digest_index == 0 { membership.into() } else { Bytes::new() },
             header,
             status,
             digest: digest.map(|digest| Bytes::copy_from_slice(&digest)).unwrap_or_default(),
@@ -342,24 +332,24 @@ impl pb::peer_server::Peer for PeerService {
         &self,
         request: Request<pb::RevocationListsRequest>,
     ) -> Reply<pb::RevocationListsResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_header(&identity, asked.header.as_ref())?);
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_header(&identity, request.header.as_ref())?);
         let lists =
             self.shared.pool.certificate().map_or_else(Bytes::new, |certificate| certificate.all_lists());
         Ok(Response::new(pb::RevocationListsResponse { header, lists }))
     }
 
     async fn sign_head(&self, request: Request<pb::SignHeadRequest>) -> Reply<pb::SignHeadResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
-        let (head, key) = super::prove::own_head(&self.shared, asked.size).await?;
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_member(&identity, request.header.as_ref())?);
+        let (head, key) = super::prove::own_head(&self.shared, request.size).await?;
         Ok(Response::new(pb::SignHeadResponse { header, head, key }))
     }
 
     async fn get_tree(&self, request: Request<pb::GetTreeRequest>) -> Reply<pb::GetTreeResponse> {
-        let (identity, asked) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
-        let ends = super::prove::tree_ends(&self.shared, asked.size, asked.signed).await?;
+        let (identity, request) = authenticate(request)?;
+        let header = Some(self.check_member(&identity, request.header.as_ref())?);
+        let ends = super::prove::tree_ends(&self.shared, request.size, request.signed).await?;
         Ok(Response::new(pb::GetTreeResponse { header, ..ends }))
     }
 }

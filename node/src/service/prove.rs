@@ -1,5 +1,5 @@
-//! Proves a decision to a client that may see it, and the ledger's history to everybody. Helps other nodes to do
-//! the same.
+//! Proves a decision to a client that may see it, and the ledger's history to everybody. Helps other nodes to
+//! do the same.
 
 use super::authorization::{Viewer, Visible};
 use super::fault_status;
@@ -21,10 +21,11 @@ pub(super) async fn prove(
     request: &pb::ProveRequest,
 ) -> Result<pb::ProveResponse, Status> {
     let pb::ProveRequest { index, place } = *request;
-    // The decision may have been made a moment ago, and this node may be behind.
+    // The decision may have been made a moment ago, and this node may lag.
     if index > *shared.applied.borrow() {
         shared.wait_until_fresh(None).await?;
     }
+
     let unknown = || status::status(Reason::RecordUnknown, &format!("there is no decision {index}-{place}"));
     // An entry without transactions is not in the journal.
     let read = shared.read_journal(index, 1, move |_, page| {
@@ -37,6 +38,7 @@ pub(super) async fn prove(
         return Err(unknown());
     }
     viewer.record_access(shared, &format!("decision {index}-{place}"));
+
     let not_proved_yet = || status::status(Reason::NotProvedYet, "");
     let size = shared.notary.leaf_position(index).ok_or_else(not_proved_yet)? + 1;
     let signed = shared.signed_head(size).await.ok_or_else(not_proved_yet)?;
@@ -65,8 +67,8 @@ pub(super) async fn get_head(
     Ok(pb::GetHeadResponse { head: Continuation::new(since, path, signed).to_string() })
 }
 
-/// Returns this node's own head over this many log entries, and its key. Both are empty if it lacks the entries.
-/// Then the other node asks again.
+/// Returns this node's own head over this many log entries, and its key. Both are empty if it lacks the
+/// entries. Then the other node retries.
 pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<(String, String), Status> {
     shared.notary.wait_for_size(size).await;
     let signed = shared.notary.sign(size).await.map_err(fault_status)?;

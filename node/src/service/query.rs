@@ -2,7 +2,7 @@
 //!
 //! Every query takes the same steps. It waits until this node's state is as fresh as the client wants. It
 //! finds the records, and leaves out those that the client may not see. Then it converts the rest to
-//! messages. Long lists come in pages: `pagination` has the tokens with which a client gets the next one.
+//! messages. Long lists come in pages: see `pagination`.
 
 mod accounts;
 mod activity;
@@ -50,7 +50,8 @@ struct QueryCall<'a> {
 }
 
 impl Drop for QueryCall<'_> {
-    /// Writes the trail before the answer is sent. The ledger is free by then, so no payment waits for that disk.
+    /// Writes the audit trail before the response is sent. The state's lock is released by then, so no
+    /// payment waits for that disk.
     fn drop(&mut self) {
         if let Some(log) = self.shared.admin_log.get() {
             log.write_accesses();
@@ -62,16 +63,16 @@ impl Drop for QueryCall<'_> {
 /// text if there is none. A record that the viewer may not see gets the same text.
 macro_rules! records {
     ($(
-        $method:ident($question:ident) -> $answer:ident { $record:ident }:
+        $method:ident($request_type:ident) -> $response_type:ident { $record:ident }:
             $table:ident, $read:ident, $write:ident, $absent:literal;
     )*) => {
         impl QueryCall<'_> {
-            $(async fn $method(&self, asked: pb::$question) -> Answered<pb::$answer> {
-                let id = wire::$read(stringify!($record), &asked.$record).map_err(bad)?;
-                let (state, header) = self.state(asked.consistency).await?;
-                let record = state.$table.find(id).filter(|record| self.shows(&state, *record));
-                let record = record.ok_or_else(|| absent($absent))?;
-                Ok(pb::$answer { header, $record: Some(wire::$write(&state, record)) })
+            $(async fn $method(&self, request: pb::$request_type) -> Answered<pb::$response_type> {
+                let id = wire::$read(stringify!($record), &request.$record).map_err(invalid_field)?;
+                let (state, header) = self.read_state(request.consistency).await?;
+                let record = state.$table.find(id).filter(|record| self.authorize_read(&state, *record));
+                let record = record.ok_or_else(|| not_found($absent))?;
+                Ok(pb::$response_type { header, $record: Some(wire::$write(&state, record)) })
             })*
         }
     };
@@ -95,8 +96,9 @@ records! {
 }
 
 impl QueryCall<'_> {
-    /// Waits until this node's state is fresh enough. Returns it with the header of the answer.
-    async fn state(
+    /// Waits until this node's state has the requested consistency. Returns it with the header of the
+    /// response.
+    async fn read_state(
         &self,
         consistency: Option<pb::Consistency>,
     ) -> Answered<(Reader<'_>, Option<pb::ReplyHeader>)> {
@@ -106,12 +108,14 @@ impl QueryCall<'_> {
         Ok((state, header))
     }
 
-    /// True if the viewer may see a record. The trail then says that the viewer has looked at the records of its persons.
-    fn shows(&self, state: &State, record: impl Visible) -> bool {
+    /// True if the viewer may see a record. If so, the access to its persons is noted for the audit trail.
+    fn authorize_read(&self, state: &State, record: impl Visible) -> bool {
         let Some(parties) = record.parties(state) else { return true };
         let is_visible = self.viewer.is_party(state, &parties);
         if is_visible {
-            parties.persons().for_each(|person| self.note_access_to(state, person));
+            for person in parties.persons() {
+                self.note_access_to(state, person);
+            }
         }
         is_visible
     }
@@ -125,8 +129,8 @@ impl QueryCall<'_> {
     }
 
     async fn get_person(&self, request: pb::GetPersonRequest) -> Answered<pb::GetPersonResponse> {
-        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
-        let (state, header) = self.state(request.consistency).await?;
+        let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
         let person = self.find_visible_person(&state, person)?;
         Ok(pb::GetPersonResponse { header, person: Some(wire::person_to_proto(&state, person)) })
     }
@@ -139,7 +143,7 @@ impl QueryCall<'_> {
             message.request_id = wire::request_id_to_proto(clock::request_id(now));
         }
         let transaction = parse_client_transaction(&message)
-            .map_err(|bad| status::bad_field(&format!("transaction.{}", bad.field), &bad.problem))?;
+            .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
         authorize_caller(self.shared, self.viewer.identity(), &transaction.caller).await?;
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
@@ -151,10 +155,10 @@ impl QueryCall<'_> {
     }
 }
 
-fn bad(bad: wire::BadField) -> Status {
-    status::bad_field(&bad.field, &bad.problem)
+fn invalid_field(error: wire::BadField) -> Status {
+    status::bad_field(&error.field, &error.problem)
 }
 
-fn absent(what: &str) -> Status {
-    status::status(Reason::RecordUnknown, what)
+fn not_found(message: &str) -> Status {
+    status::status(Reason::RecordUnknown, message)
 }

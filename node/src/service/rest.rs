@@ -9,8 +9,8 @@
 //!     Query.ListObligations { month: "2026-10", payer_province: "32" }
 //! ```
 //!
-//! `docs/openapi.json` describes all routes. The tests make it from the same options. Requests that do not ask
-//! for everything get answers that never grow: see `compatibility`.
+//! `docs/openapi.json` describes all routes. The tests make it from the same options. Requests that do not
+//! ask for everything get responses that never grow: see `compatibility`.
 
 mod call;
 mod compatibility;
@@ -45,7 +45,7 @@ use tonic::{Code, Status};
 use uuid::Uuid;
 use wire::json::{self, JsonCodec, Malformed};
 
-/// The header that may have the request id instead of the body.
+/// The header that may carry the request id, in place of the body.
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// The text for a transaction without a request id.
 const MISSING_REQUEST_ID: &str = "is missing: GET /v1/request-id makes one. Store it before you send the transaction, and send the \
@@ -54,7 +54,7 @@ const MISSING_REQUEST_ID: &str = "is missing: GET /v1/request-id makes one. Stor
 /// The description of all routes.
 const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 
-/// Creates the routes for reading. Their requests must come through a port, which knows who asks.
+/// Creates the routes for reading. Their requests must come through a port, which authenticates the client.
 pub(crate) fn routes(services: &LimitedRoutes) -> Router {
     let unknown = async |headers: HeaderMap| {
         let detail = "there is nothing at this path: /openapi.json has all of them";
@@ -196,6 +196,7 @@ async fn handle_get(
         set_field(&mut message, name, detail)?;
     }
     read_query(&mut message, request.uri())?;
+
     let is_subscription = matches!(method.name(), "Watch" | "Feed");
     let last = request.headers().get("last-event-id").filter(|_| is_subscription);
     let last = last.map(|last| stream::LastEvent::parse(last, method.name() == "Feed")).transpose()?;
@@ -203,18 +204,19 @@ async fn handle_get(
         message.set_field_by_name("from_index", Value::U64(last.from_index));
     }
     let messages = call::call(services, method, &message, request.into_parts().0).await?;
-    match method.is_server_streaming() {
-        true if method.name() == "Watch" => stream::watch(form, messages).await,
-        true if is_subscription => stream::feed(messages, last).await,
-        true => stream::rows(form, messages).await,
-        false => {
-            let response = messages.single().await?;
-            if method.name() == "GetReceipt" && !response.has_field_by_name("result") {
-                let detail = "no decision is known: the transaction may still be on its way. Send it again with the same id";
-                return Err(status::status(Reason::OutcomeUnknown, detail));
-            }
-            Ok(response::respond(form, &response))
+
+    if !method.is_server_streaming() {
+        let response = messages.single().await?;
+        if method.name() == "GetReceipt" && !response.has_field_by_name("result") {
+            let detail = "no decision is known: the transaction may still be on its way. Send it again with the same id";
+            return Err(status::status(Reason::OutcomeUnknown, detail));
         }
+        return Ok(response::respond(form, &response));
+    }
+    match method.name() {
+        "Watch" => stream::watch(form, messages).await,
+        "Feed" => stream::feed(messages, last).await,
+        _ => stream::rows(form, messages).await,
     }
 }
 
@@ -231,6 +233,7 @@ async fn handle_post(
     let body = body.map_err(|error| Status::internal(error.to_string()))?;
     let body = std::str::from_utf8(&body).map_err(|_| status::bad_field("body", "is not UTF-8"))?;
     let body = body.trim_start_matches('\u{feff}');
+
     let key = head
         .headers
         .get(IDEMPOTENCY_KEY)
@@ -255,7 +258,7 @@ async fn handle_post(
         Some((field, problem)) => {
             status::bad_field(field.strip_prefix("transaction.").unwrap_or(&field), &problem)
         }
-        // Nobody knows how far it came.
+        // An error without a reason does not say if the transaction was proposed.
         None if status::reason_of(&status).is_none() && status.code() != Code::Unauthenticated => {
             status::status(Reason::OutcomeUnknown, "")
         }
@@ -288,7 +291,7 @@ fn set_request_id(
     Ok(())
 }
 
-/// Sets the fields of a request that stand in the query of an address.
+/// Sets the fields of a request from the query string of a URI.
 fn read_query(message: &mut DynamicMessage, uri: &http::Uri) -> Result<(), Status> {
     for pair in uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
         let (name, text) = pair.split_once('=').unwrap_or((pair, ""));

@@ -14,11 +14,13 @@ use std::time::Duration;
 use tonic::service::Routes;
 use tonic_health::server::HealthReporter;
 
-/// HTTP/2 flow-control windows for connections from clients and from peers, in bytes.
-const WINDOWS: (u32, u32) = (256 << 10, 4 << 20);
+/// The HTTP/2 flow-control window of a connection from a client.
+const CLIENT_WINDOW_BYTES: u32 = 256 << 10;
+/// The HTTP/2 flow-control window of a connection from a peer.
+const PEER_WINDOW_BYTES: u32 = 4 << 20;
 /// The interval at which health checks learn if the node is ready.
 const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
-/// The most bytes of all unfinished messages at a port.
+/// The memory budget for all partly received messages at a port.
 const MAX_BUFFERED_BYTES: usize = 256 << 20;
 
 /// The service for other nodes.
@@ -38,7 +40,7 @@ pub(crate) async fn serve_peers(shared: Arc<Shared>, connections: impl Stream<It
         MAX_BUFFERED_BYTES,
         times,
     );
-    listener::serve(routes, connections, WINDOWS.1, stop).await;
+    listener::serve(routes, connections, PEER_WINDOW_BYTES, stop).await;
 }
 
 /// The services for clients and operators.
@@ -53,6 +55,7 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
     let reflection_v1 = reflection().build_v1().expect("the descriptors are made with the binary");
     // Older tools ask for this version.
     let reflection_alpha = reflection().build_v1alpha().expect("the descriptors are made with the binary");
+
     let node = shared.pool.node();
     let admin_log = shared.admin_log.get().cloned();
     let times = shared.call_times.clone();
@@ -69,7 +72,7 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
         .with_authorization(node, removed, admin_log)
 }
 
-/// Tells health checks if the node is ready, until it stops.
+/// Publishes the node's readiness to gRPC health checks, until the node stops.
 async fn report_health(shared: Arc<Shared>, health: HealthReporter) {
     loop {
         let ready = tokio::select! {
@@ -97,5 +100,5 @@ pub(crate) async fn serve_clients(
     connections: impl Stream<Item = Connection>,
 ) {
     let stop = until_stop(shared.stopping.clone());
-    listener::serve(ClientRoutes::new(services), connections, WINDOWS.0, stop).await;
+    listener::serve(ClientRoutes::new(services), connections, CLIENT_WINDOW_BYTES, stop).await;
 }

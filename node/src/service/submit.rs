@@ -1,4 +1,8 @@
-//! The way of a client's transactions: they are read, checked and proposed, and each gets its own result.
+//! Submits a client's transactions: decoding, admission control, authorization, and the proposal.
+//!
+//! Each transaction of a message gets its own result, so a malformed or unauthorized one does not affect the
+//! others. Overload is refused in two places: `submit_batch` sheds a message before it is decoded if the
+//! proposer's queue is full, and `admit` applies the client's rate limit and its budget.
 
 use super::activation::ActivationRefusal;
 use super::authorization::{authorize_callers, unauthorized_caller};
@@ -18,9 +22,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use tonic::{Request, Status};
 
-/// The size of an encoded result, roughly.
+/// The approximate size of an encoded result, for sizing buffers.
 const RESULT_BYTES: usize = 128;
-/// The number of transactions of a long message after which other calls get the thread.
+/// A long message yields to other tasks after this many transactions.
 const TRANSACTIONS_PER_YIELD: usize = 256;
 
 /// A client that sends transactions.
@@ -33,9 +37,9 @@ pub(super) struct Submitter {
 
 /// The reason why a transaction has no answer from the ledger.
 enum SubmitError {
-    /// It can never succeed.
+    /// A field is invalid, so a retry cannot succeed.
     Malformed(Box<wire::BadField>),
-    /// This sender does not speak for its caller.
+    /// The sender is not authorized to act for the transaction's caller.
     Unauthorized(Identity),
     /// It was not decided, or its outcome is unknown.
     Undecided(RequestId, Reason),
@@ -44,7 +48,7 @@ enum SubmitError {
 }
 
 impl SubmitError {
-    /// The result of the transaction in a message with several ones.
+    /// Converts the error to a result within a batch.
     fn into_result(self, transaction: &[u8]) -> pb::Result {
         let request_id = || pb::Transaction::decode(transaction).unwrap_or_default().request_id;
         match self {
@@ -61,10 +65,10 @@ impl SubmitError {
         }
     }
 
-    /// The answer to a message with only this transaction.
+    /// Converts the error to the response to a single transaction.
     fn into_reply(self) -> Result<pb::Result, Status> {
         match self {
-            // The seal stands beside the transaction.
+            // The seal is a field of the request, not of the transaction.
             SubmitError::Malformed(error) if error.field == "seal" => Err((*error).into()),
             SubmitError::Malformed(error) => {
                 Err(status::bad_field(&format!("transaction.{}", error.field), &error.problem))
@@ -77,19 +81,20 @@ impl SubmitError {
     }
 }
 
-/// The pause before a transaction is sent again that was not decided for this reason.
+/// The time after which a client should retry. Only a refusal for overload has one.
 fn retry_after_ms(reason: Reason) -> Option<u32> {
     (reason == Reason::Overloaded).then_some(RETRY_AFTER.as_millis() as u32)
 }
 
-/// The only field of a transaction that its refusal needs.
+/// A transaction of which only the request id is decoded.
 #[derive(Message)]
 struct RequestIdOnly {
     #[prost(bytes = "bytes", tag = "1")]
     request_id: Bytes,
 }
 
-/// The encoded results of a message for which there is no room. Nothing but the request ids is decoded.
+/// Sheds a message under overload, and returns its encoded results. This must be cheap, so only the request
+/// ids are decoded.
 fn shed_overload(messages: Vec<Bytes>) -> Result<Vec<Bytes>, Status> {
     let suffix = pb::Result {
         outcome: pb::Outcome::Unknown.into(),
@@ -100,7 +105,7 @@ fn shed_overload(messages: Vec<Bytes>) -> Result<Vec<Bytes>, Status> {
     let suffix = suffix.encode_to_vec();
     let mut buffer = BytesMut::with_capacity(messages.len() * RESULT_BYTES / 2);
     let encode_result = |message: Bytes| {
-        // A result has the request id in the same field.
+        // A result has its request id under the same tag as a transaction, so the id is encoded as it is.
         let mut id = RequestIdOnly::decode(message).map_err(|error| Status::internal(error.to_string()))?;
         std::str::from_utf8(&id.request_id).map_err(|error| Status::internal(error.to_string()))?;
         if id.request_id.iter().any(u8::is_ascii_uppercase) {
@@ -113,7 +118,7 @@ fn shed_overload(messages: Vec<Bytes>) -> Result<Vec<Bytes>, Status> {
     messages.into_iter().map(encode_result).collect()
 }
 
-/// Lets other calls run now and then, so that no payment waits until a long message is converted.
+/// Yields to other tasks now and then, so that no payment waits until a long message is converted.
 async fn yield_periodically(count: usize) {
     if count % TRANSACTIONS_PER_YIELD == TRANSACTIONS_PER_YIELD - 1 {
         tokio::task::yield_now().await;
@@ -128,19 +133,26 @@ impl From<wire::BadField> for SubmitError {
 
 /// The transactions of a client's message.
 struct Submission {
-    /// For each transaction in the message, its id or its problem.
+    /// The request id or the error of each transaction, in the order of the message.
     requests: Vec<Result<RequestId, SubmitError>>,
-    /// The transactions without a problem.
+    /// The transactions that have passed all checks so far.
     transactions: Vec<Transaction>,
-    /// The seal, with all transactions as they were signed.
-    sealed: Option<(pb::Seal, Vec<pb::Transaction>)>,
+    /// Present if the sender has sealed the message.
+    sealed: Option<SealedMessage>,
+}
+
+/// A seal that is not verified yet, with all transactions in the form in which they were signed.
+struct SealedMessage {
+    seal: pb::Seal,
+    transactions: Vec<pb::Transaction>,
 }
 
 impl Submission {
     fn new(count: usize, seal: Option<pb::Seal>) -> Submission {
         let requests = Vec::with_capacity(count);
         let transactions = Vec::with_capacity(count);
-        Submission { requests, transactions, sealed: seal.map(|seal| (seal, Vec::with_capacity(count))) }
+        let sealed = seal.map(|seal| SealedMessage { seal, transactions: Vec::with_capacity(count) });
+        Submission { requests, transactions, sealed }
     }
 
     fn add(&mut self, message: pb::Transaction) {
@@ -151,12 +163,13 @@ impl Submission {
             }
             Err(error) => self.requests.push(Err(error.into())),
         }
-        if let Some((_, messages)) = &mut self.sealed {
-            messages.push(message);
+        if let Some(sealed) = &mut self.sealed {
+            sealed.transactions.push(message);
         }
     }
 
-    /// Leaves out the transactions that fail a check. It also gets the form in which they were signed, if they were.
+    /// Removes the transactions that fail a check, and records their errors. In a sealed message, the check
+    /// also gets each transaction as it was signed.
     fn retain(
         &mut self,
         mut check: impl FnMut(&Transaction, Option<&pb::Transaction>) -> Result<(), SubmitError>,
@@ -164,8 +177,14 @@ impl Submission {
         let mut requests = self.requests.iter_mut().enumerate().filter(|(_, request)| request.is_ok());
         self.transactions.retain(|transaction| {
             let (position, request) = requests.next().expect("each transaction has its request");
-            let signed = self.sealed.as_ref().map(|(_, messages)| &messages[position]);
-            check(transaction, signed).map_err(|error| *request = Err(error)).is_ok()
+            let signed = self.sealed.as_ref().map(|sealed| &sealed.transactions[position]);
+            match check(transaction, signed) {
+                Ok(()) => true,
+                Err(error) => {
+                    *request = Err(error);
+                    false
+                }
+            }
         });
     }
 }
@@ -173,7 +192,7 @@ impl Submission {
 /// The transactions of a message, after they were proposed.
 struct Outcomes {
     requests: Vec<Result<RequestId, SubmitError>>,
-    /// The answers to those without a problem.
+    /// The answers to the transactions that were proposed, or the reason why there are none.
     answers: Result<Answers, Reason>,
 }
 
@@ -212,8 +231,8 @@ impl Submitter {
         Ok(result)
     }
 
-    /// Returns the encoded results of encoded transactions, in their order. Fails, and proposes nothing, if one of them is
-    /// not protobuf.
+    /// Returns the encoded results of encoded transactions, in their order. Fails, and proposes nothing, if
+    /// one of them is not protobuf.
     pub(super) async fn submit_batch(
         &self,
         messages: Vec<Bytes>,
@@ -222,20 +241,23 @@ impl Submitter {
         let Ok(admission) = self.shared.proposer.admit_early(messages.len()) else {
             return shed_overload(messages);
         };
+
         let mut submission = Submission::new(messages.len(), seal);
         for (position, message) in messages.iter().enumerate() {
             yield_periodically(position).await;
-            submission.add(
-                pb::Transaction::decode(&message[..]).map_err(|error| Status::internal(error.to_string()))?,
-            );
+            let transaction =
+                pb::Transaction::decode(&message[..]).map_err(|error| Status::internal(error.to_string()))?;
+            submission.add(transaction);
         }
         let mut outcomes = self.check_and_propose(submission, admission).await;
+
+        // All results share one allocation.
         let mut buffer = Vec::with_capacity(messages.len() * RESULT_BYTES);
         let mut lengths = Vec::with_capacity(messages.len());
-        for (outcomes, message) in outcomes.drain().zip(&messages) {
+        for (outcome, message) in outcomes.drain().zip(&messages) {
             yield_periodically(lengths.len()).await;
             let start = buffer.len();
-            match outcomes {
+            match outcome {
                 Ok((request, answer)) => wire::append_result(request, answer, &mut buffer),
                 Err(error) => error.into_result(message).encode(&mut buffer).expect("a vector grows"),
             }
@@ -245,7 +267,7 @@ impl Submitter {
         Ok(lengths.into_iter().map(|length| buffer.split_to(length)).collect())
     }
 
-    /// Decides the transactions of a message. Each has its own result, whatever becomes of the others.
+    /// Proposes the transactions that pass admission, and waits for their answers.
     async fn check_and_propose(&self, mut submission: Submission, admission: Option<Admission>) -> Outcomes {
         let checked = self.admit(&mut submission).await;
         let Submission { requests, transactions, .. } = submission;
@@ -263,45 +285,48 @@ impl Submitter {
         Outcomes { requests, answers }
     }
 
-    /// Checks a message before it is proposed, and leaves out the transactions with problems. Fails if this node can
-    /// propose none of the others now.
+    /// Admits a message, and removes the transactions that must not be proposed. Fails if none of them can be
+    /// proposed now. The permit must be held until they are decided.
     async fn admit(&self, submission: &mut Submission) -> Result<(Permit, Option<MessageSeal>), Reason> {
         let Submitter { shared, origin, identity } = self;
+
+        // Admission control: the rate limit of institutions, then the client's budget of undecided
+        // transactions.
         let count = submission.requests.len();
-        // No institution needs to send so much.
         if identity.is_institution() && !shared.institution_rate.try_acquire(*origin, count, Instant::now()) {
             return Err(Reason::Overloaded);
         }
         let permit = shared.undecided.try_acquire(*origin, count).ok_or(Reason::Overloaded)?;
-        // An agency speaks for the institutions in its area, so the newest register is needed.
+
+        // Authorization may wait for the leader: an agency speaks for the institutions in its area, and so
+        // needs the newest register.
         let callers = submission.transactions.iter().map(|transaction| &transaction.caller);
         let authorized = authorize_callers(shared, identity, callers).await;
         let authorized =
             authorized.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
-        let sealed = match (&submission.sealed, &shared.seals) {
-            (None, _) => Ok(None),
-            (Some((seal, messages)), Some(seals)) => {
-                let now = UNIX_EPOCH + Duration::from_millis(shared.clock.now().0);
-                seals.check_message(messages, seal, now).map(Some)
-            }
-            (Some(_), None) => {
-                Err(wire::BadField::new("seal", "cannot be checked here: the node has no certificates"))
-            }
-        };
+        let seal = self.verify_seal(submission);
+
         let mut authorized = authorized.into_iter();
         submission.retain(|transaction, signed| {
             if authorized.next() != Some(true) {
                 return Err(SubmitError::Unauthorized(identity.clone()));
             }
             shared.check_rule_level(&transaction.call)?;
-            sealed.as_ref().map_err(Clone::clone)?;
-            Ok(signed.map_or(Ok(()), |message| check_canonical_form(message, transaction))?)
+            if let Err(error) = &seal {
+                return Err(error.clone().into());
+            }
+            if let Some(signed) = signed {
+                check_canonical_form(signed, transaction)?;
+            }
+            Ok(())
         });
         if submission.sealed.is_none() && shared.required_seal_check().is_some() {
             return Err(Reason::SealMissing);
         }
-        let mut refusals = shared.screen_activations(&submission.transactions).await?.into_iter();
-        if refusals.len() > 0 {
+
+        let refusals = shared.screen_activations(&submission.transactions).await?;
+        if !refusals.is_empty() {
+            let mut refusals = refusals.into_iter();
             submission.retain(|transaction, _| match refusals.next().flatten() {
                 Some(ActivationRefusal::Refused(answer)) => {
                     Err(SubmitError::Refused(transaction.request, answer))
@@ -310,6 +335,16 @@ impl Submitter {
                 None => Ok(()),
             });
         }
-        Ok((permit, sealed.unwrap_or_default()))
+        Ok((permit, seal.unwrap_or_default()))
+    }
+
+    /// Verifies the seal of a message, if it has one.
+    fn verify_seal(&self, submission: &Submission) -> Result<Option<MessageSeal>, wire::BadField> {
+        let Some(sealed) = &submission.sealed else { return Ok(None) };
+        let Some(seals) = &self.shared.seals else {
+            return Err(wire::BadField::new("seal", "cannot be checked here: the node has no certificates"));
+        };
+        let now = UNIX_EPOCH + Duration::from_millis(self.shared.clock.now().0);
+        seals.check_message(&sealed.transactions, &sealed.seal, now).map(Some)
     }
 }

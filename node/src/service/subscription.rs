@@ -1,5 +1,7 @@
-//! Follows the journal for a client, in the order of the log and without gaps. Watches and feeds differ only in the
-//! messages that they make of it.
+//! Streams the journal to a subscriber, in the order of the log and without gaps.
+//!
+//! Watches and feeds are both subscriptions, and differ only in their [`StreamEncoder`]. The channel to the
+//! client holds one message, so a slow client gets backpressure and pins only one page in memory.
 
 use super::fault_status;
 use crate::health::fitness::CUT_OFF_ELECTION_TIMEOUTS;
@@ -20,30 +22,30 @@ use tokio::time::{Instant, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-/// The approximate size of the journal pages, in bytes. A stream whose client does not read keeps one page in memory.
+/// The approximate size of the journal pages that are read at a time.
 const PAGE_BYTES: usize = 64 << 10;
-/// The longest time between two messages.
+/// The interval of heartbeats while no entries are applied.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The messages that a client gets.
+/// Converts pages of the journal to the messages of a stream.
 pub(super) trait StreamEncoder: Send + Sync + 'static {
     /// A message of the stream.
     type Message: Send + 'static;
 
-    /// True if the messages of a page say how far the stream has come, so that no heartbeat must follow them.
+    /// True if the messages of a page carry the next index, so that no heartbeat must follow them.
     const PAGES_REPORT_PROGRESS: bool;
 
-    /// The message that says that everything before `next` has been sent.
+    /// Returns a heartbeat, which says that everything before `next` has been sent.
     fn heartbeat(committed: u64, next: u64) -> Self::Message;
 
-    /// The messages for a page of the journal. This may read from the disk.
-    fn encode_page(&self, state: &State, encode_page: &JournalPage) -> Result<Vec<Self::Message>, Status>;
+    /// Returns the messages for a page of the journal. This may read from the disk.
+    fn encode_page(&self, state: &State, page: &JournalPage) -> Result<Vec<Self::Message>, Status>;
 }
 
 type Subscriber<T> = mpsc::Sender<Result<<T as StreamEncoder>::Message, Status>>;
 
-/// Opens a stream from an index on, or with the next entry. A node that is cut off refuses it, unless it has entries to send:
-/// an export saves what there is.
+/// Opens a stream from an index on, or from the next entry. A partitioned node refuses it unless it has
+/// entries to send, so that an export can still save what the node has.
 pub(super) fn open<T: StreamEncoder>(
     shared: &Arc<Shared>,
     origin: Origin,
@@ -74,16 +76,19 @@ pub(super) fn open<T: StreamEncoder>(
     Ok(ReceiverStream::new(messages).boxed())
 }
 
-/// Refuses a client that has been past entries that a restore has taken back.
+/// Refuses a client that has already seen entries which a restore has rolled back.
 fn check_not_rolled_back(shared: &Shared, from: u64) -> Result<(), Status> {
-    let latest = Restore::of(&shared.cluster_text());
-    let Some(latest) = latest.filter(|latest| from < latest.begins) else { return Ok(()) };
-    let earlier = match shared.data_dir.lock().as_ref().filter(|_| from <= latest.to) {
-        Some(data_dir) => Restore::read_earlier(&data_dir.path).map_err(fault_status)?,
-        None => Vec::new(),
+    let Some(latest) = Restore::of(&shared.cluster_text()) else { return Ok(()) };
+    if from >= latest.begins {
+        return Ok(());
+    }
+    let earlier = match shared.data_dir.lock().as_ref() {
+        Some(data_dir) if from <= latest.to => Restore::read_earlier(&data_dir.path).map_err(fault_status)?,
+        _ => Vec::new(),
     };
-    let lost = earlier.into_iter().chain([latest]).find(|restore| restore.has_rolled_back(from));
-    let Some(Restore { to, begins }) = lost else { return Ok(()) };
+    let rollback = earlier.into_iter().chain([latest]).find(|restore| restore.has_rolled_back(from));
+    let Some(Restore { to, begins }) = rollback else { return Ok(()) };
+
     let message = format!(
         "the ledger was restored to index {to}: forget what came after it, and go on from {}",
         to + 1
@@ -100,7 +105,7 @@ pub(super) fn transactions_of(record: &JournalRecord) -> Result<&SealedTransacti
     decoded.map_err(|error| Status::data_loss(format!("entry {}: {error}", record.index)))
 }
 
-/// Returns an error if the cluster has not reached an index yet. Never returns if only this node is behind.
+/// Returns an error if the cluster has not reached an index yet. Never returns if this node merely lags.
 async fn fail_if_in_future(shared: &Shared, from: u64) -> Status {
     while *shared.applied.borrow() + 1 < from {
         // Without a leader, nobody knows the newest index. Each attempt takes seconds then.
@@ -114,17 +119,18 @@ async fn fail_if_in_future(shared: &Shared, from: u64) -> Status {
     std::future::pending().await
 }
 
-/// Returns an error once this node has been cut off for long. Its silence would pass for that of the ledger.
+/// Returns an error once this node has been partitioned from the leader for several election timeouts.
+/// Otherwise, the client would mistake the silence for an idle ledger.
 async fn fail_when_partitioned(shared: &Shared) -> Status {
     let mut applied = shared.applied.clone();
-    let election = shared.consensus.election_timeout();
+    let election_timeout = shared.consensus.election_timeout();
     let mut last_contact = Instant::now();
     while !shared.is_cut_off() {
-        // A node remembers a leader that it has lost, so only new entries and the leader's answer count.
-        let has_applied = matches!(timeout(election, applied.changed()).await, Ok(Ok(())));
+        // A node remembers a leader that it has lost, so only new entries and a read index prove contact.
+        let has_applied = matches!(timeout(election_timeout, applied.changed()).await, Ok(Ok(())));
         if has_applied || shared.reads.read_index().await.is_ok() {
             last_contact = Instant::now();
-        } else if last_contact.elapsed() >= election * CUT_OFF_ELECTION_TIMEOUTS {
+        } else if last_contact.elapsed() >= election_timeout * CUT_OFF_ELECTION_TIMEOUTS {
             break;
         }
     }
@@ -163,7 +169,7 @@ async fn stream_entries<T: StreamEncoder>(
         if !has_reported_progress {
             send(subscriber, T::heartbeat(applied_index, next)).await?;
         }
-        // A node that is cut off still sends all that it has.
+        // A partition is checked only here, so a partitioned node first sends all that it has.
         let changed = tokio::select! {
             biased;
             changed = timeout(HEARTBEAT_INTERVAL, applied.changed()) => changed,
@@ -182,8 +188,8 @@ async fn send<M>(subscriber: &mpsc::Sender<Result<M, Status>>, message: M) -> Re
     subscriber.send(Ok(message)).await.map_err(|_| Status::cancelled("the client has gone"))
 }
 
-/// Reads a page of the journal. Returns its messages, and the first index of the next page. Only one stream reads at
-/// a time, so that many that catch up slow down only one another.
+/// Reads a page of the journal. Returns its messages, and the first index of the next page. Only one stream
+/// reads at a time, so that subscribers that catch up compete with one another and not with payments.
 async fn read_page<T: StreamEncoder>(
     shared: &Shared,
     encoder: Arc<T>,

@@ -18,8 +18,13 @@ use std::sync::Arc;
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 
-/// The most bytes of one message to a client that may not take a larger one. Most gRPC libraries take 4 MiB.
+/// The maximum size of one message to a client that may not accept larger ones. Most gRPC libraries accept 4
+/// MiB.
 const MAX_MESSAGE_BYTES: usize = 4_000_000;
+/// The bytes that are reserved in each part of an entry for its envelope.
+const ENVELOPE_BYTES: usize = 16;
+/// The bytes that protobuf adds to each decision or seal, for its tag and its length.
+const FIELD_OVERHEAD_BYTES: usize = 6;
 
 /// Sends the decisions from an index on to a client.
 pub(super) fn watch(
@@ -47,7 +52,7 @@ pub(super) fn watch(
     Ok(response)
 }
 
-/// The watch of one client.
+/// Encodes the watch of one client.
 struct WatchEncoder {
     viewer: Viewer,
     request: pb::WatchRequest,
@@ -106,25 +111,30 @@ impl WatchEncoder {
             ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
         };
         let may_watch = self.viewer.may_watch(state, &transaction.caller);
-        if may_watch || !self.by_party {
-            return Ok(may_watch.then(in_full));
+        if may_watch {
+            return Ok(Some(in_full()));
         }
+        if !self.by_party {
+            return Ok(None);
+        }
+
         let visible = decision.visible_events(state, &self.viewer)?;
         if visible.events.is_empty() {
             return Ok(None);
         }
-        let mut decision = match visible.shows_cause {
-            true => in_full(),
-            false => wire::decision_to_proto(Caller::Node, transaction.request, answer),
+        let mut decision = if visible.shows_cause {
+            in_full()
+        } else {
+            wire::decision_to_proto(Caller::Node, transaction.request, answer)
         };
-        let events = visible.events.into_iter().filter_map(|visible| visible.event);
+        let events = visible.events.into_iter().filter_map(|feed_event| feed_event.event);
         decision.result.get_or_insert_default().events = events.collect();
         Ok(Some(decision))
     }
 }
 
-/// The most bytes of an entry in one message. Rust programs take entries of any size, and those of the first release
-/// would skip a second part. Over HTTP, there is no limit either.
+/// Returns the maximum size of one message to a client. Rust programs accept entries of any size, and those
+/// of the first release would skip a second part. Over HTTP, there is no limit either.
 fn max_message_bytes<T>(request: &Request<T>) -> usize {
     let user_agent = request.metadata().get("user-agent").and_then(|user_agent| user_agent.to_str().ok());
     if user_agent.is_none_or(|user_agent| user_agent.contains("tonic/")) {
@@ -134,31 +144,35 @@ fn max_message_bytes<T>(request: &Request<T>) -> usize {
     }
 }
 
-/// Divides an entry into parts of at most so many bytes, if it has more than one decision.
+/// Splits an entry into parts of at most `max_bytes`. A single decision or seal is never split.
 fn split_entry(mut entry: pb::Entry, max_bytes: usize) -> Vec<pb::Entry> {
     if entry.encoded_len() <= max_bytes {
         return vec![entry];
     }
     let decisions = std::mem::take(&mut entry.decisions);
     let seals = std::mem::take(&mut entry.seals);
-    // Each part says its index and its time, and each of its messages has a tag and a length.
-    let part_overhead = entry.encoded_len() + 16;
-    let field_overhead = 6;
+    // Each part repeats the index and the time of the entry.
+    let part_overhead = entry.encoded_len() + ENVELOPE_BYTES;
     let mut parts = vec![pb::Entry { more: true, ..entry.clone() }];
     let mut bytes = part_overhead;
     let mut part_for = |length: usize| {
-        bytes += length + field_overhead;
-        if bytes > max_bytes && bytes > part_overhead + length + field_overhead {
+        bytes += length + FIELD_OVERHEAD_BYTES;
+        if bytes > max_bytes && bytes > part_overhead + length + FIELD_OVERHEAD_BYTES {
             parts.push(pb::Entry { more: true, ..entry.clone() });
-            bytes = part_overhead + length + field_overhead;
+            bytes = part_overhead + length + FIELD_OVERHEAD_BYTES;
         }
         parts.len() - 1
     };
     let decisions: Vec<_> =
         decisions.into_iter().map(|decision| (part_for(decision.encoded_len()), decision)).collect();
     let seals: Vec<_> = seals.into_iter().map(|seal| (part_for(seal.encoded_len()), seal)).collect();
-    decisions.into_iter().for_each(|(part, decision)| parts[part].decisions.push(decision));
-    seals.into_iter().for_each(|(part, seal)| parts[part].seals.push(seal));
+
+    for (part, decision) in decisions {
+        parts[part].decisions.push(decision);
+    }
+    for (part, seal) in seals {
+        parts[part].seals.push(seal);
+    }
     if let Some(last) = parts.last_mut() {
         last.more = false;
     }

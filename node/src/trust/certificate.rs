@@ -25,7 +25,7 @@ use x509_parser::prelude::{CertificateRevocationList, FromDer, X509Certificate};
 /// The last part of a certificate's life, in which the node warns that it must be renewed.
 const EXPIRY_WARNING_PERIOD: Duration = Duration::from_secs(30 * 86_400);
 
-/// The most revocation lists that are accepted from another node at a time.
+/// The maximum number of revocation lists that are accepted from another node at a time.
 const MAX_RECEIVED_LISTS: usize = 256;
 
 /// The certificate of this node.
@@ -35,6 +35,7 @@ pub(crate) struct Certificate {
     keyring: Keyring,
     /// The folder of the revocation lists from other nodes.
     received_dir: PathBuf,
+    /// The revocation lists, with the keys from which they were computed.
     lists: Mutex<Option<(Arc<Keys>, Arc<RevocationLists>)>>,
     /// The hash of the last lists that were requested from each node.
     requested: Mutex<HashMap<NodeId, Bytes>>,
@@ -45,15 +46,31 @@ pub(crate) struct Certificate {
 /// The newest revocation lists.
 #[derive(Debug, Default)]
 struct RevocationLists {
-    newest: BTreeMap<Series, (Issue, Bytes)>,
+    newest: BTreeMap<Series, IssuedList>,
     hash: Bytes,
 }
 
-/// Identifies lists that replace one another: those of one public key for one distribution point.
-type Series = (Vec<u8>, Vec<u8>);
+/// A revocation list in DER.
+#[derive(Debug)]
+struct IssuedList {
+    issue: Issue,
+    der: Bytes,
+}
 
-/// The age of a list in its series: its date in seconds since 1970, and its number.
-type Issue = (i64, Option<BigUint>);
+/// Identifies lists that replace one another.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Series {
+    public_key: Vec<u8>,
+    distribution_point: Vec<u8>,
+}
+
+/// Orders the lists of a series, the newest last.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Issue {
+    /// In seconds since 1970.
+    date: i64,
+    number: Option<BigUint>,
+}
 
 impl Certificate {
     /// Checks that a certificate names this node, and that others will accept it. Fails if the certificate is
@@ -77,7 +94,8 @@ impl Certificate {
             Err(refused) if refused.was_good() => {
                 tracing::error!(%refused, "other nodes and clients refuse this node's certificate");
             }
-            checked => _ = checked.map_err(|refused| bad(refused.to_string()))?,
+            Err(refused) => return Err(bad(refused.to_string())),
+            Ok(_) => {}
         }
         let lists = Mutex::default();
         let requested = Mutex::default();
@@ -108,7 +126,7 @@ impl Certificate {
         self.verify_own().ok().map(|holder| holder.until)
     }
 
-    /// Describes the problems of this certificate.
+    /// Returns the warnings about this certificate: its expiry, and files that are ignored.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let expiry = match self.verify_own().map(|holder| holder.left()) {
             Ok(left) if left < EXPIRY_WARNING_PERIOD => Some(format!(
@@ -119,7 +137,7 @@ impl Certificate {
             Err(refused) => Some(format!("certificate is no longer accepted: {refused}")),
         };
         let unused = self.keyring.trouble();
-        let unused = unused.map(|trouble| format!("a certificate file is ignored: {trouble}"));
+        let unused = unused.map(|error| format!("a certificate file is ignored: {error}"));
         expiry.into_iter().chain(unused).collect()
     }
 
@@ -144,14 +162,17 @@ impl Certificate {
     /// The revocation lists that are in force here, concatenated.
     pub(crate) fn all_lists(&self) -> Bytes {
         let lists = self.lists();
-        lists.newest.values().flat_map(|(_, list)| list.iter().copied()).collect()
+        lists.newest.values().flat_map(|list| list.der.iter().copied()).collect()
     }
 
     /// True if another node should be asked for its revocation lists, which have this hash. It is
     /// asked once for each hash.
     pub(crate) fn should_fetch(&self, node: NodeId, hash: &Bytes) -> bool {
-        let differ = !hash.is_empty() && *hash != self.lists_hash();
-        differ && self.requested.lock().insert(node, hash.clone()).as_ref() != Some(hash)
+        if hash.is_empty() || *hash == self.lists_hash() {
+            return false;
+        }
+        let previous = self.requested.lock().insert(node, hash.clone());
+        previous.as_ref() != Some(hash)
     }
 
     /// Allows another request to a node that did not answer.
@@ -171,11 +192,13 @@ impl Certificate {
             let list = &lists[..lists.len() - rest.len()];
             lists = rest;
             let Some((series, issue)) = verify_list(&keys, list) else { continue };
-            let name = sha256(&[&series.0[..], &series.1].concat());
+
+            let name = sha256(&[&series.public_key[..], &series.distribution_point].concat());
             let path = self.received_dir.join(format!("{}.crl", hex(&name[..8])));
-            let in_force = ours.newest.get(&series).map(|(issue, _)| issue.clone());
+            let in_force = ours.newest.get(&series).map(|list| list.issue.clone());
             // A list that was accepted a moment ago may not be in force yet.
-            let written = fs::read(&path).ok().and_then(|list| Some(verify_list(&keys, &list)?.1));
+            let written =
+                fs::read(&path).ok().and_then(|list| verify_list(&keys, &list)).map(|(_, issue)| issue);
             if Some(issue) > in_force.max(written) {
                 files::make_dir(&self.received_dir)?;
                 files::replace(&path, list)?;
@@ -188,20 +211,20 @@ impl Certificate {
 
 impl RevocationLists {
     fn of(keys: &Keys) -> RevocationLists {
-        let mut newest: BTreeMap<Series, (Issue, Bytes)> = BTreeMap::new();
+        let mut newest: BTreeMap<Series, IssuedList> = BTreeMap::new();
         for list in keys.authorities().lists() {
             let Some((series, issue)) = verify_list(keys, list) else { continue };
-            if newest.get(&series).is_none_or(|(newest_issue, _)| *newest_issue < issue) {
-                newest.insert(series, (issue, Bytes::copy_from_slice(list)));
+            if newest.get(&series).is_none_or(|known| known.issue < issue) {
+                newest.insert(series, IssuedList { issue, der: Bytes::copy_from_slice(list) });
             }
         }
-        let lists: Vec<&[u8]> = newest.values().map(|(_, list)| &list[..]).collect();
+        let lists: Vec<&[u8]> = newest.values().map(|list| &list.der[..]).collect();
         let hash = Bytes::copy_from_slice(&sha256(&lists.concat()));
         RevocationLists { newest, hash }
     }
 }
 
-/// Returns the series and the age of a list, or none if no trusted authority has signed it.
+/// Returns the series and the issue of a list, or none if no trusted authority has signed it.
 fn verify_list(keys: &Keys, list: &[u8]) -> Option<(Series, Issue)> {
     // The keyring must be able to read the list, too.
     if !client::trust::is_revocation_list(list) {
@@ -213,11 +236,13 @@ fn verify_list(keys: &Keys, list: &[u8]) -> Option<(Series, Issue)> {
     let signer = authorities.find(|authority| {
         authority.subject() == list.issuer() && list.verify_signature(authority.public_key()).is_ok()
     })?;
+
     let mut points =
         list.extensions().iter().filter(|found| found.oid == OID_X509_EXT_ISSUER_DISTRIBUTION_POINT);
     let point = points.next().map_or_else(Vec::new, |point| point.value.to_vec());
-    let issue = (list.last_update().timestamp(), list.crl_number().cloned());
-    Some(((signer.public_key().raw.to_vec(), point), issue))
+    let series = Series { public_key: signer.public_key().raw.to_vec(), distribution_point: point };
+    let issue = Issue { date: list.last_update().timestamp(), number: list.crl_number().cloned() };
+    Some((series, issue))
 }
 
 #[cfg(test)]
@@ -281,7 +306,7 @@ mod tests {
         request(&path("certs"), "node", &name).expect("a key");
         fs::copy(path("ca/ca.crt"), path("certs/ca.crt")).expect("copied");
         let key = read_request_key(&path("certs/node.csr")).expect("its request");
-        let trouble = |valid| {
+        let warning = |valid| {
             let certificate =
                 authority.issue(std::slice::from_ref(&name), &[], &key, valid).expect("a certificate");
             fs::write(path("certs/node.crt"), certificate).expect("written");
@@ -289,11 +314,11 @@ mod tests {
             // A node also starts with an expired certificate, so that a new one takes effect at once.
             Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate").warnings().concat()
         };
-        assert_eq!(trouble(from_now(31 * DAY)), "");
+        assert_eq!(warning(from_now(31 * DAY)), "");
         let soon = "certificate is valid for 6 more days: renew it (gongji cert sign)";
-        assert_eq!(trouble(from_now(7 * DAY)), soon);
+        assert_eq!(warning(from_now(7 * DAY)), soon);
         let now = from_now(DAY).start;
-        let ended = trouble(now - 9 * DAY..now - DAY);
+        let ended = warning(now - 9 * DAY..now - DAY);
         assert!(ended.starts_with("certificate is no longer accepted"), "{ended}");
     }
 }

@@ -1,8 +1,9 @@
-//! The identity of a client or node at the other end of a connection, and the methods that it may call.
+//! Authentication and authorization: the identity at the other end of a connection, and the methods that it
+//! may call.
 //!
-//! An identity comes from a certificate, which names its holder. The table `PERMISSIONS` lists the names that may
-//! call each method. Further checks follow later: for whom somebody may send transactions
-//! (`Identity::speaks_for`), and which records somebody may read (`service::visibility`).
+//! An identity comes from a certificate, which names its holder. The table `PERMISSIONS` lists the names that
+//! may call each method. Further checks follow later: for whom a client may send transactions
+//! (`Identity::speaks_for`), and which records it may read (`service::authorization`).
 
 use client::trust::Name::{Agency, Auditor, Institution, National, Operator, Platform, Province};
 use client::trust::{Holder, Name};
@@ -15,6 +16,14 @@ use std::fmt;
 use std::sync::Arc;
 use tonic::Status;
 use tonic::codegen::http::Extensions;
+
+/// A node's id is its province's code times this number, plus its incarnation.
+pub(crate) const NODES_PER_PROVINCE: u64 = 1_000_000;
+
+/// The code of the province to which a node belongs.
+pub(crate) fn province_code(node: NodeId) -> u64 {
+    node / NODES_PER_PROVINCE
+}
 
 /// The identity of the other end of a connection.
 #[derive(Clone, Debug)]
@@ -34,14 +43,14 @@ type NamePredicate = fn(&Name) -> bool;
 const MAY_SUBMIT: NamePredicate =
     |name| matches!(name, National | Province(_) | Agency(_) | Institution(_) | Platform);
 const MAY_READ: NamePredicate = |name| MAY_SUBMIT(name) || *name == Auditor;
-/// The names that may see how the nodes are.
+/// The names that may see the status of the nodes.
 const MAY_MONITOR: NamePredicate = |name| matches!(name, National | Province(_) | Auditor | Operator { .. });
 const MAY_AUDIT: NamePredicate = |name| matches!(name, National | Auditor | Operator { .. });
 const MAY_OPERATE: NamePredicate = |name| matches!(name, Operator { .. });
-/// Operators of all nodes.
+/// Only operators of all nodes may change the membership.
 const MAY_CHANGE_MEMBERS: NamePredicate = |name| matches!(name, Operator { province: None, .. });
 
-/// The names that may call each method. The first row that fits counts. Nobody may call a method that is not
+/// The names that may call each method. The first matching row counts. Nobody may call a method that is not
 /// listed here or in `PUBLIC_METHODS`. Operators of a province may only call its own nodes.
 const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Ledger/Submit", MAY_SUBMIT),
@@ -79,7 +88,7 @@ const PUBLIC_METHODS: &[&str] = &[
     "/grpc.reflection.v1alpha.ServerReflection/",
 ];
 
-/// True if a row of a table has this path.
+/// True if a pattern names this method, or its whole service.
 fn matches_method(pattern: &str, path: &str) -> bool {
     path == pattern || (pattern.ends_with('/') && path.starts_with(pattern))
 }
@@ -115,7 +124,7 @@ impl Identity {
         self.names() == Some(&[Platform][..])
     }
 
-    /// True for those who may see how the nodes are.
+    /// True if the status of the nodes may be read.
     pub(crate) fn may_monitor(&self) -> bool {
         self.has_name(MAY_MONITOR)
     }
@@ -137,7 +146,7 @@ impl Identity {
         }
     }
 
-    /// True if one of the names is allowed to do something. Without certificates, everything is allowed.
+    /// True if one of the names satisfies the predicate. Without certificates, everything is allowed.
     fn has_name(&self, predicate: impl Fn(&Name) -> bool) -> bool {
         self.names().is_none_or(|names| names.iter().any(predicate))
     }
@@ -152,13 +161,13 @@ impl Identity {
             .find(|(method, _)| matches_method(method, path))
             .map(|(_, permitted)| permitted);
         let is_own_node = |name: &Name| match name {
-            Operator { province: Some(province), .. } => u64::from(*province) == node / 1_000_000,
+            Operator { province: Some(province), .. } => u64::from(*province) == province_code(node),
             _ => true,
         };
         let is_public = PUBLIC_METHODS.iter().any(|method| matches_method(method, path));
-        if is_public
-            || self.has_name(|name| permitted.is_some_and(|permitted| permitted(name)) && is_own_node(name))
-        {
+        let is_permitted =
+            |name: &Name| permitted.is_some_and(|permitted| permitted(name)) && is_own_node(name);
+        if is_public || self.has_name(is_permitted) {
             return Ok(());
         }
         Err(status::status(Reason::MethodNotYours, &format!("{self} may not call {path} here")))

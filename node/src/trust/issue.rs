@@ -1,8 +1,8 @@
 //! Issues and revokes certificates, for `gongji cert` and for clusters on one machine.
 //!
-//! A certificate authority is a folder with five files. `ca.crt` is its certificate, and `ca.key`
-//! its secret key. `issued` has a line for each certificate, `keys` has the fingerprint of its key, and `ca.crl` is
-//! the revocation list.
+//! A certificate authority is a folder with five files. `ca.crt` is its certificate, and `ca.key` its secret
+//! key. `issued` has a line for each certificate, `keys` has the fingerprint of its key, and `ca.crl` is the
+//! revocation list.
 
 use client::proof::tree::sha256;
 use client::trust::Name;
@@ -29,6 +29,7 @@ pub const DAY: Duration = Duration::from_secs(86_400);
 /// The validity of certificates for tests, demos and benchmarks. It is very long, because those
 /// simulate other times.
 fn unlimited_validity() -> Range<SystemTime> {
+    // From 2000 to 2100.
     from_unix_seconds(946_684_800)..from_unix_seconds(4_102_444_800)
 }
 
@@ -43,14 +44,14 @@ fn random_suffix() -> String {
 
 /// An error with the step that failed.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("{step}: {why}")]
+#[error("{step}: {cause}")]
 pub struct IssueError {
     step: String,
-    why: String,
+    cause: String,
 }
 
 fn failed_at<E: Display>(step: impl Display) -> impl FnOnce(E) -> IssueError {
-    move |why| IssueError { step: step.to_string(), why: why.to_string() }
+    move |cause| IssueError { step: step.to_string(), cause: cause.to_string() }
 }
 
 /// A validity that began an hour ago, for clocks that are a little behind.
@@ -110,7 +111,8 @@ impl Authority {
 
     /// Issues a certificate with these names for a public key. `hosts` are host names and addresses, for
     /// programs that identify a node by them. Fails if the certificate cannot be created, the list of issued
-    /// certificates cannot be written, or a certificate of this key was revoked: somebody else may have the key.
+    /// certificates cannot be written, or a certificate of this key was revoked: somebody else may have the
+    /// key.
     pub fn issue(
         &self,
         names: &[Name],
@@ -120,11 +122,12 @@ impl Authority {
     ) -> Result<String, IssueError> {
         let step = "make the certificate";
         if let Some(serial) = self.revoked_serial(&fingerprint(key))? {
-            let why = format!(
+            let cause = format!(
                 "the certificate {serial} of the same key was revoked, so the holder needs a new key"
             );
-            return Err(failed_at(step)(why));
+            return Err(failed_at(step)(cause));
         }
+
         let first = names.first().map(Name::to_string).unwrap_or_default();
         let local = ["localhost", "127.0.0.1"].map(str::to_owned);
         let is_node = names.iter().any(|name| matches!(name, Name::Node(_)));
@@ -143,6 +146,7 @@ impl Authority {
         params.serial_number = Some(serial.clone());
         params.use_authority_key_identifier_extension = true;
         let certificate = params.signed_by(key, &self.issuer).map_err(failed_at(step))?;
+
         let names: Vec<String> = names.iter().map(Name::to_string).collect();
         let until = valid.end.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let number = hex(&serial.to_bytes());
@@ -159,8 +163,8 @@ impl Authority {
         written.map_err(failed_at(format!("write {}", path.display())))
     }
 
-    /// The serial number of a revoked certificate with this key, if there is one. Certificates of the first release
-    /// are not found, because it did not note their keys.
+    /// The serial number of a revoked certificate with this key, if there is one. Certificates of the first
+    /// release are not found, because it did not note their keys.
     fn revoked_serial(&self, fingerprint: &str) -> Result<Option<String>, IssueError> {
         let path = self.folder.join("keys");
         if !path.exists() {
@@ -187,6 +191,9 @@ impl Authority {
             lines.iter().filter_map(|line| line.split(' ').nth(3)?.parse().ok()).max().map(from_unix_seconds);
         let now = clock::time_of_day()
             .max(last_revocation.map_or(SystemTime::UNIX_EPOCH, |at| at + Duration::from_secs(1)));
+
+        // A line has the serial number, the expiry, the names, and the time of the revocation if there was
+        // one.
         let mut revoked = Vec::new();
         let mut count = 0;
         for line in &mut lines {
@@ -213,6 +220,7 @@ impl Authority {
                 _ = write!(line, " {seconds}");
             }
         }
+
         let number = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
         let list = CertificateRevocationListParams {
             this_update: date(now).into(),

@@ -1,7 +1,7 @@
-//! Certificates, and the rights and signatures of their holders.
+//! Certificates, and the permissions and signatures of their holders.
 //!
 //! * [`issue`] makes keys, certificates and revocation lists. `certificate` has the node's own ones.
-//! * [`identity`] knows which methods the holder of a certificate may call.
+//! * [`identity`] has the authorization of methods: which ones the holder of a certificate may call.
 //! * `seal` checks the signatures of senders over their transactions.
 
 pub(crate) mod certificate;

@@ -5,8 +5,8 @@
 //!
 //! 1. by the node that gets the message from the client,
 //! 2. by the leader, if another node has forwarded the message,
-//! 3. by every node, from the log, before it signs the history of the ledger. If a transaction has no valid seal
-//!    there, the leader has invented it.
+//! 3. by every node, from the log, before it signs the history of the ledger. If a transaction has no valid
+//!    seal there, the leader has invented it.
 //!
 //! [`client::proof::check_seal`] describes the signed text.
 
@@ -20,11 +20,11 @@ use state::batch::{Seal, SealedTransactions};
 use std::time::{Duration, SystemTime};
 use wire::BadField;
 
-/// The most bytes of a signature with its certificates.
+/// The maximum size of a signature with its certificates.
 const MAX_SEAL_BYTES: usize = 16 << 10;
 
-/// The hashes of all transactions in a sealed message, in its order. None if the seal covers transactions that
-/// are not there.
+/// The hashes of all transactions in a sealed message, in its order. None if the seal covers transactions
+/// that are not there.
 fn message_hashes(seal: &Seal, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
     let mut own = seal.covered(entry)?.iter();
     let mut malformed = seal.malformed.iter().peekable();
@@ -51,14 +51,15 @@ pub(crate) fn seal_to_proto(
     })
 }
 
-/// The seal of a message that a client has sent. It was checked.
+/// The verified seal of a client's message.
 pub(crate) struct MessageSeal {
     hashes: Vec<TreeHash>,
     seal: Vec<u8>,
 }
 
 impl MessageSeal {
-    /// Adds the seal to the transactions that the message has brought. `malformed` has the places of all others.
+    /// Adds the seal to the transactions that the message has brought. `malformed` has the places of all
+    /// others.
     pub(crate) fn attach_to(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SealedTransactions {
         let malformed = malformed.iter().map(|place| (*place as u32, self.hashes[*place])).collect();
         let count = transactions.len() as u32;
@@ -66,8 +67,8 @@ impl MessageSeal {
     }
 }
 
-/// Checks that a transaction was sent in the form in which the log keeps it. Otherwise, nobody could check its
-/// seal later.
+/// Checks that a transaction was sent in the canonical form, in which the log keeps it. Otherwise, nobody
+/// could check its seal later.
 pub(crate) fn check_canonical_form(
     message: &pb::Transaction,
     transaction: &Transaction,
@@ -160,6 +161,7 @@ impl SealCheck {
             let signer = self.signer(&message, &hashes, time);
             let signer = signer
                 .map_err(|error| format!("the seal of transaction {} is refused: {error}", seal.first))?;
+
             let covered = seal.covered(&entry.transactions).unwrap_or_default();
             let mut last = None;
             for (place, caller) in (seal.first as usize..).zip(covered.iter().map(|covered| covered.caller)) {
@@ -173,6 +175,7 @@ impl SealCheck {
                 sealed[place] = true;
             }
         }
+
         let callers = entry.transactions.iter().map(|transaction| transaction.caller);
         match callers.zip(sealed).position(|(caller, sealed)| !sealed && caller != Caller::Node) {
             Some(place) => Err(format!("transaction {place} was not signed by its sender")),

@@ -1,14 +1,14 @@
-//! Changes the members of the cluster for operators.
+//! Membership changes and leadership transfer, for operators.
 //!
-//! Only the leader does this. Other nodes answer with the leader's address. Then the operator's
-//! client asks there, with the operator's own certificate.
+//! Only the leader does this. Other nodes redirect the operator's client to the leader, where it calls again
+//! with the operator's own certificate.
 
 use super::{ClusterService, POLL_INTERVAL};
 use crate::listener::Origin;
 use crate::raft::clocks::describe_skew;
 use crate::raft::{Member, NodeId, RaftStatus};
 use crate::service::node_status::STATUS_TIMEOUT;
-use crate::trust::identity::Identity;
+use crate::trust::identity::{Identity, NODES_PER_PROVINCE, province_code};
 use ledger::Province;
 use proto::status;
 use proto::v1::{self as pb, Reason};
@@ -18,11 +18,11 @@ use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status};
 
-/// The longest time until there is another leader. It includes an election, in case the chosen node
+/// The timeout of a leadership transfer. It includes an election, in case the chosen node
 /// does not take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The longest time that a call waits for a new learner. After that, the cluster's status shows
+/// The time for which a call waits for a new learner. After that, the cluster's status shows
 /// when it has caught up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -47,7 +47,7 @@ impl<T> ChangeRequest<T> {
 }
 
 impl ClusterService {
-    /// Waits for a change of the members, and records it. Returns its log index.
+    /// Waits until a membership change is committed, and records it. Returns its log index.
     async fn commit_change(
         &self,
         commit: impl Future<Output = Result<u64, String>>,
@@ -70,16 +70,15 @@ impl ClusterService {
         self.check_is_leader()?;
         let (node, member) = member_from_proto("member", request.member.as_ref())?;
         let raft_status = self.shared.consensus.status();
+
         let index = match raft_status.members.get(&node) {
             Some(existing) if (&existing.peer, &existing.api) == (&member.peer, &member.api) => {
                 self.verify_instance(node, member, existing).await?;
                 raft_status.membership.map_or(0, |at| at.index)
             }
             Some(existing) => {
-                return Err(status::status(
-                    Reason::MemberElsewhere,
-                    &format!("node {node} is at {existing}"),
-                ));
+                let message = format!("node {node} is at {existing}");
+                return Err(status::status(Reason::MemberElsewhere, &message));
             }
             None => {
                 if self.removed_members(&raft_status).await?.contains(&node) {
@@ -91,27 +90,32 @@ impl ClusterService {
                 self.commit_change(added, node, "added as a learner", &operator).await?
             }
         };
-        if request.wait {
-            let caught_up = async {
-                // Only a leader knows how much of the log a learner has.
-                while self.shared.consensus.leads() {
-                    let raft_status = self.shared.consensus.status();
-                    if !raft_status.members.contains_key(&node) {
-                        return Err(unknown_member(node));
-                    }
-                    if raft_status.matched.get(&node) >= Some(&index) {
-                        return Ok(true);
-                    }
-                    tokio::time::sleep(POLL_INTERVAL).await;
-                }
-                Ok(false)
-            };
-            if !tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await.unwrap_or(Ok(false))? {
-                let message = "the learner was added and is still catching up";
-                return Err(status::status(Reason::LearnerBehind, message));
-            }
+
+        if request.wait && !self.wait_for_catch_up(node, index).await? {
+            let message = "the learner was added and is still catching up";
+            return Err(status::status(Reason::LearnerBehind, message));
         }
         Ok(pb::AddLearnerResponse { index })
+    }
+
+    /// Waits until a learner has the log up to an index. Returns false after the timeout, or if this node no
+    /// longer leads.
+    async fn wait_for_catch_up(&self, node: NodeId, index: u64) -> Result<bool, Status> {
+        let caught_up = async {
+            // Only a leader knows how much of the log a learner has.
+            while self.shared.consensus.leads() {
+                let raft_status = self.shared.consensus.status();
+                if !raft_status.members.contains_key(&node) {
+                    return Err(unknown_member(node));
+                }
+                if raft_status.matched.get(&node) >= Some(&index) {
+                    return Ok(true);
+                }
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+            Ok(false)
+        };
+        tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await.unwrap_or(Ok(false))
     }
 
     /// The ids of all removed members, up to the current membership.
@@ -128,8 +132,7 @@ impl ClusterService {
         removed.map_err(|error| Status::internal(error.to_string()))
     }
 
-    /// Asks a member for its id, at its address for clients. It must have the data directory in the
-    /// membership.
+    /// Identifies a member, and checks that it still has the data directory that the membership names.
     async fn verify_instance(
         &self,
         node: NodeId,
@@ -165,8 +168,8 @@ impl ClusterService {
         Ok(Member { instance, ..member })
     }
 
-    /// Contacts a node at its address for other nodes. If it has no cluster yet, it joins this one. Its program must know
-    /// the rules in force, or it would stop at its first snapshot.
+    /// Contacts a node at its address for other nodes. If it has no cluster yet, it joins this one. Its
+    /// program must know the active rule level, or it would stop at its first snapshot.
     pub(super) async fn join_peer(&self, node: NodeId, member: &Member) -> Result<(), Status> {
         let absent = |reason: Status| {
             let message =
@@ -178,15 +181,15 @@ impl ClusterService {
             0 => ledger::rules::ActivateRules::KNOWN, // a new ledger begins with the newest rules
             level => level,
         });
-        match response.status.filter(|status| status.known_rule_level < active_level) {
-            None => Ok(()),
-            Some(pb::NodeStatus { known_rule_level: known, .. }) => {
-                let message = format!(
-                    "node {node} knows the rules up to level {known}, and the ledger needs level {active_level}: upgrade its program first"
-                );
-                Err(status::status(Reason::MemberTooOld, &message))
-            }
+        if let Some(pb::NodeStatus { known_rule_level: known, .. }) = response.status
+            && known < active_level
+        {
+            let message = format!(
+                "node {node} knows the rules up to level {known}, and the ledger needs level {active_level}: upgrade its program first"
+            );
+            return Err(status::status(Reason::MemberTooOld, &message));
         }
+        Ok(())
     }
 
     pub(super) async fn handle_move(
@@ -236,13 +239,15 @@ impl ClusterService {
         for (when, voters) in
             [("current", &raft_status.voters), ("remaining", &remaining_voters(&raft_status))]
         {
-            if let Err((up, needed)) = check_quorum(&raft_status, voters) {
+            if let Err(QuorumShortfall { up, needed }) = check_quorum(&raft_status, voters) {
                 let count = voters.len();
                 let message =
                     format!("only {up} of the {count} {when} voters answer and keep up; {needed} must");
                 return Err(status::status(Reason::QuorumAtRisk, &message));
             }
         }
+
+        // A leader does not demote itself. It transfers the leadership, and redirects the operator.
         if node == raft_status.node && raft_status.voters.contains(&node) {
             let next = self.shared.consensus.transfer_leadership(None, HAND_OVER_TIMEOUT).await;
             let next = next.map_err(|reason| not_handed_over(&reason))?;
@@ -273,31 +278,35 @@ impl ClusterService {
     ) -> Result<pb::HandOverResponse, Status> {
         self.check_is_leader()?;
         let raft_status = self.shared.consensus.status();
-        let to = Some(request.node).filter(|node| *node != 0);
-        if let Some(node) = to.filter(|node| !raft_status.voters.contains(node)) {
+        // Node 0 stands for any other voter.
+        let to = if request.node == 0 { None } else { Some(request.node) };
+        if let Some(node) = to
+            && !raft_status.voters.contains(&node)
+        {
             return Err(status::status(Reason::MemberUnknown, &format!("node {node} does not vote")));
         }
         if to == Some(raft_status.node) {
             return Ok(pb::HandOverResponse { leader: raft_status.node });
         }
+
         let has_successor = |raft_status: &RaftStatus| {
             let mut others = raft_status.voters.iter().filter(|voter| **voter != raft_status.node);
             others.any(|voter| to.is_none_or(|to| to == *voter) && raft_status.is_caught_up(*voter))
         };
         self.wait_for_status(raft_status.node, has_successor).await?;
         if let Some(node) = to
-            && let Some(ahead_ms) = self.shared.consensus.excess_skew_of(node).await
+            && let Some(skew_ms) = self.shared.consensus.excess_skew_of(node).await
         {
-            // It would hand over at once.
-            let clock = describe_skew(ahead_ms);
+            // With a skewed clock, it would step down at once.
+            let clock = describe_skew(skew_ms);
             return Err(not_handed_over(&format!("the clock of node {node} is {clock}: set it first")));
         }
         let handed_over = self.shared.consensus.transfer_leadership(to, HAND_OVER_TIMEOUT).await;
         Ok(pb::HandOverResponse { leader: handed_over.map_err(|reason| not_handed_over(&reason))? })
     }
 
-    /// Returns the state of consensus for a change of a member. Waits a moment until `well` is
-    /// true, because a new leader has not heard from any member yet.
+    /// Returns the Raft status for a change of a member. Waits a moment until `condition` is true, because a
+    /// new leader has not heard from any member yet.
     async fn wait_for_status(
         &self,
         node: NodeId,
@@ -341,12 +350,17 @@ impl ClusterService {
     }
 }
 
-/// Checks that a majority of these voters answers and is up to date. Otherwise, returns the number
-/// that is, and the number that is needed.
-fn check_quorum(raft_status: &RaftStatus, voters: &BTreeSet<NodeId>) -> Result<(), (usize, usize)> {
+/// Checks that a quorum of these voters is responsive and caught up.
+fn check_quorum(raft_status: &RaftStatus, voters: &BTreeSet<NodeId>) -> Result<(), QuorumShortfall> {
     let up = voters.iter().filter(|voter| raft_status.is_caught_up(**voter)).count();
     let needed = voters.len() / 2 + 1;
-    if up >= needed { Ok(()) } else { Err((up, needed)) }
+    if up >= needed { Ok(()) } else { Err(QuorumShortfall { up, needed }) }
+}
+
+/// The number of voters that are responsive and caught up, and the larger number that a quorum needs.
+struct QuorumShortfall {
+    up: usize,
+    needed: usize,
 }
 
 fn membership_changing(error: &str) -> Status {
@@ -364,20 +378,24 @@ fn unknown_member(node: NodeId) -> Status {
 fn member_from_proto(field: &str, member: Option<&pb::Member>) -> Result<(NodeId, Member), Status> {
     let bad = |part: &str, message: &str| status::bad_field(&format!("{field}.{part}"), message);
     let member = member.ok_or_else(|| status::bad_field(field, "is missing"))?;
-    let province = u8::try_from(member.node / 1_000_000).ok().and_then(Province::new);
-    if province.is_none() || member.node.is_multiple_of(1_000_000) {
+    let province = u8::try_from(province_code(member.node)).ok().and_then(Province::new);
+    if province.is_none() || member.node.is_multiple_of(NODES_PER_PROVINCE) {
         let message = "must be province code × 1000000 + incarnation (from 1), for example 32000001";
         return Err(bad("node", message));
     }
     let peer = member.peer_address.clone();
     let api = member.api_address.clone();
     for (part, address) in [("peer_address", &peer), ("api_address", &api)] {
-        let port = address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)));
-        if !port.is_some_and(|(host, port)| !host.is_empty() && port > 0) {
+        if !is_host_and_port(address) {
             return Err(bad(part, "must be HOST:PORT"));
         }
     }
     Ok((member.node, Member { peer, api, ..Member::default() }))
+}
+
+fn is_host_and_port(address: &str) -> bool {
+    let Some((host, port)) = address.rsplit_once(':') else { return false };
+    !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0)
 }
 
 pub(super) fn members_from_proto(

@@ -1,8 +1,12 @@
-//! Asks other nodes for the parts of a snapshot that this node lacks (`node/state/src/incoming.rs`).
+//! Fetches the parts of a snapshot that this node lacks from its peers.
 //!
-//! Any node may have a part, because its digest says if it is the right one. So several are asked at once, each for as much
-//! as its line carries in a second. The snapshot's owner sends the names of the parts, and the parts that others lack. It is
-//! mostly the leader, whose line the payments need. So it sends more only if it is faster than all others together.
+//! Any peer may serve a part, because the part's digest proves that it is the right one. So several peers are
+//! used at once, each with a window that adapts to what its link carries in a second. The snapshot's owner
+//! lists the names of the parts, and serves those that the others lack. The owner is usually the leader,
+//! whose bandwidth the payments need. So it serves other parts only if it is faster than all other peers
+//! together.
+//!
+//! [`IncomingSnapshot`] compares and stores the parts, and `serve_snapshot` is the other side.
 
 use crate::raft::network::SNAPSHOT_TIMEOUT;
 use crate::raft::transport::{ConnectionPool, PeerChannel, TrafficClass};
@@ -26,37 +30,53 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 
-/// The longest time in which a node must answer to be near.
+/// A peer that does not answer the probes within this time is not used as a source.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
-/// The most nodes that are asked beside the owner.
+/// The maximum number of sources beside the owner.
 const MAX_OTHER_SOURCES: usize = 4;
-/// The bytes that are asked for at once: at first, and at most.
-const ASKED: (u32, u32) = (16 << 10, 4 << 20);
-/// The time that an answer should take.
+/// The initial and smallest number of bytes that are requested at once.
+const MIN_WINDOW_BYTES: u32 = 16 << 10;
+/// The largest number of bytes that are requested at once.
+const MAX_WINDOW_BYTES: u32 = 4 << 20;
+/// A window doubles after a faster response, and is halved after a slower one.
 const TARGET_RESPONSE_TIME: Duration = Duration::from_secs(1);
-/// More names are asked for while fewer parts are wanted.
+/// Few parts are smaller. This limits the names in a request, which use bandwidth, too.
+const SMALL_PART_BYTES: usize = 512;
+/// More names are listed while fewer parts than this wait to be fetched.
 const MIN_WANTED_PARTS: usize = 2_048;
-/// The longest time in which a node takes a snapshot for another one.
+/// The timeout for a peer that must first build the snapshot.
 const BUILD_SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
+/// The steps in which the progress of one page is reported.
+const PROGRESS_STEPS_PER_PAGE: u64 = 1_000;
 
-/// A node that is asked for parts.
+/// A peer from which parts are fetched.
 struct PartSource<'a> {
     pool: &'a ConnectionPool,
     node: NodeId,
     member: Member,
-    /// The bytes that its line carries in about a second.
+    /// The bytes that are requested at once: about what its link carries in a second.
     window_bytes: u32,
 }
 
-impl PartSource<'_> {
-    /// Takes as many of the wanted parts as the line carries quickly.
-    fn take_batch(&self, wanted: &mut Vec<PartId>) -> Vec<PartId> {
-        // Parts are rarely shorter, and names take a line's time, too.
-        wanted.drain(..wanted.len().min(self.window_bytes as usize / 512)).collect()
+/// The response of a source, with its measured throughput.
+struct Fetched {
+    response: pb::GetPartsResponse,
+    bytes_per_second: f64,
+}
+
+impl<'a> PartSource<'a> {
+    fn new(pool: &'a ConnectionPool, node: NodeId, member: Member) -> PartSource<'a> {
+        PartSource { pool, node, member, window_bytes: MIN_WINDOW_BYTES }
     }
 
-    /// Asks for the first of these parts. Also returns the bytes that came in a second.
-    async fn fetch_parts(&mut self, wanted: &[PartId]) -> Result<(pb::GetPartsResponse, f64), Status> {
+    /// Takes as many of the wanted parts as may fit into the window.
+    fn take_batch(&self, wanted: &mut Vec<PartId>) -> Vec<PartId> {
+        let count = wanted.len().min(self.window_bytes as usize / SMALL_PART_BYTES);
+        wanted.drain(..count).collect()
+    }
+
+    /// Fetches as many of these parts as fit into the window, and adapts the window to the response time.
+    async fn fetch_parts(&mut self, wanted: &[PartId]) -> Result<Fetched, Status> {
         let request = pb::GetPartsRequest {
             header: self.header(),
             wanted: codec::encode(&wanted).into(),
@@ -64,15 +84,13 @@ impl PartSource<'_> {
         };
         let started = Instant::now();
         let response = with_timeout(self.client()?.get_parts(request)).await?;
-        self.window_bytes = if started.elapsed() < TARGET_RESPONSE_TIME {
-            self.window_bytes * 2
-        } else {
-            self.window_bytes / 2
-        }
-        .clamp(ASKED.0, ASKED.1);
-        let rate = response.parts.iter().map(Bytes::len).sum::<usize>() as f64
-            / started.elapsed().as_secs_f64().max(1e-6);
-        Ok((response, rate))
+        let elapsed = started.elapsed();
+
+        let window =
+            if elapsed < TARGET_RESPONSE_TIME { self.window_bytes * 2 } else { self.window_bytes / 2 };
+        self.window_bytes = window.clamp(MIN_WINDOW_BYTES, MAX_WINDOW_BYTES);
+        let bytes_per_second = total_bytes(&response.parts) as f64 / elapsed.as_secs_f64().max(1e-6);
+        Ok(Fetched { response, bytes_per_second })
     }
 
     fn header(&self) -> Option<pb::PeerHeader> {
@@ -84,18 +102,28 @@ impl PartSource<'_> {
         client.map_err(|error| Status::unavailable(error.to_string()))
     }
 
-    /// The time that it takes to answer, if it has about so many bytes of parts.
-    async fn probe_round_trip(&mut self, bytes: u64) -> Option<Duration> {
+    /// Measures the round-trip time. None if the peer is too slow, or stores less than half the bytes of the
+    /// snapshot.
+    async fn probe_round_trip(&mut self, snapshot_bytes: u64) -> Option<Duration> {
         let probe = async {
-            // The first call also makes the connection.
-            self.fetch_parts(&[]).await.ok().filter(|(response, _)| response.stored_bytes >= bytes / 2)?;
+            // The first call also makes the connection, so only the second one is timed.
+            let first = self.fetch_parts(&[]).await.ok()?;
+            if first.response.stored_bytes < snapshot_bytes / 2 {
+                return None;
+            }
             let started = Instant::now();
-            self.fetch_parts(&[]).await.ok().map(|_| started.elapsed())
+            self.fetch_parts(&[]).await.ok()?;
+            Some(started.elapsed())
         };
-        let distance = timeout(PROBE_TIMEOUT, probe).await.ok().flatten();
-        self.window_bytes = ASKED.0;
-        distance
+        let round_trip = timeout(PROBE_TIMEOUT, probe).await.ok().flatten();
+        // Empty responses say nothing about the bandwidth.
+        self.window_bytes = MIN_WINDOW_BYTES;
+        round_trip
     }
+}
+
+fn total_bytes(parts: &[Bytes]) -> usize {
+    parts.iter().map(Bytes::len).sum()
 }
 
 async fn with_timeout<T>(
@@ -106,18 +134,19 @@ async fn with_timeout<T>(
     response.map(tonic::Response::into_inner)
 }
 
-/// The collection of a snapshot.
+/// The transfer of one snapshot's parts.
 struct PartFetcher<'a> {
-    /// None while it works on the disk, or if that has panicked.
+    /// None while a blocking task has it, or if that task has panicked.
     incoming: Option<IncomingSnapshot>,
-    arrival: &'a SnapshotProgress,
+    progress: &'a SnapshotProgress,
     /// The node that has the snapshot.
     owner: PartSource<'a>,
-    /// The bytes that each node has sent.
+    /// The bytes that were received from each source.
     bytes_received: BTreeMap<NodeId, usize>,
 }
 
-/// Collects the snapshot whose list of pages has arrived from the leader. `members` are those that it knows.
+/// Completes the snapshot whose list of pages has arrived from the leader. `members` is the leader's
+/// membership, encoded.
 pub(super) async fn fetch_from_leader(
     shared: &Shared,
     list: PathBuf,
@@ -137,8 +166,8 @@ pub(super) async fn fetch_from_leader(
     fetch_missing_parts(incoming, &list, &shared.pool, &shared.snapshot_progress, leader, members).await
 }
 
-/// Collects the snapshot of a member for a node that has no state. It has at least this index. Without one, it has the whole
-/// log of the leader.
+/// Pulls a member's snapshot to repair a node that has no state. The snapshot covers at least `index`.
+/// Without an index, it covers the leader's whole log.
 pub(crate) async fn pull_snapshot(
     pool: &ConnectionPool,
     dir: &Path,
@@ -146,7 +175,7 @@ pub(crate) async fn pull_snapshot(
     members: &BTreeMap<NodeId, Member>,
     index: Option<u64>,
 ) -> Result<Snapshot, Status> {
-    let owner = PartSource { pool, node, member: members[&node].clone(), window_bytes: ASKED.0 };
+    let owner = PartSource::new(pool, node, members[&node].clone());
     let request = pb::GetSnapshotRequest {
         header: owner.header(),
         index: index.unwrap_or(0),
@@ -158,40 +187,47 @@ pub(crate) async fn pull_snapshot(
     while let Some(chunk) = with_timeout(async { chunks.message().await.map(tonic::Response::new) }).await? {
         bytes.extend_from_slice(&chunk.list);
     }
-    let (dir, list, cluster) = (dir.to_path_buf(), dir.join("snap").join("list.part"), pool.cluster());
+
+    let list = dir.join("snap").join("list.part");
+    let dir = dir.to_path_buf();
+    let cluster = pool.cluster();
     let path = list.clone();
     let begin = move || {
         files::replace(&path, &bytes).and_then(|()| IncomingSnapshot::without_state(&dir, &path, cluster))
     };
     let incoming = platform::blocking(begin).await.map_err(task_status)?.map_err(data_loss)?;
     let members = members.clone().into_iter().collect();
-    Ok(fetch_missing_parts(incoming, &list, pool, &SnapshotProgress::default(), node, members).await?.1)
+    let progress = SnapshotProgress::default();
+    let (_, snapshot) = fetch_missing_parts(incoming, &list, pool, &progress, node, members).await?;
+    Ok(snapshot)
 }
 
+/// Fetches all parts that `incoming` lacks, and finishes the snapshot. After an error, the parts that have
+/// arrived are kept for the next attempt.
 async fn fetch_missing_parts(
     incoming: IncomingSnapshot,
     list: &Path,
     pool: &ConnectionPool,
-    arrival: &SnapshotProgress,
+    progress: &SnapshotProgress,
     owner: NodeId,
     members: Vec<(NodeId, Member)>,
 ) -> Result<(IncomingSnapshot, Snapshot), Status> {
     let (bytes, present) = incoming.bytes();
     check_free_space(list, bytes, present)?;
-    let others = members.into_iter().filter(|(node, _)| *node != pool.node());
-    let mut others: Vec<PartSource<'_>> =
-        others.map(|(node, member)| PartSource { pool, node, member, window_bytes: ASKED.0 }).collect();
-    let position = others.iter().position(|other| other.node == owner);
-    let owner =
-        others.remove(position.ok_or_else(|| status::bad_field("members", "the leader is not among them"))?);
-    let round_trips = join_all(others.iter_mut().map(|other| other.probe_round_trip(bytes))).await;
-    let near =
-        round_trips.into_iter().zip(others).filter_map(|(round_trip, other)| Some((round_trip?, other)));
-    let mut near: Vec<(Duration, PartSource<'_>)> = near.collect();
-    near.sort_by_key(|(round_trip, _)| *round_trip);
-    let near = near.into_iter().take(MAX_OTHER_SOURCES).map(|(_, other)| other).collect();
+
+    let mut others: Vec<PartSource<'_>> = members
+        .into_iter()
+        .filter(|(node, _)| *node != pool.node())
+        .map(|(node, member)| PartSource::new(pool, node, member))
+        .collect();
+    let Some(position) = others.iter().position(|other| other.node == owner) else {
+        return Err(status::bad_field("members", "the leader is not among them"));
+    };
+    let owner = others.remove(position);
+    let near = nearest_sources(others, bytes).await;
+
     let mut fetcher =
-        PartFetcher { incoming: Some(incoming), arrival, owner, bytes_received: BTreeMap::new() };
+        PartFetcher { incoming: Some(incoming), progress, owner, bytes_received: BTreeMap::new() };
     if let Err(error) = fetcher.fetch_all(near).await {
         tracing::warn!(
             why = error.message(),
@@ -200,14 +236,29 @@ async fn fetch_missing_parts(
         fetcher.with_incoming(IncomingSnapshot::persist).await?;
         return Err(error);
     }
+
     let bytes_from: Vec<(NodeId, usize)> = std::mem::take(&mut fetcher.bytes_received)
         .into_iter()
-        .filter(|bytes_received| bytes_received.1 > 0)
+        .filter(|(_, received)| *received > 0)
         .collect();
     tracing::info!(bytes, ?bytes_from, "the parts of a snapshot have arrived");
-    let _reading = arrival.begin_install();
+    let _installing = progress.begin_install();
     let snapshot = fetcher.with_incoming(IncomingSnapshot::finish).await?;
     Ok((fetcher.incoming.expect("it has just worked"), snapshot))
+}
+
+/// Probes all candidates, and returns the useful ones with the shortest round-trip times.
+async fn nearest_sources(mut candidates: Vec<PartSource<'_>>, snapshot_bytes: u64) -> Vec<PartSource<'_>> {
+    let probes = candidates.iter_mut().map(|source| source.probe_round_trip(snapshot_bytes));
+    let round_trips = join_all(probes).await;
+    let mut useful = Vec::new();
+    for (source, round_trip) in candidates.into_iter().zip(round_trips) {
+        if let Some(round_trip) = round_trip {
+            useful.push((round_trip, source));
+        }
+    }
+    useful.sort_by_key(|(round_trip, _)| *round_trip);
+    useful.into_iter().take(MAX_OTHER_SOURCES).map(|(_, source)| source).collect()
 }
 
 fn data_loss(fault: Fault) -> Status {
@@ -215,6 +266,7 @@ fn data_loss(fault: Fault) -> Status {
 }
 
 impl<'a> PartFetcher<'a> {
+    /// Runs disk work on the incoming snapshot in a blocking task.
     async fn with_incoming<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut IncomingSnapshot) -> Result<T, Fault> + Send + 'static,
@@ -227,7 +279,8 @@ impl<'a> PartFetcher<'a> {
         result.map_err(data_loss)
     }
 
-    /// The parts that are lacking in the next pages that differ, or none at the end.
+    /// Lists the parts that this node lacks in the next range of pages that differ. None after the last
+    /// range.
     async fn next_missing_parts(&mut self) -> Result<Option<Vec<PartId>>, Status> {
         let (range, snapshot) =
             self.with_incoming(|incoming| Ok((incoming.next_range()?, incoming.id()))).await?;
@@ -245,71 +298,90 @@ impl<'a> PartFetcher<'a> {
             .map(Some)
     }
 
-    /// Collects all parts that differ, from the owner and from these nodes.
+    /// Fetches all missing parts from the owner and from these other sources.
     async fn fetch_all(&mut self, mut idle: Vec<PartSource<'a>>) -> Result<(), Status> {
         let owner = self.owner.node;
         idle.push(PartSource { member: self.owner.member.clone(), ..self.owner });
-        // The parts that anybody may have, and those that another node has lacked.
+        // The parts that any source may have.
         let mut wanted = Vec::new();
+        // The parts that another source did not have.
         let mut owner_only = Vec::new();
         let mut is_listing_done = false;
-        let mut rates: BTreeMap<NodeId, Option<f64>> = idle.iter().map(|idle| (idle.node, None)).collect();
+        let mut rates: BTreeMap<NodeId, Option<f64>> =
+            idle.iter().map(|source| (source.node, None)).collect();
         let mut in_flight = FuturesUnordered::new();
         let mut listed_count = 0;
         let mut stored_count = 0;
         loop {
+            // List enough parts to keep all sources busy.
             while !is_listing_done && wanted.len() + owner_only.len() < MIN_WANTED_PARTS {
-                let more = self.next_missing_parts().await?;
-                is_listing_done = more.is_none();
-                listed_count = listed_count + more.as_ref().map_or(0, Vec::len) as u64;
-                wanted.extend(more.into_iter().flatten());
+                match self.next_missing_parts().await? {
+                    Some(missing) => {
+                        listed_count += missing.len() as u64;
+                        wanted.extend(missing);
+                    }
+                    None => is_listing_done = true,
+                }
             }
-            let (compared, pages) = self.incoming.as_ref().map_or((0, 0), IncomingSnapshot::progress);
-            self.arrival
-                .record_received(1_000 * compared * stored_count / listed_count.max(1), 1_000 * pages + 1);
+            self.report_progress(stored_count, listed_count);
+
+            // Give each idle source a batch.
             let others_rate: f64 =
                 rates.iter().filter(|(node, _)| **node != owner).filter_map(|(_, rate)| *rate).sum();
             let is_owner_slower = rates[&owner].is_some_and(|rate| rate < others_rate);
             for mut source in std::mem::take(&mut idle) {
-                let batch = match source.node == owner {
-                    true if is_owner_slower || !owner_only.is_empty() => source.take_batch(&mut owner_only),
-                    _ => source.take_batch(&mut wanted),
+                let batch = if source.node == owner && (is_owner_slower || !owner_only.is_empty()) {
+                    source.take_batch(&mut owner_only)
+                } else {
+                    source.take_batch(&mut wanted)
                 };
-                match batch.is_empty() {
-                    true => idle.push(source),
-                    false => in_flight.push(async move { (source.fetch_parts(&batch).await, source, batch) }),
+                if batch.is_empty() {
+                    idle.push(source);
+                } else {
+                    in_flight.push(async move { (source.fetch_parts(&batch).await, source, batch) });
                 }
             }
-            let Some((response, source, mut batch)) = in_flight.next().await else { break };
-            let (response, rate) = match response {
-                Ok((response, rate)) if !response.parts.is_empty() => (response, rate),
-                failed if source.node == owner => return Err(failed.err().unwrap_or_else(incomplete)),
+
+            // Wait for a response. A source that fails is dropped, but the transfer cannot do without the
+            // owner.
+            let Some((result, source, mut batch)) = in_flight.next().await else { break };
+            let Fetched { response, bytes_per_second } = match result {
+                Ok(fetched) if !fetched.response.parts.is_empty() => fetched,
+                Ok(_) if source.node == owner => return Err(owner_lacks_part()),
+                Err(error) if source.node == owner => return Err(error),
                 _ => {
                     rates.remove(&source.node);
                     wanted.append(&mut batch);
                     continue;
                 }
             };
-            *self.bytes_received.entry(source.node).or_default() +=
-                response.parts.iter().map(Bytes::len).sum::<usize>();
-            let parts: Vec<_> =
-                batch.drain(..response.parts.len().min(batch.len())).zip(response.parts).collect();
-            let count = parts.len();
+
+            // Store its parts, and requeue the rest of the batch.
+            *self.bytes_received.entry(source.node).or_default() += total_bytes(&response.parts);
+            let count = response.parts.len().min(batch.len());
+            let parts: Vec<_> = batch.drain(..count).zip(response.parts).collect();
             let mut missing = self.with_incoming(|incoming| incoming.store_parts(parts)).await?;
             if source.node == owner && !missing.is_empty() {
-                return Err(incomplete());
+                return Err(owner_lacks_part());
             }
             stored_count += (count - missing.len()) as u64;
             owner_only.append(&mut missing);
             wanted.append(&mut batch);
-            rates.insert(source.node, Some(rate));
+            rates.insert(source.node, Some(bytes_per_second));
             idle.push(source);
         }
-        self.arrival.record_received(1, 1);
+        self.progress.record_received(1, 1);
         Ok(())
+    }
+
+    /// Estimates the progress from the pages that were compared and the share of their parts that is stored.
+    fn report_progress(&self, stored_count: u64, listed_count: u64) {
+        let (compared, pages) = self.incoming.as_ref().map_or((0, 0), IncomingSnapshot::progress);
+        let done = PROGRESS_STEPS_PER_PAGE * compared * stored_count / listed_count.max(1);
+        self.progress.record_received(done, PROGRESS_STEPS_PER_PAGE * pages + 1);
     }
 }
 
-fn incomplete() -> Status {
+fn owner_lacks_part() -> Status {
     Status::data_loss("a node does not have a part of its own snapshot")
 }

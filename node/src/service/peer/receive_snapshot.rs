@@ -1,4 +1,7 @@
-//! Receives a snapshot from the leader: the list of its pages, or all of it in one file.
+//! Receives a snapshot from the leader, and installs it.
+//!
+//! The leader sends either the whole state in one file, or only the list of the snapshot's pages. In the
+//! second case, `fetch_parts` fetches the parts that this node lacks.
 
 use super::PeerService;
 use super::fetch_parts::fetch_from_leader;
@@ -15,11 +18,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use tonic::{Status, Streaming};
 
-/// The most snapshots that are received at the same time: one from the leader, and one from the
-/// leader before it.
+/// The maximum number of snapshots that are received at the same time: one from the leader, and one from the
+/// previous leader.
 const MAX_INCOMING_SNAPSHOTS: usize = 2;
+/// The maximum length of a snapshot's name.
+const MAX_NAME_BYTES: usize = 128;
 
-/// The right of one stream to write a snapshot.
+/// The exclusive right of one stream to write a snapshot's file.
 struct SnapshotGuard {
     receiving: Arc<parking_lot::Mutex<HashSet<String>>>,
     snapshot: String,
@@ -37,9 +42,8 @@ impl SnapshotGuard {
         }
         receiving.insert(snapshot.to_string());
         let state = &service.shared.state;
-        state.discard_received_except(
-            &receiving.iter().map(|name| state.receive_path(name)).collect::<Vec<_>>(),
-        );
+        let active: Vec<_> = receiving.iter().map(|name| state.receive_path(name)).collect();
+        state.discard_received_except(&active);
         Ok(SnapshotGuard { receiving: service.receiving.clone(), snapshot: snapshot.to_string() })
     }
 }
@@ -51,7 +55,7 @@ impl Drop for SnapshotGuard {
 }
 
 impl PeerService {
-    /// Receives a snapshot and installs it. Returns the answer for the leader's Raft.
+    /// Receives a snapshot and installs it. Returns the encoded Raft response for the leader.
     pub(super) async fn receive_snapshot(
         &self,
         first: pb::InstallSnapshotRequest,
@@ -62,14 +66,17 @@ impl PeerService {
         let vote = first.body.clone();
         let members = first.members.clone();
         let leader = first.header.as_ref().map_or(0, |header| header.from);
+
         let path = write_chunks(first, chunks, path, &self.shared.snapshot_progress).await?;
-        let fetched = match Snapshot::is_list(&path) {
-            true => Some(fetch_from_leader(&self.shared, path.clone(), leader, &members).await?),
-            false => None,
+        let fetched = if Snapshot::is_list(&path) {
+            Some(fetch_from_leader(&self.shared, path.clone(), leader, &members).await?)
+        } else {
+            None
         };
+
+        // The leader may time out, which cancels this call. The installation has a task of its own, because
+        // nobody else may write or delete the files before it has finished.
         let shared = self.shared.clone();
-        // The sender may give up, which ends this call. But nobody else may write or delete the
-        // files before they are installed.
         let installed = platform::spawn(async move {
             let (incoming, snapshot) = fetched.unzip();
             let _guards = (guard, incoming, shared.snapshot_progress.begin_install());
@@ -91,22 +98,23 @@ impl PeerService {
 /// another node.
 pub(super) fn receive_path(shared: &Shared, name: &str) -> Result<PathBuf, Status> {
     let is_valid = !name.is_empty()
-        && name.len() <= 128
-        && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_');
+        && name.len() <= MAX_NAME_BYTES
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_');
     if !is_valid {
         return Err(status::bad_field("snapshot", "is not the name of a snapshot"));
     }
     Ok(shared.state.receive_path(name))
 }
 
-/// Checks that a piece continues the file without a gap, and does not exceed the total size.
+/// Checks that a chunk continues the file without a gap, and does not exceed the total size.
 fn check_chunk(request: &pb::InstallSnapshotRequest, total: u64, received: u64) -> Result<(), Status> {
     if crc32fast::hash(&request.chunk) != request.crc32 {
         return Err(Status::data_loss("a piece of the snapshot does not match its checksum"));
     }
-    let end = request.offset.checked_add(request.chunk.len() as u64).filter(|end| *end <= total);
-    let Some(end) = end.filter(|_| request.total_bytes == total && request.offset <= received) else {
-        return Err(status::bad_field("offset", "leaves a gap in the snapshot"));
+    let is_contiguous = request.total_bytes == total && request.offset <= received;
+    let end = match request.offset.checked_add(request.chunk.len() as u64) {
+        Some(end) if is_contiguous && end <= total => end,
+        _ => return Err(status::bad_field("offset", "leaves a gap in the snapshot")),
     };
     if request.last && end != total {
         return Err(status::bad_field("last", "the snapshot is incomplete"));
@@ -114,12 +122,13 @@ fn check_chunk(request: &pb::InstallSnapshotRequest, total: u64, received: u64) 
     Ok(())
 }
 
-/// Writes the pieces to a file. Returns the complete, synced file.
+/// Writes the chunks to a file, which may hold the beginning of an interrupted transfer. Returns the
+/// complete, synced file.
 async fn write_chunks(
     first: pb::InstallSnapshotRequest,
     chunks: &mut Streaming<pb::InstallSnapshotRequest>,
     path: PathBuf,
-    arrival: &SnapshotProgress,
+    progress: &SnapshotProgress,
 ) -> Result<PathBuf, Status> {
     let io_status = |error: std::io::Error| Status::internal(format!("write a received snapshot: {error}"));
     let mut file = std::fs::OpenOptions::new()
@@ -132,12 +141,14 @@ async fn write_chunks(
     let mut request = first;
     let mut received = file.metadata().map_err(io_status)?.len();
     check_free_space(&path, total, received)?;
+
     loop {
         check_chunk(&request, total, received)?;
         let offset = request.offset;
         let last = request.last;
         received = received.max(offset + request.chunk.len() as u64);
-        arrival.record_received(received, total);
+        progress.record_received(received, total);
+
         let chunk = request.chunk;
         let sync_path = path.clone();
         let written = platform::blocking(move || {
@@ -153,6 +164,7 @@ async fn write_chunks(
         if last {
             return Ok(path);
         }
+
         let next = tokio::time::timeout(SNAPSHOT_TIMEOUT, chunks.message()).await;
         let next = next.map_err(|_| Status::aborted("the next piece of the snapshot did not arrive"))??;
         request = next.ok_or_else(|| Status::aborted("the snapshot ended early"))?;

@@ -1,20 +1,30 @@
-//! Lends a snapshot to a node whose own state or log is damaged.
+//! Serves a snapshot and its parts to a peer that lags, or that repairs its own state or log.
+//!
+//! The peer first gets the list of the snapshot's pages. For pages that differ from its own, it lists the
+//! names of their parts, and then fetches the parts that it lacks. `fetch_parts` is the peer's side.
 
 use crate::raft::NodeId;
 use crate::service::task_status;
 use crate::shared::Shared;
 use bytes::Bytes;
+use ledger::codec;
 use platform::fault::Fault;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::PartId;
 use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
-/// The longest wait until this node has applied the entries that the snapshot must have.
+/// The maximum number of part names in one message.
+const MAX_PART_NAMES: usize = 1 << 14;
+/// A response takes no further part or journal record once it has this size.
+pub(super) const MAX_RESPONSE_BYTES: u32 = 4 << 20;
+/// The timeout for waiting until this node has applied the entries that the snapshot must have.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns the list of the snapshot's pages. Its parts stay for as long as the other node asks for them.
+/// Offers a snapshot to a peer, and returns the list of its pages. The snapshot is retained for as long as
+/// the peer fetches its parts.
 pub(super) async fn serve_snapshot(
     shared: &Arc<Shared>,
     to: NodeId,
@@ -22,8 +32,9 @@ pub(super) async fn serve_snapshot(
 ) -> Result<Bytes, Status> {
     let mut index = request.index;
     if request.whole_log {
-        // The other node has acknowledged nothing to a later leader, and only these entries to this one. Entries of earlier
-        // leaders that this one lacks can never be committed.
+        // The peer has lost its log, so the snapshot must cover all that it may have acknowledged. The read
+        // index confirms that there is no later leader, so that is at most this leader's log. Entries of
+        // earlier leaders that this one lacks can never be committed.
         let term = shared.consensus.term();
         let confirmed = shared.consensus.read_index().await.ok();
         index = shared.consensus.last_log_index();
@@ -31,19 +42,60 @@ pub(super) async fn serve_snapshot(
             return Err(status::status(Reason::NoLeader, "only the leader knows the whole log"));
         }
     }
+
     let mut applied = shared.applied.clone();
     let reached = tokio::time::timeout(APPLY_TIMEOUT, applied.wait_for(|applied| *applied >= index)).await;
     if !reached.is_ok_and(|reached| reached.is_ok()) {
         return Err(Status::unavailable(format!("entry {index} is not applied here yet")));
     }
+
     let shared = shared.clone();
     let open = move || {
-        // An older snapshot leaves the other node more entries to apply, and no gap in its journal.
-        let current = shared.state.current_snapshot()?;
-        let current = current.filter(|current| current.has_pages() && current.applied.index() >= index);
-        let snapshot = current.map_or_else(|| shared.state.build_snapshot(), Ok)?;
+        // An existing snapshot is preferred: the peer then applies more entries itself, and has no gap in its
+        // journal.
+        let snapshot = match shared.state.current_snapshot()? {
+            Some(current) if current.has_pages() && current.applied.index() >= index => current,
+            _ => shared.state.build_snapshot()?,
+        };
         shared.state.suspect_on_corruption(shared.pool.transfers.offer_snapshot(to, snapshot))
     };
     let list: Result<Vec<u8>, Fault> = platform::blocking(open).await.map_err(task_status)?;
     list.map(Bytes::from).map_err(|fault| Status::data_loss(fault.to_string()))
+}
+
+/// Returns the encoded names of the parts in a key range of a snapshot that is being transferred.
+pub(super) async fn list_parts(
+    shared: &Shared,
+    to: NodeId,
+    request: pb::ListPartsRequest,
+) -> Result<Bytes, Status> {
+    let outgoing = shared.pool.transfers.parts().into_iter().find(|(id, _)| *id == request.snapshot);
+    let (_, parts) = outgoing.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
+    shared.pool.transfers.keep_alive(to);
+
+    let list = move || parts.names(&request.from, &request.until, MAX_PART_NAMES);
+    let names = platform::blocking(list).await.map_err(task_status)?;
+    let names = shared.state.suspect_on_corruption(names);
+    let names = names.map_err(|fault| Status::data_loss(fault.to_string()))?;
+    Ok(codec::encode(&names).into())
+}
+
+/// Serves the first of the requested parts to a peer, from this node's state or from a snapshot that is being
+/// transferred.
+pub(super) async fn serve_parts(
+    shared: &Shared,
+    to: NodeId,
+    request: &pb::GetPartsRequest,
+) -> Result<Vec<Bytes>, Status> {
+    let mut wanted: Vec<PartId> =
+        codec::decode(&request.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;
+    wanted.truncate(MAX_PART_NAMES);
+    shared.pool.transfers.keep_alive(to);
+
+    let outgoing: Vec<_> = shared.pool.transfers.parts().into_iter().map(|(_, parts)| parts).collect();
+    let state = shared.state.clone();
+    let max_bytes = request.most_bytes.min(MAX_RESPONSE_BYTES) as usize;
+    let read = move || state.parts_for_peer(&wanted, &outgoing, max_bytes);
+    let parts = platform::blocking(read).await.map_err(task_status)?;
+    Ok(parts.into_iter().map(Bytes::from).collect())
 }

@@ -1,9 +1,9 @@
 //! Queries for the accounts of an area or a province, and for the entry that has used a reference.
 //!
-//! A list must be true at one log index, and may take minutes. So it is read from a checkpoint, not from the state in
-//! memory, and payments go on meanwhile.
+//! A list must be true at one log index, and may take minutes. So it is read from a read view of a
+//! checkpoint, not from the state in memory, and payments go on meanwhile.
 
-use super::{Answered, QueryCall, absent, bad};
+use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
 use crate::service::{fault_status, task_status};
 use crate::shared::{Shared, until_stop};
@@ -22,23 +22,23 @@ use tonic::codegen::BoxStream;
 
 /// The persons that are examined in one step. A message has no more rows.
 const PERSONS_PER_STEP: usize = 4_096;
-/// The longest time between two messages, once the first one is sent.
+/// The interval of empty keep-alive messages, once the first one is sent.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
-/// The longest time that a client may take for one message. Others wait for its turn.
+/// The time that a client may take to read one message. Meanwhile, it holds one of the few permits for lists.
 const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
 type ResponseSender = mpsc::Sender<Answered<pb::ListAccountsResponse>>;
 
 impl QueryCall<'_> {
     pub async fn get_booking(&self, request: pb::GetBookingRequest) -> Answered<pb::GetBookingResponse> {
-        let area = wire::area_from_proto("area", &request.area).map_err(bad)?;
-        let reference = wire::reference_from_proto("reference", &request.reference).map_err(bad)?;
-        let (state, header) = self.state(request.consistency).await?;
+        let area = wire::area_from_proto("area", &request.area).map_err(invalid_field)?;
+        let reference = wire::reference_from_proto("reference", &request.reference).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
         // The reference stays the area's when the person has left.
         let is_own = self.viewer.is_party(&state, &Parties::area(area));
         let record = state.bookings.get((area, BookingName::Reference(reference)));
         let record = record.filter(|record| is_own || self.viewer.may_see(&state, record.person));
-        let record = record.ok_or_else(|| absent("the area has not used this reference"))?;
+        let record = record.ok_or_else(|| not_found("the area has not used this reference"))?;
         self.note_access_to(&state, record.person);
         let booking = Some(wire::booking_to_proto(&state, area, Some(reference), record));
         Ok(pb::GetBookingResponse { header, booking })
@@ -50,10 +50,10 @@ impl QueryCall<'_> {
     ) -> Answered<BoxStream<pb::ListAccountsResponse>> {
         let keeper = match &request.keeper {
             Some(list_accounts_request::Keeper::Area(code)) => {
-                Keeper::Area(wire::area_from_proto("area", code).map_err(bad)?)
+                Keeper::Area(wire::area_from_proto("area", code).map_err(invalid_field)?)
             }
             Some(list_accounts_request::Keeper::Province(code)) => {
-                Keeper::Province(wire::province_from_proto("province", code).map_err(bad)?)
+                Keeper::Province(wire::province_from_proto("province", code).map_err(invalid_field)?)
             }
             None => return Err(status::bad_field("keeper", "is missing: give area or province")),
         };
@@ -66,6 +66,7 @@ impl QueryCall<'_> {
         let permit = self.shared.account_lists.clone().try_acquire_owned();
         let permit = permit
             .map_err(|_| status::status(Reason::Overloaded, "too many lists of accounts are being read"))?;
+
         let (sender, receiver) = mpsc::channel(1);
         let shared = self.shared.clone();
         platform::spawn(async move {
@@ -82,7 +83,8 @@ impl QueryCall<'_> {
         Ok(ReceiverStream::new(receiver).boxed())
     }
 
-    /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing error.
+    /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing
+    /// error.
     fn check_keeper(&self, keeper: Keeper) -> Answered<()> {
         let state = self.shared.reader()?;
         let (caller, is_known, message) = match keeper {
@@ -100,7 +102,7 @@ impl QueryCall<'_> {
                 "accounts are listed for the area that keeps them, its province, the nation and auditors";
             return Err(status::status(Reason::CallerNotYours, message));
         }
-        if is_known { Ok(()) } else { Err(absent(message)) }
+        if is_known { Ok(()) } else { Err(not_found(message)) }
     }
 }
 
@@ -127,9 +129,10 @@ async fn send_accounts(
         }
     };
     send(Vec::new(), None).await?;
+
     let persons = view.read(|state| state.persons.len());
     let mut sums = AccountSums::default();
-    let mut sent = Instant::now();
+    let mut last_sent = Instant::now();
     for first in (0..persons).step_by(PERSONS_PER_STEP) {
         let step = platform::blocking(move || {
             let mut rows = Vec::new();
@@ -137,16 +140,18 @@ async fn send_accounts(
                 for (person, account) in accounts(state, keeper, first..persons.min(first + PERSONS_PER_STEP))
                 {
                     sums.add(&account);
-                    rows.extend((!totals_only).then(|| wire::account_row_to_proto(person, &account)));
+                    if !totals_only {
+                        rows.push(wire::account_row_to_proto(person, &account));
+                    }
                 }
             });
             (view, sums, rows)
         });
         let rows;
         (view, sums, rows) = step.await.map_err(task_status)?;
-        if !rows.is_empty() || sent.elapsed() >= KEEP_ALIVE_INTERVAL {
+        if !rows.is_empty() || last_sent.elapsed() >= KEEP_ALIVE_INTERVAL {
             send(rows, None).await?;
-            sent = Instant::now();
+            last_sent = Instant::now();
         }
     }
     send(Vec::new(), Some(wire::account_sums_to_proto(&sums))).await

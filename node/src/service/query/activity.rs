@@ -1,19 +1,20 @@
 //! The query for what the ledger did lately.
 
-use super::{Answered, QueryCall, bad};
+use super::{Answered, QueryCall, invalid_field};
 use crate::health::activity::ACTIVITY_SECONDS;
 use crate::service::fault_status;
 use ::ledger::state::{Payee, PaymentNo, PaymentRecord};
 use ::ledger::{Day, Fen, Institution, PaymentId, Position, State};
 use proto::v1 as pb;
 
-/// The most payments that are listed, the most that are searched for them, and the most of one step. Entries are applied
-/// between two steps.
+/// The maximum number of payments in a response.
 const MAX_LISTED_PAYMENTS: usize = 100;
+/// The maximum number of payments that one call scans.
 const MAX_SCANNED_PAYMENTS: usize = 10_000;
+/// The payments that are scanned under one read lock. Entries are applied between two steps.
 const PAYMENTS_PER_STEP: usize = 500;
 
-/// The payments that are wanted.
+/// The client's filter for payments.
 struct Filter {
     institution: Option<Institution>,
     amount: Option<Fen>,
@@ -50,7 +51,10 @@ impl Filter {
 
 /// Reads a field that may be empty.
 fn parse_optional<T>(text: &str, parse: impl Fn(&str) -> Result<T, wire::BadField>) -> Answered<Option<T>> {
-    (!text.is_empty()).then(|| parse(text)).transpose().map_err(bad)
+    if text.is_empty() {
+        return Ok(None);
+    }
+    parse(text).map(Some).map_err(invalid_field)
 }
 
 impl QueryCall<'_> {
@@ -73,7 +77,8 @@ impl QueryCall<'_> {
         Ok(pb::GetActivityResponse { header, latest, older, ..figures })
     }
 
-    /// The latest payments that the viewer may see, and the oldest one that was searched if there are older ones.
+    /// The latest payments that the viewer may see, and the oldest one that was searched if there are older
+    /// ones.
     fn latest_payments(
         &self,
         filter: &Filter,
@@ -86,7 +91,7 @@ impl QueryCall<'_> {
             let state = self.shared.reader()?;
             for number in filter.candidates(&state, before).take(PAYMENTS_PER_STEP) {
                 before = state.payments.key(number);
-                if filter.matches(&state.payments[number]) && self.shows(&state, number) {
+                if filter.matches(&state.payments[number]) && self.authorize_read(&state, number) {
                     latest.push(self.payment_details(&state, number));
                 }
                 if latest.len() == limit {

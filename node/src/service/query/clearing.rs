@@ -1,7 +1,7 @@
 //! Queries for obligations, clearing lines, positions, prepayment funds and statistics.
 
 use super::pagination::{page_rows, read_token, scan_page};
-use super::{Answered, QueryCall, absent, bad};
+use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
 use ::ledger::query::{clearing, statistics};
 use ::ledger::{Area, Province};
@@ -27,26 +27,35 @@ impl PartyFilter {
     }
 }
 
+/// An optional filter by area.
+pub(super) struct AreaFilter {
+    pub area: Option<Area>,
+    /// True if the viewer speaks for that area.
+    pub is_own: bool,
+}
+
 impl QueryCall<'_> {
-    /// Reads the filter by an area. The second value is true if the viewer speaks for that area.
-    pub(super) fn area_filter(&self, area: &str) -> Answered<(Option<Area>, bool)> {
+    pub(super) fn area_filter(&self, area: &str) -> Answered<AreaFilter> {
         if area.is_empty() {
-            return Ok((None, false));
+            return Ok(AreaFilter { area: None, is_own: false });
         }
-        let area = wire::area_from_proto("area", area).map_err(bad)?;
-        Ok((Some(area), self.viewer.is_party(&*self.shared.reader()?, &Parties::area(area))))
+        let area = wire::area_from_proto("area", area).map_err(invalid_field)?;
+        let is_own = self.viewer.is_party(&*self.shared.reader()?, &Parties::area(area));
+        Ok(AreaFilter { area: Some(area), is_own })
     }
 
     pub async fn list_obligations(
         &self,
         request: pb::ListObligationsRequest,
     ) -> Answered<pb::ListObligationsResponse> {
-        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
-        let (area, is_own) = self.area_filter(&request.area)?;
+        let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
+        let AreaFilter { area, is_own } = self.area_filter(&request.area)?;
         let parties = PartyFilter {
             area,
-            payer: wire::province_if_given("payer_province", &request.payer_province).map_err(bad)?,
-            payee: wire::province_if_given("payee_province", &request.payee_province).map_err(bad)?,
+            payer: wire::province_if_given("payer_province", &request.payer_province)
+                .map_err(invalid_field)?,
+            payee: wire::province_if_given("payee_province", &request.payee_province)
+                .map_err(invalid_field)?,
             either: None,
         };
         if !is_own {
@@ -57,7 +66,7 @@ impl QueryCall<'_> {
             request.month, request.payer_province, request.payee_province, request.area
         );
         let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
-        let (reader, header) = self.state(request.consistency).await?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         let (obligations, next_page_token) = scan_page(
             &filter,
             after,
@@ -73,13 +82,15 @@ impl QueryCall<'_> {
         &self,
         request: pb::ListClearingRequest,
     ) -> Answered<pb::ListClearingResponse> {
-        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
-        let (area, is_own) = self.area_filter(&request.area)?;
+        let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
+        let AreaFilter { area, is_own } = self.area_filter(&request.area)?;
         let parties = PartyFilter {
             area,
-            payer: wire::province_if_given("payer_province", &request.payer_province).map_err(bad)?,
-            payee: wire::province_if_given("payee_province", &request.payee_province).map_err(bad)?,
-            either: wire::province_if_given("province", &request.province).map_err(bad)?,
+            payer: wire::province_if_given("payer_province", &request.payer_province)
+                .map_err(invalid_field)?,
+            payee: wire::province_if_given("payee_province", &request.payee_province)
+                .map_err(invalid_field)?,
+            either: wire::province_if_given("province", &request.province).map_err(invalid_field)?,
         };
         if !is_own {
             self.viewer.authorize_area_sums()?;
@@ -90,9 +101,9 @@ impl QueryCall<'_> {
             request.month, request.area
         );
         let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
-        let (reader, header) = self.state(request.consistency).await?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         if reader.periods.get(month).is_none_or(|period| period.closed.is_none()) {
-            return Err(absent("the month is not closed: it has obligations, but no lines yet"));
+            return Err(not_found("the month is not closed: it has obligations, but no lines yet"));
         }
         let (lines, next_page_token) = scan_page(
             &filter,
@@ -109,9 +120,9 @@ impl QueryCall<'_> {
         &self,
         request: pb::ListProvinceClearingRequest,
     ) -> Answered<pb::ListProvinceClearingResponse> {
-        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
+        let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
         self.viewer.authorize_area_sums()?;
-        let (reader, header) = self.state(request.consistency).await?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         let lines = clearing::province_lines(&reader, month);
         Ok(pb::ListProvinceClearingResponse {
             header,
@@ -123,8 +134,8 @@ impl QueryCall<'_> {
         &self,
         request: pb::ListPositionsRequest,
     ) -> Answered<pb::ListPositionsResponse> {
-        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
-        let (reader, header) = self.state(request.consistency).await?;
+        let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         let found = clearing::positions(&reader, month);
         Ok(pb::ListPositionsResponse {
             header,
@@ -134,14 +145,14 @@ impl QueryCall<'_> {
     }
 
     pub async fn get_fund(&self, request: pb::GetFundRequest) -> Answered<pb::GetFundResponse> {
-        let province = wire::province_from_proto("province", &request.province).map_err(bad)?;
+        let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
         self.viewer.authorize_provinces(&*self.shared.reader()?, &[Some(province)])?;
         let month = match request.month.as_str() {
             "" => None,
-            month => Some(wire::month_from_proto("month", month).map_err(bad)?),
+            month => Some(wire::month_from_proto("month", month).map_err(invalid_field)?),
         };
-        let (reader, header) = self.state(request.consistency).await?;
-        let ledger = reader.ledger.as_ref().ok_or_else(|| absent("the ledger has not begun"))?;
+        let (reader, header) = self.read_state(request.consistency).await?;
+        let ledger = reader.ledger.as_ref().ok_or_else(|| not_found("the ledger has not begun"))?;
         let month = month.unwrap_or(ledger.now.month());
         let usage = clearing::fund_usage(&reader, month, province);
         let recommended = clearing::recommended_fund(&reader, province);
@@ -153,17 +164,17 @@ impl QueryCall<'_> {
         &self,
         request: pb::GetStatisticsRequest,
     ) -> Answered<pb::GetStatisticsResponse> {
-        let until = wire::month_from_proto("until", &request.until).map_err(bad)?;
-        let (reader, header) = self.state(request.consistency).await?;
+        let until = wire::month_from_proto("until", &request.until).map_err(invalid_field)?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         let statistics = Some(wire::statistics_to_proto(&statistics::report(&reader, until)));
         Ok(pb::GetStatisticsResponse { header, statistics })
     }
 
     pub async fn get_period(&self, request: pb::GetPeriodRequest) -> Answered<pb::GetPeriodResponse> {
-        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
-        let (reader, header) = self.state(request.consistency).await?;
+        let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         let record = reader.periods.get(month);
-        let record = record.ok_or_else(|| absent("the month is neither closed nor being closed"))?;
+        let record = record.ok_or_else(|| not_found("the month is neither closed nor being closed"))?;
         let period = Some(wire::period_to_proto(month, record));
         Ok(pb::GetPeriodResponse { header, period })
     }

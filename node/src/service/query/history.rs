@@ -1,7 +1,7 @@
 //! The history of a person: money given to relatives, payments, bookings and applications.
 
 use super::pagination::{page_rows, read_token, truncate_page};
-use super::{Answered, QueryCall, bad};
+use super::{Answered, QueryCall, invalid_field};
 use ::ledger::query::history::{aid, applications, bookings, grants, payments};
 use ::ledger::state::{BookingName, BookingNo, GrantNo, PaymentNo};
 use ::ledger::{PaymentId, Position};
@@ -13,14 +13,14 @@ impl QueryCall<'_> {
         &self,
         request: pb::ListPaymentsRequest,
     ) -> Answered<pb::ListPaymentsResponse> {
-        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
+        let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let filter = format!("payments {} {}", request.person, request.side);
         let after: Option<PaymentId> = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         if request.side() == Side::Unspecified {
             return Err(status::bad_field("side", "must be SIDE_DONOR or SIDE_BENEFICIARY"));
         }
-        let (state, header) = self.state(request.consistency).await?;
+        let (state, header) = self.read_state(request.consistency).await?;
         let person = self.find_visible_person(&state, person)?;
         let found: Vec<PaymentNo> = match request.side() {
             Side::Donor => aid(&state, person, after).take(limit + 1).collect(),
@@ -37,11 +37,11 @@ impl QueryCall<'_> {
     }
 
     pub async fn list_grants(&self, request: pb::ListGrantsRequest) -> Answered<pb::ListGrantsResponse> {
-        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
+        let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let filter = format!("grants {}", request.person);
         let after: Option<Position> = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
-        let (state, header) = self.state(request.consistency).await?;
+        let (state, header) = self.read_state(request.consistency).await?;
         let person = self.find_visible_person(&state, person)?;
         let found: Vec<GrantNo> = grants(&state, person, after).take(limit + 1).collect();
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| state.grants.key(last));
@@ -56,11 +56,11 @@ impl QueryCall<'_> {
         &self,
         request: pb::ListBookingsRequest,
     ) -> Answered<pb::ListBookingsResponse> {
-        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
+        let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let filter = format!("bookings {}", request.person);
         let after = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
-        let (state, header) = self.state(request.consistency).await?;
+        let (state, header) = self.read_state(request.consistency).await?;
         let found = bookings(&state, self.find_visible_person(&state, person)?, after, limit + 1);
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| last);
         let to_proto = |booking: BookingNo| {
@@ -82,11 +82,11 @@ impl QueryCall<'_> {
         &self,
         request: pb::ListApplicationsRequest,
     ) -> Answered<pb::ListApplicationsResponse> {
-        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
+        let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let filter = format!("applications {}", request.person);
         let after = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
-        let (state, header) = self.state(request.consistency).await?;
+        let (state, header) = self.read_state(request.consistency).await?;
         let found = applications(&state, self.find_visible_person(&state, person)?, after, limit + 1);
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| last);
         let applications =

@@ -1,13 +1,15 @@
 //! Queries for the movements of a month.
 
+use super::clearing::AreaFilter;
 use super::pagination::{make_token, page_rows, read_token};
-use super::{Answered, QueryCall, bad};
+use super::{Answered, QueryCall, invalid_field};
 use ::ledger::query::movements::{MovementPage, PageLimits, page};
 use ::ledger::{Month, Position, Province};
 use proto::v1 as pb;
 
-/// The most transactions that are examined in one step, and the most steps of one call.
+/// The transactions that are scanned under one read lock.
 const TRANSACTIONS_PER_STEP: usize = 1_000;
+/// The maximum number of steps in one call.
 const MAX_STEPS: usize = 10;
 
 impl QueryCall<'_> {
@@ -15,9 +17,9 @@ impl QueryCall<'_> {
         &self,
         request: pb::ListMovementsRequest,
     ) -> Answered<pb::ListMovementsResponse> {
-        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
-        let province = wire::province_if_given("province", &request.province).map_err(bad)?;
-        let (area, is_own) = self.area_filter(&request.area)?;
+        let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
+        let province = wire::province_if_given("province", &request.province).map_err(invalid_field)?;
+        let AreaFilter { area, is_own } = self.area_filter(&request.area)?;
         if !is_own {
             self.viewer.authorize_provinces(&*self.shared.reader()?, &[province])?;
         }
@@ -27,10 +29,11 @@ impl QueryCall<'_> {
         let after = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         self.note_access(&format!("the payments between areas in {}", request.month));
+
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let header = self.shared.reply_header(&self.shared.reader()?);
         let mut found = self.fill_page(month, province, after, limit)?;
-        // New entries may have been applied meanwhile. They are behind the index in the header, so
+        // New entries may have been applied meanwhile. They come after the index in the header, so
         // they are left out.
         let covered = found.rows.partition_point(|row| row.position.index <= header.index);
         if covered < found.rows.len() {

@@ -1,4 +1,4 @@
-//! Splits lists into pages.
+//! Pagination of lists, with opaque page tokens.
 
 use ::ledger::codec;
 use proto::status;
@@ -7,11 +7,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tonic::Status;
 
-/// The most rows of a page, and the default number.
 const MAX_PAGE_ROWS: u32 = 1_000;
 const DEFAULT_PAGE_ROWS: u32 = 100;
-/// The most rows that one call examines, in total and in one step.
+/// The maximum number of rows that one call scans.
 const MAX_SCANNED_ROWS: usize = 20_000;
+/// The number of rows that are read at a time.
 const ROWS_PER_STEP: usize = 500;
 
 /// The number of rows for a requested page size.
@@ -19,7 +19,7 @@ pub fn page_rows(requested: u32) -> usize {
     (if requested == 0 { DEFAULT_PAGE_ROWS } else { requested.min(MAX_PAGE_ROWS) }) as usize
 }
 
-/// Creates a page token: the position for the next page, and a hash of the query. A token of
+/// Creates a page token: the cursor for the next page, and a checksum of the query. A token of
 /// another query is refused.
 pub fn make_token(filter: &str, cursor: &impl Serialize) -> String {
     let mut token = format!("{:08x}", crc32fast::hash(filter.as_bytes()));
@@ -29,7 +29,7 @@ pub fn make_token(filter: &str, cursor: &impl Serialize) -> String {
     token
 }
 
-/// Reads the position from a page token. None for the first page.
+/// Reads the cursor from a page token. None for the first page.
 pub fn read_token<P: DeserializeOwned>(filter: &str, token: &str) -> Result<Option<P>, Status> {
     if token.is_empty() {
         return Ok(None);
@@ -45,8 +45,8 @@ pub fn read_token<P: DeserializeOwned>(filter: &str, token: &str) -> Result<Opti
     bytes.and_then(|bytes| codec::decode(&bytes).ok()).map(Some).ok_or_else(invalid)
 }
 
-/// Returns the next `most` rows that match, and the token of the next page. `rows` returns rows
-/// after a position.
+/// Returns the next `limit` rows that `select` accepts, and the token of the next page. `rows` returns the
+/// rows after a cursor.
 pub fn scan_page<R, P: Copy + Serialize, T>(
     filter: &str,
     mut after: Option<P>,
@@ -76,7 +76,7 @@ pub fn scan_page<R, P: Copy + Serialize, T>(
     }
 }
 
-/// Cuts a list to one page. If there was more, the token has the key of the page's last record.
+/// Truncates a list to one page. If there was more, the token has the key of the page's last record.
 pub fn truncate_page<R: Copy, K: Serialize>(
     mut found: Vec<R>,
     limit: usize,
@@ -85,7 +85,9 @@ pub fn truncate_page<R: Copy, K: Serialize>(
 ) -> (Vec<R>, String) {
     let has_more = found.len() > limit;
     found.truncate(limit);
-    let last = found.last().filter(|_| has_more);
-    let token = last.map(|last| make_token(filter, &key(*last))).unwrap_or_default();
+    let token = match found.last() {
+        Some(last) if has_more => make_token(filter, &key(*last)),
+        _ => String::new(),
+    };
     (found, token)
 }

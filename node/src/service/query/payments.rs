@@ -1,6 +1,6 @@
 //! Queries for single payments, and a payment with all that the viewer may know of it.
 
-use super::{Answered, QueryCall, absent, bad};
+use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
 use ::ledger::query::sources::{Obstacle, obstacles};
 use ::ledger::query::{history, movements};
@@ -9,25 +9,26 @@ use ::ledger::{Fen, State};
 use proto::v1 as pb;
 use std::collections::BTreeSet;
 
-/// The most refunds of one payment that are read.
+/// The maximum number of refunds that are listed for one payment.
 const MAX_REFUNDS: usize = 1_000;
 
 impl QueryCall<'_> {
     pub async fn get_payment(&self, request: pb::GetPaymentRequest) -> Answered<pb::GetPaymentResponse> {
-        let id = wire::payment_from_proto("payment", &request.payment).map_err(bad)?;
-        let (state, header) = self.state(request.consistency).await?;
-        let payment = state.payments.find(id).filter(|payment| self.shows(&state, *payment));
-        let payment = payment.ok_or_else(|| absent("there is no such settlement"))?;
+        let id = wire::payment_from_proto("payment", &request.payment).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
+        let payment = state.payments.find(id).filter(|payment| self.authorize_read(&state, *payment));
+        let payment = payment.ok_or_else(|| not_found("there is no such settlement"))?;
         Ok(pb::GetPaymentResponse { header, payment: Some(self.payment_details(&state, payment)) })
     }
 
     /// Returns an institution's payments with a reference that the viewer may see, the newest first.
     pub async fn find_payment(&self, request: pb::FindPaymentRequest) -> Answered<pb::FindPaymentResponse> {
-        let institution = wire::institution_from_proto("institution", &request.institution).map_err(bad)?;
-        let reference = wire::reference_from_proto("reference", &request.reference).map_err(bad)?;
-        let (state, header) = self.state(request.consistency).await?;
+        let institution =
+            wire::institution_from_proto("institution", &request.institution).map_err(invalid_field)?;
+        let reference = wire::reference_from_proto("reference", &request.reference).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
         // An empty list would hide a typing error in the code.
-        state.institutions.find(institution).ok_or_else(|| absent("the institution is not registered"))?;
+        state.institutions.find(institution).ok_or_else(|| not_found("the institution is not registered"))?;
         let found = state.invoices.get((institution, reference));
         let referred = found.iter().flat_map(|record| record.payments.iter().map(|(payment, _)| *payment));
         let billed = found.and_then(|record| match record.billed? {
@@ -35,29 +36,31 @@ impl QueryCall<'_> {
             Spent::Held(_) => None,
         });
         let payments = referred.chain(billed).collect::<BTreeSet<PaymentNo>>().into_iter().rev();
-        let visible = payments.filter(|payment| self.shows(&state, *payment));
+        let visible = payments.filter(|payment| self.authorize_read(&state, *payment));
         let payments = visible.map(|payment| self.payment_details(&state, payment)).collect();
         Ok(pb::FindPaymentResponse { header, payments })
     }
 
     /// A payment with the reasons for its cash, its refunds, and its shares in the clearing.
-    pub fn payment_details(&self, state: &State, payment_details: PaymentNo) -> pb::Payment {
-        let refunds: Vec<RefundNo> = history::refunds(state, payment_details).take(MAX_REFUNDS).collect();
+    pub fn payment_details(&self, state: &State, payment: PaymentNo) -> pb::Payment {
+        let refunds: Vec<RefundNo> = history::refunds(state, payment).take(MAX_REFUNDS).collect();
         let sees_all_lines = self.viewer.authorize_area_sums().is_ok();
-        let shares = movements::shares(state, payment_details, &refunds).into_iter().map(|(key, fen)| {
+        let shares = movements::shares(state, payment, &refunds).into_iter().map(|(key, fen)| {
+            let (_, payer, payee, ..) = key;
             let is_own = |area| self.viewer.is_party(state, &Parties::area(area));
-            wire::share_to_proto(state, key, fen, sees_all_lines || is_own(key.1) || is_own(key.2))
+            wire::share_to_proto(state, key, fen, sees_all_lines || is_own(payer) || is_own(payee))
         });
         pb::Payment {
-            obstacles: self.obstacles(state, payment_details),
+            obstacles: self.obstacles(state, payment),
             refunds: refunds.iter().rev().map(|refund| wire::refund_to_proto(state, *refund)).collect(),
-            refunds_missing: !refunds_are_complete(state, payment_details, &refunds),
+            refunds_missing: !refunds_are_complete(state, payment, &refunds),
             clearing: shares.collect(),
-            ..wire::payment_to_proto(state, payment_details)
+            ..wire::payment_to_proto(state, payment)
         }
     }
 
-    /// The reasons for a payment's cash. Other relatives of the patient are no business of an institution or a donor.
+    /// The reasons for a payment's cash. An institution or a donor does not learn about the patient's other
+    /// relatives.
     fn obstacles(&self, state: &State, payment: PaymentNo) -> Vec<pb::Obstacle> {
         let visible = obstacles(state, payment).into_iter().filter_map(|(relation, obstacle)| {
             let message = wire::obstacle_to_proto(state, relation, obstacle);
@@ -68,15 +71,17 @@ impl QueryCall<'_> {
             let is_on_receipt = matches!(obstacle, Obstacle::Rule(_) | Obstacle::NoOwnMoney);
             if is_visible {
                 Some(message)
+            } else if is_on_receipt {
+                Some(pb::Obstacle { kinship: 0, ..message })
             } else {
-                is_on_receipt.then_some(pb::Obstacle { kinship: 0, ..message })
+                None
             }
         });
         visible.collect()
     }
 }
 
-/// True if these refunds and undoings explain all that is refunded of a payment.
+/// True if these refunds and their reversals explain all that is refunded of a payment.
 fn refunds_are_complete(state: &State, payment: PaymentNo, refunds: &[RefundNo]) -> bool {
     let record = &state.payments[payment];
     let wide = |amount: Fen| i128::from(amount.get());

@@ -1,7 +1,7 @@
 //! Queries for the reconciliation of a day: a stream of payments and refunds that ends with the
 //! totals.
 
-use super::{Answered, QueryCall, absent, bad};
+use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
 use crate::shared::Shared;
 use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, page};
@@ -13,10 +13,10 @@ use tokio::sync::mpsc;
 use tonic::Status;
 use tonic::codegen::BoxStream;
 
-/// The most payments and refunds that are examined in one step.
+/// The payments and refunds that are scanned under one read lock.
 const ROWS_PER_STEP: usize = 1_000;
 
-/// The largest difference between the clocks of this node and the leader, in milliseconds.
+/// The largest clock skew between this node and the leader that is assumed.
 const MAX_CLOCK_SKEW_MS: u64 = 60_000;
 
 type ResponseSender = mpsc::Sender<Result<pb::ReconcileResponse, Status>>;
@@ -35,15 +35,15 @@ impl QueryCall<'_> {
         request: pb::ReconcileRequest,
     ) -> Answered<BoxStream<pb::ReconcileResponse>> {
         let who = match &request.who {
-            Some(reconcile_request::Who::Institution(code)) => {
-                Reconciler::Institution(wire::institution_from_proto("institution", code).map_err(bad)?)
-            }
+            Some(reconcile_request::Who::Institution(code)) => Reconciler::Institution(
+                wire::institution_from_proto("institution", code).map_err(invalid_field)?,
+            ),
             Some(reconcile_request::Who::Area(code)) => {
-                Reconciler::Area(wire::area_from_proto("area", code).map_err(bad)?)
+                Reconciler::Area(wire::area_from_proto("area", code).map_err(invalid_field)?)
             }
             None => return Err(status::bad_field("who", "is missing: give institution or area")),
         };
-        let day = wire::day_from_proto("day", &request.day).map_err(bad)?;
+        let day = wire::day_from_proto("day", &request.day).map_err(invalid_field)?;
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let query = ReconcileQuery { who, day, totals_only: request.totals_only };
         self.check_query(who, day)?;
@@ -79,7 +79,7 @@ impl QueryCall<'_> {
             }
         };
         if !is_known || !self.viewer.is_party(&reader, &parties) {
-            return Err(absent(message));
+            return Err(not_found(message));
         }
         if reader.time().max(self.shared.clock.now()) < day.start() {
             return Err(status::bad_field("day", "is in the future"));
@@ -110,6 +110,7 @@ async fn send_rows(shared: &Shared, query: ReconcileQuery, sender: &ResponseSend
             let day_over = is_over(shared, reader.time(), day);
             (shared.reply_header(&reader), day_over, page(&reader, who, day, after, ROWS_PER_STEP))
         };
+
         for row in &rows {
             totals.entry(row.group).or_default().add(row);
         }

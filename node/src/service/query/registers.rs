@@ -1,13 +1,13 @@
 //! Queries for policies, provinces, areas, tariffs and calendars.
 
-use super::{Answered, QueryCall, absent, bad};
+use super::{Answered, QueryCall, invalid_field, not_found};
 use proto::v1 as pb;
 
 impl QueryCall<'_> {
     pub async fn get_policy(&self, request: pb::GetPolicyRequest) -> Answered<pb::GetPolicyResponse> {
-        let (reader, header) = self.state(request.consistency).await?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         if reader.ledger.is_none() {
-            return Err(absent("the ledger has not begun"));
+            return Err(not_found("the ledger has not begun"));
         }
         let policy = Some(wire::policy_to_proto(&reader.policy));
         let versions = wire::policies_to_proto(&reader.policies);
@@ -15,27 +15,27 @@ impl QueryCall<'_> {
     }
 
     pub async fn get_province(&self, request: pb::GetProvinceRequest) -> Answered<pb::GetProvinceResponse> {
-        let province = wire::province_from_proto("province", &request.province).map_err(bad)?;
-        let (reader, header) = self.state(request.consistency).await?;
+        let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         let record = reader.provinces.get(province);
-        let record = record.ok_or_else(|| absent("the province is not registered"))?;
+        let record = record.ok_or_else(|| not_found("the province is not registered"))?;
         let province = Some(wire::province_to_proto(province, record, reader.time()));
         Ok(pb::GetProvinceResponse { header, province })
     }
 
     pub async fn get_area(&self, request: pb::GetAreaRequest) -> Answered<pb::GetAreaResponse> {
-        let area = wire::area_from_proto("area", &request.area).map_err(bad)?;
-        let (reader, header) = self.state(request.consistency).await?;
-        let record = reader.areas.get(area).ok_or_else(|| absent("the area is not registered"))?;
+        let area = wire::area_from_proto("area", &request.area).map_err(invalid_field)?;
+        let (reader, header) = self.read_state(request.consistency).await?;
+        let record = reader.areas.get(area).ok_or_else(|| not_found("the area is not registered"))?;
         let area = Some(wire::area_to_proto(area, record, reader.mergers.get(area), reader.time()));
         Ok(pb::GetAreaResponse { header, area })
     }
 
     pub async fn get_tariff(&self, request: pb::GetTariffRequest) -> Answered<pb::GetTariffResponse> {
-        let area = wire::area_from_proto("area", &request.area).map_err(bad)?;
-        let premium = wire::premium_from_proto("premium", request.premium).map_err(bad)?;
-        let year = wire::year_from_proto("year", request.year).map_err(bad)?;
-        let (reader, header) = self.state(request.consistency).await?;
+        let area = wire::area_from_proto("area", &request.area).map_err(invalid_field)?;
+        let premium = wire::premium_from_proto("premium", request.premium).map_err(invalid_field)?;
+        let year = wire::year_from_proto("year", request.year).map_err(invalid_field)?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         let record = reader.tariffs.get((area, premium, year));
         // A missing tariff is a valid answer, because it has a meaning for both premiums.
         let (current, versions) = match record {
@@ -46,10 +46,10 @@ impl QueryCall<'_> {
     }
 
     pub async fn get_calendar(&self, request: pb::GetCalendarRequest) -> Answered<pb::GetCalendarResponse> {
-        let year = wire::year_from_proto("year", request.year).map_err(bad)?;
-        let (reader, header) = self.state(request.consistency).await?;
+        let year = wire::year_from_proto("year", request.year).map_err(invalid_field)?;
+        let (reader, header) = self.read_state(request.consistency).await?;
         let unset = "no calendar of this year is set: Monday to Friday are working days";
-        let record = reader.calendars.get(year).ok_or_else(|| absent(unset))?;
+        let record = reader.calendars.get(year).ok_or_else(|| not_found(unset))?;
         let calendar = Some(wire::calendar_to_proto(year, record));
         Ok(pb::GetCalendarResponse { header, calendar })
     }

@@ -1,21 +1,26 @@
 //! Queries for the relations and balances of a person.
 
 use super::pagination::{make_token, page_rows, read_token, truncate_page};
-use super::{Answered, QueryCall, absent, bad};
+use super::{Answered, QueryCall, invalid_field, not_found};
 use ::ledger::query::history::{ended_as_beneficiary, ended_as_donor};
 use ::ledger::query::relations::{given, proposed};
 use ::ledger::state::{CaseState, PersonNo, RelationNo, State};
 use ::ledger::{Fen, Person, RelationId};
 use proto::status;
 use proto::v1::{self as pb, Side};
+use serde::{Deserialize, Serialize};
 
-/// The position in a list of relations. Active relations come first, then pending proposals.
-type Cursor = (bool, RelationId);
+/// The cursor in a list of relations. Active relations come first, then pending proposals.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+struct Cursor {
+    is_pending: bool,
+    relation: RelationId,
+}
 
 impl QueryCall<'_> {
     pub async fn get_balances(&self, request: pb::GetBalancesRequest) -> Answered<pb::GetBalancesResponse> {
-        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
-        let (state, header) = self.state(request.consistency).await?;
+        let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
         let person = self.find_visible_person(&state, person)?;
         let active = |relation: RelationNo| {
             let record = &state.relations[relation];
@@ -34,7 +39,7 @@ impl QueryCall<'_> {
         &self,
         request: pb::ListRelationsRequest,
     ) -> Answered<pb::ListRelationsResponse> {
-        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
+        let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let filter = format!(
             "{} {} {}",
             if request.ended { "ended" } else { "relations" },
@@ -43,7 +48,7 @@ impl QueryCall<'_> {
         );
         let from: Option<Cursor> = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
-        let (state, header) = self.state(request.consistency).await?;
+        let (state, header) = self.read_state(request.consistency).await?;
         if request.side() == Side::Unspecified {
             return Err(status::bad_field("side", "must be SIDE_DONOR or SIDE_BENEFICIARY"));
         }
@@ -53,22 +58,24 @@ impl QueryCall<'_> {
             Err(_) if request.side() == Side::Donor => {
                 return Ok(pb::ListRelationsResponse { header, ..Default::default() });
             }
-            Err(absent) => return Err(absent),
+            Err(status) => return Err(status),
         };
+
         if request.ended {
             let ended = if request.side() == Side::Donor { ended_as_donor } else { ended_as_beneficiary };
-            let after = from.and_then(|(_, relation)| state.relations.find(relation));
-            let cursor_of = |last| -> Cursor { (false, state.relations.key(last)) };
+            let after = from.and_then(|cursor| state.relations.find(cursor.relation));
+            let cursor_of = |last| Cursor { is_pending: false, relation: state.relations.key(last) };
             let (found, next_page_token) =
                 truncate_page(ended(&state, person, after, limit + 1), limit, &filter, cursor_of);
             let relations =
                 found.into_iter().map(|relation| wire::relation_to_proto(&state, relation)).collect();
             return Ok(pb::ListRelationsResponse { header, relations, next_page_token });
         }
+
         // One relation more than the page holds shows that there is another page.
         let mut found: Vec<(bool, RelationNo)> = match request.side() {
             Side::Donor => {
-                let from = from.and_then(|(_, relation)| state.relations.find(relation));
+                let from = from.and_then(|cursor| state.relations.find(cursor.relation));
                 given(&state, person, from).map(|relation| (false, relation)).take(limit + 1).collect()
             }
             Side::Beneficiary | Side::Unspecified => {
@@ -78,7 +85,7 @@ impl QueryCall<'_> {
         let mut next_page_token = String::new();
         if found.len() > limit {
             let (pending, next) = found.pop().expect("more than the page holds");
-            let next: Cursor = (pending, state.relations.key(next));
+            let next = Cursor { is_pending: pending, relation: state.relations.key(next) };
             next_page_token = make_token(&filter, &next);
         }
         let relations =
@@ -88,13 +95,13 @@ impl QueryCall<'_> {
 
     /// Finds a person whom the viewer may see.
     pub fn find_visible_person(&self, state: &State, person: Person) -> Answered<PersonNo> {
-        let found = state.find_person(person).filter(|person| self.shows(state, *person));
-        found.ok_or_else(|| absent("the person is not enrolled"))
+        let found = state.find_person(person).filter(|person| self.authorize_read(state, *person));
+        found.ok_or_else(|| not_found("the person is not enrolled"))
     }
 }
 
 /// Returns a beneficiary's active relations in their order of use, then the pending proposals, from
-/// a position on.
+/// a cursor on. The flag is true for proposals.
 fn relations_of_beneficiary(
     state: &State,
     beneficiary: PersonNo,
@@ -102,7 +109,7 @@ fn relations_of_beneficiary(
     limit: usize,
 ) -> Vec<(bool, RelationNo)> {
     let (pending, from) = match from {
-        Some((pending, relation)) => (pending, state.relations.find(relation)),
+        Some(Cursor { is_pending, relation }) => (is_pending, state.relations.find(relation)),
         None => (false, None),
     };
     let donors = &state.persons[beneficiary].donors;

@@ -1,6 +1,6 @@
 //! The query for the money that would pay a person's bill.
 
-use super::{Answered, QueryCall, absent, bad};
+use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::fault_status;
 use ::ledger::State;
 use ::ledger::query::sources::spendable;
@@ -11,14 +11,15 @@ impl QueryCall<'_> {
         &self,
         request: pb::GetSpendableRequest,
     ) -> Answered<pb::GetSpendableResponse> {
-        let id = wire::person_from_proto("person", &request.person).map_err(bad)?;
-        let institution = Some(request.institution.as_str()).filter(|code| !code.is_empty());
-        let institution = institution.map(|code| wire::institution_from_proto("institution", code));
-        let institution = institution.transpose().map_err(bad)?;
+        let id = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
+        let institution = match request.institution.as_str() {
+            "" => None,
+            code => Some(wire::institution_from_proto("institution", code).map_err(invalid_field)?),
+        };
         let now = self.shared.consensus.now().await;
-        // A preview stops the ledger for a moment, so it is made only for those who may have it.
+        // A preview blocks the state for a moment, so authorization comes first.
         {
-            let (state, _) = self.state(request.consistency).await?;
+            let (state, _) = self.read_state(request.consistency).await?;
             self.find_visible_person(&state, id)?;
         }
         let query = |state: &State| {
@@ -26,7 +27,7 @@ impl QueryCall<'_> {
             Some(wire::spendable_to_proto(state, person, &spendable(state, person, institution)))
         };
         let (index, found) = self.shared.state.preview(now, query).map_err(fault_status)?;
-        let spendable = Some(found.ok_or_else(|| absent("the person is not enrolled"))?);
+        let spendable = Some(found.ok_or_else(|| not_found("the person is not enrolled"))?);
         let header = pb::ReplyHeader { index, ..self.shared.reply_header(&self.shared.reader()?) };
         Ok(pb::GetSpendableResponse { header: Some(header), spendable })
     }

@@ -9,7 +9,7 @@ use tonic::body::Body;
 use tonic::codegen::{Service, http};
 use tonic::{Code, Status};
 
-/// The longest time for an answer, as gRPC writes it. Many programs of hospitals wait for 20 seconds.
+/// The timeout of a unary call, in gRPC's notation. Many programs of hospitals wait for 20 seconds.
 const GRPC_TIMEOUT: &str = "15S";
 /// The header of a gRPC message: one byte for compression, and four for the length.
 const FRAME_HEADER_BYTES: usize = 5;
@@ -22,7 +22,7 @@ pub(super) struct ResponseMessages {
     descriptor: MessageDescriptor,
 }
 
-/// Sends a message to a service of this node. `asked` is the HTTP request: it says who asks.
+/// Sends a message to a service of this node. `asked` carries the client's identity.
 pub(super) async fn call(
     mut services: LimitedRoutes,
     method: &MethodDescriptor,
@@ -74,7 +74,7 @@ impl ResponseMessages {
     /// Returns the only message.
     pub(super) async fn single(mut self) -> Result<DynamicMessage, Status> {
         let first = self.next().await?;
-        // The status comes behind the message.
+        // The status follows the message, in the trailers.
         self.next().await?;
         first.ok_or_else(|| Status::internal("a response without a message"))
     }
@@ -82,10 +82,11 @@ impl ResponseMessages {
     /// Removes a message from the received bytes if it is complete.
     fn take_frame(&mut self) -> Option<Bytes> {
         let length = self.bytes.get(1..FRAME_HEADER_BYTES)?.try_into().ok().map(u32::from_be_bytes)? as usize;
-        (self.bytes.len() >= FRAME_HEADER_BYTES + length).then(|| {
-            self.bytes.advance(FRAME_HEADER_BYTES);
-            self.bytes.split_to(length).freeze()
-        })
+        if self.bytes.len() < FRAME_HEADER_BYTES + length {
+            return None;
+        }
+        self.bytes.advance(FRAME_HEADER_BYTES);
+        Some(self.bytes.split_to(length).freeze())
     }
 }
 

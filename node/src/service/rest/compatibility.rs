@@ -1,9 +1,10 @@
-//! The two forms of answers.
+//! Backward compatibility of JSON responses, which have an open and a closed form.
 //!
-//! Many generated clients fail at a field or an enum value that they do not know, even if their payment is done.
-//! So usual answers have only what the first release had. An enum value that is newer becomes `…_UNSPECIFIED`.
-//! A client that asks for [`OPEN_MEDIA_TYPE`] gets everything, and ignores what it does not know. `docs/openapi.json` names
-//! these answers first, so most clients that are made from it ask for them.
+//! Many generated clients fail at a field or an enum value that they do not know, even if their payment is
+//! done. So the closed form, which is the default, has only what the first release had. An enum value that is
+//! newer becomes `…_UNSPECIFIED`. A client that asks for [`OPEN_MEDIA_TYPE`] gets everything, and ignores
+//! what it does not know. `docs/openapi.json` names these answers first, so most clients that are made from
+//! it ask for them.
 
 use serde_json::Value;
 use std::sync::LazyLock;
@@ -12,8 +13,8 @@ use tonic::codegen::http::HeaderMap;
 /// The media type of answers with everything.
 pub(super) const OPEN_MEDIA_TYPE: &str = "application/vnd.gongji+json";
 
-/// The answers of the first release. It has the fields of each message, with the name of their message or enum,
-/// and the values of each enum. It never changes.
+/// The answers of the first release. It has the fields of each message, with the name of their message or
+/// enum, and the values of each enum. It never changes.
 static RELEASED: LazyLock<Value> =
     LazyLock::new(|| serde_json::from_str(include_str!("released.json")).expect("a test reads it, too"));
 
@@ -67,7 +68,7 @@ fn restrict(released: &Value, value: &mut Value) {
                 restrict(&RELEASED[known[name].as_str().unwrap_or_default()], value);
             });
         }
-        // The first word of each enum says that there is none.
+        // The first value of each enum is its `…_UNSPECIFIED`.
         (Value::Array(variants), value) if !variants.contains(&*value) => *value = variants[0].clone(),
         _ => {}
     }

@@ -69,7 +69,8 @@ impl Limits {
         self.fields.get(&name_of(field)).cloned().unwrap_or_default()
     }
 
-    /// The limits of a parameter in an address. It means the same as the field of transactions with this name.
+    /// The limits of a parameter in an address. It means the same as the field of transactions with this
+    /// name.
     pub(super) fn of_parameter(&self, name: &str) -> Map<String, Value> {
         let last = name.rsplit(['.', '_']).next().unwrap_or(name);
         let same = match last {
@@ -89,8 +90,8 @@ impl Limits {
     }
 
     /// The values of an enum that some field accepts, or none if no transaction has the enum.
-    pub(super) fn enum_values(&self, enum_values: &str) -> Option<&BTreeSet<String>> {
-        self.enum_values.get(enum_values)
+    pub(super) fn enum_values(&self, enum_name: &str) -> Option<&BTreeSet<String>> {
+        self.enum_values.get(enum_name)
     }
 
     /// Finds the limits of all fields of a message, which stands at a path in an accepted transaction.
@@ -179,7 +180,11 @@ fn largest_accepted(max: u64, accepts: impl Fn(u64) -> bool) -> u64 {
     let mut bad = max + 1;
     while bad - good > 1 {
         let middle = good + (bad - good) / 2;
-        *(if accepts(middle) { &mut good } else { &mut bad }) = middle;
+        if accepts(middle) {
+            good = middle;
+        } else {
+            bad = middle;
+        }
     }
     good
 }
@@ -253,7 +258,10 @@ fn with_missing_field(transaction: &Value, field_path: &str) -> Option<Value> {
         let Some(field) = message.get_field_by_name(name) else { break };
         let is_present = object_at(&mut transaction.clone(), &path).get(name).is_some_and(Value::is_object);
         match field.kind() {
-            Kind::Message(inner) if is_present => (path, message) = (join(&path, name), inner),
+            Kind::Message(inner) if is_present => {
+                path = join(&path, name);
+                message = inner;
+            }
             _ => return first_accepted(transaction, &field, &path, field_path),
         }
     }

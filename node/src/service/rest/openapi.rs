@@ -264,23 +264,26 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     operation
 }
 
-/// A route: its path and its method, and true for POST.
-type Route = (String, MethodDescriptor, bool);
+struct Route {
+    path: String,
+    method: MethodDescriptor,
+    is_post: bool,
+}
 
-/// All routes, in the order in which the file has them, so that a change shows only what has changed. New ones come
-/// last.
+/// All routes, in the order in which the file has them, so that a change shows only what has changed. New
+/// ones come last.
 fn routes(file: &str) -> Vec<Route> {
-    let gets = paths("get").into_iter().map(|(path, method)| (path, method, false));
-    let posts = paths("post").into_iter().map(|(path, method)| (path, method, true));
+    let gets = paths("get").into_iter().map(|(path, method)| Route { path, method, is_post: false });
+    let posts = paths("post").into_iter().map(|(path, method)| Route { path, method, is_post: true });
     let mut routes: Vec<Route> = gets.chain(posts).collect();
-    routes.sort_by_key(|(path, ..)| file.find(&format!("\"{path}\": {{")).unwrap_or(usize::MAX));
+    routes.sort_by_key(|Route { path, .. }| file.find(&format!("\"{path}\": {{")).unwrap_or(usize::MAX));
     routes
 }
 
 /// All schemas of what clients send, and the names that they take.
 fn requests(routes: &[Route]) -> Schemas {
     let mut schemas = Schemas { limits: Limits::of_transactions(), ..Schemas::default() };
-    for (path, method, is_post) in routes {
+    for Route { path, method, is_post } in routes {
         operation(&mut schemas, path, method, *is_post);
     }
     let names = schemas.messages.keys().chain(schemas.enums.keys());
@@ -291,7 +294,7 @@ fn requests(routes: &[Route]) -> Schemas {
 fn document(routes: &[Route]) -> Value {
     let mut schemas = requests(routes);
     let mut paths = Map::new();
-    for (path, method, is_post) in routes {
+    for Route { path, method, is_post } in routes {
         let operation = operation(&mut schemas, path, method, *is_post);
         let verb = if *is_post { "post" } else { "get" };
         paths.insert(path.clone(), json!({verb: operation}));

@@ -1,6 +1,6 @@
-//! Writes answers and errors as JSON.
+//! Writes responses and errors as JSON.
 //!
-//! Status 200 stands for an answer that is final. So a program that tries again after anything else,
+//! Status 200 stands for an answer that is final. So a program that retries after anything else,
 //! with the same request id, never takes an unknown outcome for a refusal.
 
 use super::compatibility::ResponseForm;
@@ -36,8 +36,9 @@ pub(super) fn respond(form: ResponseForm, message: &DynamicMessage) -> Response 
     let (mut code, mut error) = error_to_json(&status::status(reason, ""));
     if reason != Reason::OutcomeUnknown {
         code = StatusCode::CONFLICT;
-        error["code"] = 409.into();
-        error["status"] = http_status(Code::Aborted).1.into();
+        let (number, name) = http_status(Code::Aborted);
+        error["code"] = number.into();
+        error["status"] = name.into();
     }
     body["error"] = error;
     let results = body["results"].as_array().into_iter().flatten();
@@ -62,7 +63,7 @@ pub(super) fn method_not_allowed(form: ResponseForm, text: &str) -> Response {
     json_response(form, code, &json!({"error": error}))
 }
 
-/// Says when to come back. HTTP counts whole seconds.
+/// Adds the header `Retry-After`, which counts whole seconds.
 fn with_retry_after(mut response: Response, retry_after: Option<Duration>) -> Response {
     if let Some(retry_after) = retry_after {
         response.headers_mut().insert("retry-after", (retry_after.as_secs_f64().ceil() as u64).into());
@@ -84,11 +85,13 @@ pub(super) fn json_response(form: ResponseForm, code: StatusCode, body: &Value) 
 fn provisional_reason(body: &Value) -> Option<Reason> {
     let batch = body.get("results").and_then(Value::as_array);
     let results = body.get("result").into_iter().chain(batch.into_iter().flatten());
-    let reasons = results.map(|result| match result["outcome"] == Outcome::Unknown.as_str_name() {
-        true => Reason::OutcomeUnknown,
-        false => result["reason"].as_str().and_then(Reason::from_str_name).unwrap_or_default(),
+    let reasons = results.map(|result| {
+        if result["outcome"] == Outcome::Unknown.as_str_name() {
+            return Reason::OutcomeUnknown;
+        }
+        result["reason"].as_str().and_then(Reason::from_str_name).unwrap_or_default()
     });
-    // An unknown outcome counts most, because the request must be sent again.
+    // An unknown outcome takes precedence, because the request must be sent again.
     let not_final = reasons.filter(|reason| NOT_FINAL.contains(reason));
     not_final.max_by_key(|reason| *reason == Reason::OutcomeUnknown)
 }
@@ -98,7 +101,7 @@ pub(super) fn error_to_json(status: &Status) -> (StatusCode, Value) {
     let reason = status::reason_of(status).unwrap_or_default();
     let (mut code, name) = http_status(status.code());
     if reason == Reason::MessageTooLarge {
-        code = 413;
+        code = StatusCode::PAYLOAD_TOO_LARGE.as_u16();
     }
     let mut error = json!({"code": code, "status": name, "message": status.message()});
     if reason != Reason::Unspecified {

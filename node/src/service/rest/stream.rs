@@ -15,13 +15,22 @@ use tonic::Status;
 use tonic::codegen::http::HeaderValue;
 use wire::json;
 
-/// The place at which a client continues, by the id of the last server-sent event that it has got.
+/// The position from which a client resumes, given by the id of the last server-sent event that it has
+/// received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LastEvent {
-    /// The first entry that the client has not got in full.
+    /// The first entry that the client has not received in full.
     pub from_index: u64,
-    /// The last event of this entry that it has got.
-    within: Option<[u64; 3]>,
+    /// The last event of this entry that it has received.
+    within: Option<EventId>,
+}
+
+/// The id of an event, written as "INDEX-PLACE-NUMBER". Events are sent in the order of their ids.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct EventId {
+    index: u64,
+    place: u64,
+    number: u64,
 }
 
 impl LastEvent {
@@ -31,18 +40,18 @@ impl LastEvent {
         if let Some(from_index) = id.parse::<u64>().ok().and_then(|index| index.checked_add(1)) {
             return Ok(LastEvent { from_index, within: None });
         }
-        let within = event_id(id).filter(|_| is_feed);
+        let within = if is_feed { parse_event_id(id) } else { None };
         let message =
             if is_feed { "is neither a log index nor the id of an event" } else { "is no log index" };
-        let [from_index, ..] = within.ok_or_else(|| status::bad_field("Last-Event-ID", message))?;
-        Ok(LastEvent { from_index, within })
+        let event = within.ok_or_else(|| status::bad_field("Last-Event-ID", message))?;
+        Ok(LastEvent { from_index: event.index, within })
     }
 }
 
-/// The numbers in "INDEX-PLACE-NUMBER". Events come in their order.
-fn event_id(id: &str) -> Option<[u64; 3]> {
+fn parse_event_id(id: &str) -> Option<EventId> {
     let numbers: Option<Vec<u64>> = id.split('-').map(|number| number.parse().ok()).collect();
-    numbers?.try_into().ok()
+    let [index, place, number] = numbers?.try_into().ok()?;
+    Some(EventId { index, place, number })
 }
 
 /// Sends the entries of a watch as server-sent events, each with its log index as id. If there is nothing
@@ -51,8 +60,8 @@ pub(super) async fn watch(form: ResponseForm, messages: ResponseMessages) -> Res
     server_sent_events(form, messages, move |message| watch_event(form, message)).await
 }
 
-/// Sends each event of a feed as a server-sent event with its own id. The index of the last whole entry follows as an
-/// id alone. The feed is younger than the closed form, so it always has everything.
+/// Sends each event of a feed as a server-sent event with its own id. The index of the last whole entry
+/// follows as an id alone. The first release had no feed, so it always has the open form.
 pub(super) async fn feed(messages: ResponseMessages, last: Option<LastEvent>) -> Result<Response, Status> {
     let last_seen = last.and_then(|last| last.within);
     server_sent_events(ResponseForm::Open, messages, move |message| feed_events(message, last_seen)).await
@@ -91,22 +100,23 @@ fn parse_u64(value: &Value) -> u64 {
     value.as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
-/// Writes the events of a `FeedResponse` behind the one that the client knows.
-fn feed_events(message: &DynamicMessage, last_seen: Option<[u64; 3]>) -> String {
+/// Writes the events of a `FeedResponse` that follow the last one that the client has seen.
+fn feed_events(message: &DynamicMessage, last_seen: Option<EventId>) -> String {
     let mut message = json::write(message, false);
     add_reason_texts(&mut message);
     let mut text = String::new();
     for event in message["events"].as_array().into_iter().flatten() {
         let id = event["id"].as_str().unwrap_or_default();
-        if last_seen.is_none() || event_id(id) > last_seen {
+        if last_seen.is_none() || parse_event_id(id) > last_seen {
             text += &format!("id: {id}\ndata: {event}\n\n");
         }
     }
-    // The id of an earlier entry would take the client back behind events that it has.
+    // An empty comment keeps the stream alive where the id of an earlier entry would rewind the client.
     let next = parse_u64(&message["next"]);
-    match message["more"] == true || last_seen.is_some_and(|[index, ..]| next <= index) {
-        true => text + ":\n\n",
-        false => text + &format!("id: {}\n\n", next.saturating_sub(1)),
+    if message["more"] == true || last_seen.is_some_and(|last_seen| next <= last_seen.index) {
+        text + ":\n\n"
+    } else {
+        text + &format!("id: {}\n\n", next.saturating_sub(1))
     }
 }
 
@@ -122,8 +132,8 @@ fn watch_event(form: ResponseForm, message: &DynamicMessage) -> String {
     format!("id: {}\ndata: {entry}\n\n", parse_u64(&entry["index"]))
 }
 
-/// Sends the rows of a long list as one message, while they are read. If it breaks off, the response
-/// ends in the middle of its JSON, and not as HTTP wants it.
+/// Sends the rows of a long list as one message, while they are read. After an error, the response is aborted
+/// in the middle of its JSON, so that no client takes it for complete.
 pub(super) async fn rows(form: ResponseForm, mut messages: ResponseMessages) -> Result<Response, Status> {
     let first = messages.next().await?;
     let parts = unfold(Some((Ok(first), messages, "{\"rows\":[")), move |state| async move {
