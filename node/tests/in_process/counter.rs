@@ -1,4 +1,4 @@
-//! The questions that are asked at a counter, with the certificate of each role.
+//! The queries that are made at a counter, with the certificate of each role.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, month, today, yuan};
 use crate::feed::Fixture;
@@ -40,8 +40,10 @@ async fn an_ended_relation_is_found_by_its_persons_and_hidden_from_the_hospital(
     for (reader, person, side) in [(ZHENGZHOU, FATHER, Side::Beneficiary), (SUZHOU, DAUGHTER, Side::Donor)] {
         let pages = scene.reader(&format!("agency/{reader}")).relations(person, side).ended().page_size(1);
         let ended = pages.all().await.expect("a list");
-        let listed: Vec<_> =
-            ended.iter().map(|one| (&one.relation, one.release_cause(), one.finished_at.is_some())).collect();
+        let listed: Vec<_> = ended
+            .iter()
+            .map(|binding| (&binding.relation, binding.release_cause(), binding.finished_at.is_some()))
+            .collect();
         assert_eq!(listed, [(&second, ReleaseCause::Termination, true), (&first, ReleaseCause::Donor, true)]);
     }
     assert!(scene.reader(&hospital()).relations(FATHER, Side::Beneficiary).ended().all().await.is_err());
@@ -55,7 +57,7 @@ async fn an_ended_relation_is_found_by_its_persons_and_hidden_from_the_hospital(
     ] {
         let obstacles = scene.reader(&reader).payment(&payment).await.expect("it is shown").value.obstacles;
         assert_eq!(
-            obstacles.iter().map(|one| (one.relation.clone(), one.kind())).collect::<Vec<_>>(),
+            obstacles.iter().map(|obstacle| (obstacle.relation.clone(), obstacle.kind())).collect::<Vec<_>>(),
             expected
         );
     }
@@ -79,10 +81,12 @@ async fn a_donor_finds_her_credits_debits_and_applications() {
     cluster.done(suzhou.fund_application(newest().await, "DJ-1")).await;
 
     let applications = app.applications(DAUGHTER).page_size(1).all().await.expect("a list");
-    let listed: Vec<_> = applications.iter().map(|one| (one.amount.as_str(), one.state())).collect();
+    let listed: Vec<_> =
+        applications.iter().map(|application| (application.amount.as_str(), application.state())).collect();
     assert_eq!(listed, [("20.00", pb::ApplicationState::Funded), ("30.00", pb::ApplicationState::Declined)]);
     let bookings = app.bookings(DAUGHTER).page_size(2).all().await.expect("a list");
-    let listed: Vec<_> = bookings.iter().map(|one| format!("{} {}", one.reference, one.amount)).collect();
+    let listed: Vec<_> =
+        bookings.iter().map(|booking| format!("{} {}", booking.reference, booking.amount)).collect();
     assert_eq!(listed, ["DJ-1 20.00", "GZ-1 15.00", "LX-1 40.00"]);
     for stranger in ["agency/410100".to_owned(), format!("platform:{FATHER}"), hospital()] {
         let stranger = scene.reader(&stranger);
@@ -118,13 +122,19 @@ async fn a_refund_counts_in_its_own_month_and_payments_are_listed_by_day_and_sta
         [("agency/320500", ClearingStage::Unconfirmed), (&hospital(), ClearingStage::Closed)]
     {
         let found = scene.reader(reader).payment(&payment).await.expect("it is shown").value;
-        let shares: Vec<_> =
-            found.clearing.iter().map(|one| (one.month.clone(), one.amount.as_str(), one.stage())).collect();
+        let shares: Vec<_> = found
+            .clearing
+            .iter()
+            .map(|line| (line.month.clone(), line.amount.as_str(), line.stage()))
+            .collect();
         assert_eq!(
             shares,
             [(first_month.clone(), "600.00", stage), (month(cluster), "-250.00", ClearingStage::Open)]
         );
-        assert_eq!(found.refunds.iter().map(|one| &one.amount).collect::<Vec<_>>(), ["50.00", "250.00"]);
+        assert_eq!(
+            found.refunds.iter().map(|refund| &refund.amount).collect::<Vec<_>>(),
+            ["50.00", "250.00"]
+        );
         assert_eq!((found.state(), found.refunds_missing), (PaymentState::PartlyRefunded, false));
     }
     for (reader, day, state, expected) in [
@@ -141,7 +151,7 @@ async fn a_refund_counts_in_its_own_month_and_payments_are_listed_by_day_and_sta
         loop {
             let page = query.get_activity(request.clone()).await.expect("it is allowed").into_inner();
             assert_eq!((page.payments_today, page.payments.len()), (0, 0), "the nation's figures");
-            found.extend(page.latest.into_iter().map(|one| one.payment));
+            found.extend(page.latest.into_iter().map(|summary| summary.payment));
             request.before = page.older;
             if request.before.is_empty() {
                 break;

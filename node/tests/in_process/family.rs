@@ -26,7 +26,8 @@ pub fn today(one: &One) -> String {
     format!("{year:04}-{month:02}-{date:02}")
 }
 
-/// Two areas that are open, the hospital, the daughter with this much in her account, and her father, retired.
+/// Two areas that are open, the hospital, the daughter with this much in her account, and her father,
+/// retired.
 pub async fn furnish(one: &One, account: Yuan) {
     let national = one.national();
     for area in [SUZHOU, ZHENGZHOU] {

@@ -1,4 +1,4 @@
-//! The feed: everybody hears of their own persons and money, whoever caused it, and of nothing else.
+//! The feed: each party gets the events about its own persons and money, whoever caused them, and no others.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, furnish, month, propose, yuan};
 use crate::http::Http;
@@ -254,7 +254,8 @@ async fn donors_do_not_learn_of_each_others_quotas_and_hospitals_not_of_their_mo
         assert_eq!(paid.legs.iter().map(|leg| &leg.unused).collect::<Vec<_>>(), unused, "{reader}");
     }
 
-    // A hold is past its time when the son applies for a transfer. The hospital does not hear who has released it.
+    // A hold is past its time when the son applies for a transfer. The hospital does not hear who has
+    // released it.
     cluster.done(hefei.set_insurance_status(SON, InsuranceStatus::Stopped)).await;
     let from = cluster.done(hospital.authorise_spend(FATHER, HOSPITAL, yuan("10.00"))).await.index + 1;
     cluster.later(Duration::from_secs(3_600));

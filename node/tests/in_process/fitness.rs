@@ -17,7 +17,8 @@ use tokio::task::JoinSet;
 
 const IDS: [u64; 3] = [11_000_001, 32_000_001, 41_000_001];
 
-/// Waits until the status at a node has this verdict on another one, and so many voters to spare. Returns the notes on it.
+/// Waits until the status at a node has this verdict on another one, and this many spare voters. Returns the
+/// notes on it.
 async fn wait_for_fitness(observer: &Node, subject: &Node, fitness: Fitness, spare: i32) -> String {
     let mut stub = ClusterClient::new(client_of(observer).channel());
     wait_for(&format!("{fitness:?}, and {spare} to spare"), async || {
@@ -51,7 +52,7 @@ fn hold_the_ledger(node: &Node) -> mpsc::Sender<()> {
     release
 }
 
-/// An address that leads to another one while the switch is on.
+/// Starts a proxy that forwards connections while the switch is on. Returns its address and the switch.
 async fn relay(to: String) -> (String, watch::Sender<bool>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");

@@ -1,4 +1,5 @@
-//! Mutated requests at every door of a node: answered or turned away, and the connection lives on.
+//! Fuzzes every method of a node with mutated requests. Each is answered or refused, and the connection stays
+//! open.
 
 use crate::one::One;
 use ::fuzz::{Decoded, Format};
@@ -12,13 +13,13 @@ use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::{Code, Request, Status};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Calls that change who the members are, or write much: not to be made by chance.
+/// Methods that change the membership or write much. They are not fuzzed.
 const EXCLUDED_METHODS: [&str; 7] =
     ["AddLearner", "Promote", "Demote", "Remove", "HandOver", "Snapshot", "Audit"];
 const REQUEST: &str = "0193f5a0-0000-7000-8000-000000000001";
 const PERSON: &str = "0193f5a0-0000-7000-8000-000000000002";
 
-/// Bytes as they are.
+/// A codec that passes bytes through unchanged.
 #[derive(Clone, Copy, Default)]
 struct RawCodec;
 
@@ -56,7 +57,7 @@ impl Decoder for RawCodec {
     }
 }
 
-/// A call of a door.
+/// A gRPC method.
 pub struct Method {
     pub path: String,
     /// Answers come as a stream, which may never end.
@@ -64,14 +65,14 @@ pub struct Method {
     request: MessageDescriptor,
 }
 
-/// The calls that may be made by chance.
+/// The methods that are fuzzed.
 fn methods() -> Vec<Method> {
     let left_out =
         |method: &Method| EXCLUDED_METHODS.iter().any(|call| method.path.ends_with(&format!("/{call}")));
     all_methods().into_iter().filter(|method| !left_out(method)).collect()
 }
 
-/// Every call of the API.
+/// Every method of the API.
 pub fn all_methods() -> Vec<Method> {
     let pool = DescriptorPool::decode(proto::DESCRIPTORS).expect("our own descriptors");
     let services = ["Ledger", "Query", "Cluster"]
@@ -117,7 +118,7 @@ fn plausible(field: &FieldDescriptor) -> Option<Value> {
         Kind::Bool => Value::Bool(true),
         Kind::Enum(inner) => Value::EnumNumber(inner.values().last().map_or(0, |value| value.number())),
         Kind::Message(inner) => match inner.name() {
-            // As this node has it: nobody is asked.
+            // A local read needs no other node.
             "Consistency" => {
                 let local = pb::Consistency { level: Some(pb::consistency::Level::Local(pb::Local {})) };
                 Value::Message(DynamicMessage::decode(inner, &*local.encode_to_vec()).expect("its own bytes"))
@@ -141,7 +142,8 @@ fn transaction() -> pb::Transaction {
     }
 }
 
-/// Asks, and gives the answer's bytes; of a stream that it has begun.
+/// Calls a method, and returns the bytes of the response. For a stream, it returns no bytes once the stream
+/// has begun.
 pub async fn call_method(
     channel: &tonic::transport::Channel,
     method: &Method,
@@ -157,7 +159,8 @@ pub async fn call_method(
     calls.unary(Request::new(body), path, RawCodec).await.map(tonic::Response::into_inner)
 }
 
-/// The first byte says which door. Everything runs on this thread, so that what a door allocates is counted.
+/// The first byte selects the method. Everything runs on this thread, so that the method's allocations are
+/// counted.
 #[test]
 fn fuzz_methods() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
@@ -165,21 +168,21 @@ fn fuzz_methods() {
     let cluster = runtime.block_on(One::formed(dir.path()));
     let methods = methods();
     let channel = cluster.client.channel();
-    assert!(methods.len() > 30, "{} doors", methods.len());
+    assert!(methods.len() > 30, "{} methods", methods.len());
     let sample = |(place, method): (usize, &Method)| {
         [vec![place as u8], filled(&method.request).encode_to_vec()].concat()
     };
     let decode = |bytes: &[u8]| {
         let Some((which, body)) = bytes.split_first() else { return Decoded::Refused("nothing".into()) };
         let Some(method) = methods.get(usize::from(*which)) else {
-            return Decoded::Refused("no such door".into());
+            return Decoded::Refused("no such method".into());
         };
         let call = call_method(&channel, method, Bytes::copy_from_slice(body));
         let response = runtime.block_on(async { tokio::time::timeout(TIMEOUT, call).await });
         match response.unwrap_or_else(|_| panic!("{} does not answer", method.path)) {
             Ok(_) => Decoded::Canonical(bytes.to_vec()),
             Err(status) => {
-                // A panic in a door ends the connection that it came by.
+                // A panic in a method would end the connection.
                 assert!(status.source().is_none(), "{}: the connection is lost: {status}", method.path);
                 let field = proto::status::field_of(&status).map(|(field, _)| field);
                 let reason = proto::status::reason_of(&status);
@@ -200,9 +203,9 @@ fn fuzz_methods() {
     assert!(samples.len() > 25, "{} good requests", samples.len());
     let words: &[&[u8]] =
         &[b"2026-10", b"3-0", b"98.60", PERSON.as_bytes(), b"00000000", b"ffffffffffffffff", &[0xff; 10]];
-    let test = "--test in_process fuzz_doors";
+    let test = "--test in_process fuzz_methods";
     let format = Format {
-        name: "door",
+        name: "method",
         test,
         samples,
         dictionary: words,

@@ -219,7 +219,6 @@ async fn fuzz_http() {
             answered.insert(path);
             continue;
         }
-        let code = code;
         let body_json = read(response).await.1;
         assert!(code < 500 || BUSY.contains(&code), "request {number}: {request}\n{code} {body_json}");
         let described = match code {

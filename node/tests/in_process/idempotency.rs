@@ -1,4 +1,5 @@
-//! A repeated request is answered with the current state of its payment, so that nobody has a reason to pay twice.
+//! A repeated request is answered with the current state of its payment, so that nobody has a reason to pay
+//! twice.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, furnish, today, yuan};
 use crate::one::sent;
@@ -28,7 +29,7 @@ async fn a_reversed_payment_is_reversed_for_whoever_asks_again() {
         "{refusal}"
     );
 
-    // From the reversal on nobody hears "done" any more: not a resend, not a program that only kept the id.
+    // After the reversal, neither a retry nor a lookup by id returns "done".
     let reversal = cluster.done(hospital.reverse(id)).await;
     let reversed_by = format!("{}-{}", reversal.index, reversal.place);
     for outcome in [sent(payment).await, hospital.ask_again(id).await.expect("answered")] {

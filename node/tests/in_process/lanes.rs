@@ -1,4 +1,4 @@
-//! A patient comes before a bulk load, and a node says when to come back.
+//! Under overload, payments have priority over bulk work, and a node tells its clients when to retry.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, furnish, month, yuan};
 use crate::http::{Http, read};
@@ -14,8 +14,8 @@ use proto::v1::ledger_client::LedgerClient;
 use proto::v1::{self as pb, Outcome, Reason};
 use serde_json::json;
 
-/// Fills the lane of messages of this length. They keep their places until they are dropped, because nobody takes their
-/// answers.
+/// Fills the lane of messages of this length. They stay in its queue until they are dropped, because nobody
+/// takes their answers.
 fn fill(node: &Node, length: usize) -> Vec<BoxFuture<'_, Option<ProposeError>>> {
     let tick = clock::unsigned_transaction(
         clock::Clock::default().now(),

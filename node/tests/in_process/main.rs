@@ -1,4 +1,4 @@
-//! Nodes in this process over real files and real sockets, asked through the SDK.
+//! Nodes in this process over real files and real sockets, called through the SDK.
 
 mod accounts;
 mod batch_results;

@@ -131,8 +131,8 @@ impl Nation {
     }
 }
 
-/// Connects to a port of a node with this version of TLS, as a browser or an old program does. The certificate
-/// of this end is in `folder`, if it has one.
+/// Connects to a port of a node with this version of TLS, as a browser or an old program does. The
+/// certificate of this end is in `folder`, if it has one.
 #[expect(deprecated)] // as in `client::trust`
 pub async fn connect(
     nation: &Nation,
@@ -159,7 +159,7 @@ pub async fn connect(
     TlsConnector::from(Arc::new(config)).connect(name, stream).await
 }
 
-/// The end of a handshake and of the first bytes behind it.
+/// Returns the result of a TLS handshake, including the node's first bytes.
 pub async fn try_handshake(folder: &Path, address: SocketAddr) -> Result<(), String> {
     let keyring = Keyring::open(folder).map_err(|error| error.to_string())?;
     let connector = NodeConnector::new(&keyring, &Purpose::Read, &address.to_string(), None);

@@ -14,7 +14,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// The node's id.
 pub const NODE: u64 = 32_000_001;
 
-/// A node's settings, with ports that the system gives.
+/// A node's settings, with ports that the system chooses.
 pub fn settings(node: u64, data_dir: &Path) -> Settings {
     Settings {
         node,
@@ -23,7 +23,7 @@ pub fn settings(node: u64, data_dir: &Path) -> Settings {
         listen_api: "127.0.0.1:0".into(),
         console: ConsoleSettings { listen: "127.0.0.1:0".into(), ..ConsoleSettings::default() },
         raft: RaftSettings {
-            // Nobody is to lead instead, however busy the machine is.
+            // The timeouts are long, so that a busy machine causes no election.
             heartbeat: Duration::from_millis(300),
             election: Duration::from_secs(3),
             snapshot_entries: 5_000,
@@ -48,17 +48,17 @@ pub fn member(node: &Node) -> pb::Member {
     pb::Member { node: node.id(), peer_address, api_address }
 }
 
-/// The address for clients of a node that wants no certificates.
+/// The client address of a node that requires no certificates.
 pub fn address(node: &Node) -> String {
     format!("http://{}", node.api_address())
 }
 
-/// Makes a cluster of fresh nodes. Gives a client of the first.
+/// Forms a cluster of fresh nodes, and returns a client of the first.
 pub async fn form(nodes: &[Node]) -> Client {
-    let client = Client::connect([address(&nodes[0])]).await.expect("the door is open");
+    let client = Client::connect([address(&nodes[0])]).await.expect("it listens");
     let voters = nodes.iter().map(member).collect();
-    let mut door = pb::cluster_client::ClusterClient::new(client.channel());
-    door.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
+    let mut stub = pb::cluster_client::ClusterClient::new(client.channel());
+    stub.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
     client
 }
 
@@ -70,12 +70,12 @@ pub struct One {
 }
 
 impl One {
-    /// Starts a node and makes a cluster of it.
+    /// Starts a node with the default settings, and forms a cluster of it.
     pub async fn formed(data_dir: &Path) -> One {
         One::with(settings(NODE, data_dir)).await
     }
 
-    /// The same with settings of its own.
+    /// Starts a node with these settings, and forms a cluster of it.
     pub async fn with(settings: Settings) -> One {
         let clock = settings.clock.clone();
         let node = Node::start(settings).await.expect("a fresh node starts");
@@ -83,17 +83,17 @@ impl One {
         One { node, clock, client }
     }
 
-    /// A client that speaks for somebody.
+    /// A client that acts as this caller.
     pub fn acting_as(&self, caller: Caller) -> Client {
         self.client.acting_as(caller)
     }
 
-    /// A client that speaks for the national agency.
+    /// A client that acts as the national agency.
     pub fn national(&self) -> Client {
         self.acting_as(Caller::National)
     }
 
-    /// The last index that is applied.
+    /// The applied index.
     pub fn index(&self) -> u64 {
         self.node.state().applied().index()
     }
@@ -103,7 +103,7 @@ impl One {
         UNIX_EPOCH + Duration::from_millis(self.clock.now().0)
     }
 
-    /// Sets the node's clock on.
+    /// Advances the node's clock.
     pub fn later(&self, by: Duration) {
         set(&self.clock, self.clock.now().0 + by.as_millis() as u64);
     }
@@ -123,7 +123,7 @@ impl One {
         self.send(call).await.done().expect("done")
     }
 
-    /// Registers so many areas, a transaction each.
+    /// Registers `count` areas, each in its own transaction.
     pub async fn register_areas(&self, count: u32) {
         for number in 0..count {
             let outcome = sent(self.national().register_area((320_100 + number).to_string())).await;
@@ -137,7 +137,7 @@ pub fn set(clock: &Clock, ms: u64) {
     clock.set_offset_ms(ms as i64 - node::platform::clock::now().0 as i64);
 }
 
-/// The outcome of a call.
+/// Sends a call, and returns its outcome.
 pub async fn sent<V: Verb>(call: Call<V>) -> Outcome {
     call.send().await.expect("a well-formed call")
 }

@@ -1,4 +1,4 @@
-//! Certificates decide which methods, callers and records are open to their holder.
+//! Authorization: certificates decide which methods, callers and records are open to their holder.
 
 use crate::fuzz::{all_methods, call_method};
 use crate::nation::{HOSPITAL, Nation, PERSON};
@@ -130,7 +130,7 @@ async fn what_is_anothers_and_what_is_not_there_get_the_same_answer() {
         let balances = who.balances(PERSON).await;
         assert_eq!(balances.is_ok(), sees, "{who:?}: {balances:?}");
     }
-    // Only decisions that concern them are told to those who watch.
+    // Watchers get only the decisions that concern them.
     for (text, sees) in [("auditor", true), ("agency/320500", true), ("agency/320100", false)] {
         let mut watch = client(text).watch(1);
         let last = node.state().applied().index();

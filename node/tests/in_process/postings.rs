@@ -31,13 +31,25 @@ fn person(number: usize) -> String {
 struct History<'a> {
     cluster: &'a One,
     rng: StdRng,
-    /// Each relation with its donor and its beneficiary.
-    relations: Vec<[String; 3]>,
-    /// Offers and applications, with their relations.
-    waiting: Vec<(String, String)>,
+    relations: Vec<Relation>,
+    waiting: Vec<Waiting>,
     holds: Vec<String>,
     payments: Vec<String>,
     requests: Vec<RequestId>,
+}
+
+#[derive(Clone)]
+struct Relation {
+    id: String,
+    donor: String,
+    beneficiary: String,
+}
+
+/// An offer or an application.
+#[derive(Clone)]
+struct Waiting {
+    id: String,
+    relation: String,
 }
 
 /// One of the last few items.
@@ -64,55 +76,65 @@ impl History<'_> {
         let [someone, other] = [(); 2].map(|()| person(rng.random_range(0..PERSONS)));
         let to = *AREAS.choose(rng)?;
         let reference = rng.random::<u64>().to_string();
-        let unbound = || ["1-0".to_owned(), someone.clone(), other.clone()];
-        let [relation, donor, beneficiary] = recent(rng, &self.relations, 6).unwrap_or_else(unbound);
+        let unbound =
+            || Relation { id: "1-0".to_owned(), donor: someone.clone(), beneficiary: other.clone() };
+        let Relation { id: relation, donor, beneficiary } =
+            recent(rng, &self.relations, 6).unwrap_or_else(unbound);
         let waiting = recent(rng, &self.waiting, 2);
         let hold = recent(rng, &self.holds, 2);
         let payment = recent(rng, &self.payments, 12);
         let request = recent(rng, &self.requests, 4);
-        let parties = waiting.as_ref().and_then(|(_, of)| self.relations.iter().find(|it| it[0] == *of));
+        let parties = waiting
+            .as_ref()
+            .and_then(|waiting| self.relations.iter().find(|known| known.id == waiting.relation));
         let acting = |person: &str| cluster.acting_as(Caller::person(person));
         let keeping = |person: &str| cluster.acting_as(Caller::agency(self.record(person).area));
         let agency = keeping(&someone);
         let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
         let soon = cluster.now() + Duration::from_secs(600);
-        macro_rules! ask {
+        macro_rules! prepare {
             ($call:expr) => {
                 $call.with_request_id(id).prepare()
             };
         }
         Some(match choice {
-            0..8 => ask!(agency.book_credit(someone, yuan("40.00"), CreditKind::Contribution, reference)),
-            8..11 => ask!(agency.debit_account(someone, amount, DebitReason::Correction, reference)),
-            11..19 => ask!(agency.import_relation(someone, other, Kinship::Parent, "2025-03-01")),
+            0..8 => prepare!(agency.book_credit(someone, yuan("40.00"), CreditKind::Contribution, reference)),
+            8..11 => prepare!(agency.debit_account(someone, amount, DebitReason::Correction, reference)),
+            11..19 => prepare!(agency.import_relation(someone, other, Kinship::Parent, "2025-03-01")),
             19..21 => {
-                ask!(agency.import_relation(someone, other, Kinship::Parent, "2025-03-01").direct(None, None))
+                prepare!(
+                    agency.import_relation(someone, other, Kinship::Parent, "2025-03-01").direct(None, None)
+                )
             }
-            21..27 => ask!(acting(&donor).set_quota(relation, amount).never_expires()),
-            27..30 => ask!(acting(&donor).set_quota(relation, amount).expires_at(soon)),
-            30..33 => ask!(keeping(&donor).fund_quota(relation, amount, reference).never_expires()),
-            33..37 => ask!(keeping(&parties?[1]).fund_application(waiting?.0, reference)),
-            37 => ask!(keeping(&parties?[1]).decline_application(waiting?.0, DeclineReason::Other)),
-            38..40 => ask!(acting(&parties?[2]).accept_offer(waiting?.0)),
-            40 => ask!(acting(&parties?[2]).decline_offer(waiting?.0)),
-            41..44 => ask!(acting(&donor).reduce_quota(relation, yuan("0.50"))),
-            44..47 => ask!(acting(&beneficiary).release_relation(relation)),
-            47..56 if coin => ask!(hospital.settle(beneficiary, HOSPITAL, amount).quota_first()),
-            47..56 => ask!(hospital.settle(beneficiary, HOSPITAL, amount)),
+            21..27 => prepare!(acting(&donor).set_quota(relation, amount).never_expires()),
+            27..30 => prepare!(acting(&donor).set_quota(relation, amount).expires_at(soon)),
+            30..33 => prepare!(keeping(&donor).fund_quota(relation, amount, reference).never_expires()),
+            33..37 => prepare!(keeping(&parties?.donor).fund_application(waiting?.id, reference)),
+            37 => prepare!(keeping(&parties?.donor).decline_application(waiting?.id, DeclineReason::Other)),
+            38..40 => prepare!(acting(&parties?.beneficiary).accept_offer(waiting?.id)),
+            40 => prepare!(acting(&parties?.beneficiary).decline_offer(waiting?.id)),
+            41..44 => prepare!(acting(&donor).reduce_quota(relation, yuan("0.50"))),
+            44..47 => prepare!(acting(&beneficiary).release_relation(relation)),
+            47..56 if coin => prepare!(hospital.settle(beneficiary, HOSPITAL, amount).quota_first()),
+            47..56 => prepare!(hospital.settle(beneficiary, HOSPITAL, amount)),
             56..60 => {
-                ask!(hospital.authorise_spend(beneficiary, HOSPITAL, amount).with(|it| it.quota_first = coin))
+                prepare!(
+                    hospital
+                        .authorise_spend(beneficiary, HOSPITAL, amount)
+                        .with(|hold| hold.quota_first = coin)
+                )
             }
-            60..63 => ask!(hospital.confirm_spend(hold?).only(yuan("2.00"))),
-            63 => ask!(hospital.void_spend(hold?)),
-            64..72 if coin => ask!(hospital.refund(payment?)),
-            64..72 => ask!(hospital.refund(payment?).only(yuan("1.00"))),
-            72..77 => ask!(hospital.reverse(request?)),
-            77 => ask!(acting(&someone).pay_premium(&someone, Premium::Resident, next_year(), amount)),
-            78..80 => ask!(agency.move_within_province(someone, to)),
-            80..82 => ask!(agency.payout(someone, PayoutReason::Resettled).only(yuan("0.30"))),
-            82 => ask!(keeping(&person(0)).payout(person(0), PayoutReason::Resettled).only(yuan("0.30"))),
-            83 => ask!(cluster.national().enrol_person(someone, Insurance::Employee, to)),
-            84 => ask!(cluster.national().set_account_keeping(
+            60..63 => prepare!(hospital.confirm_spend(hold?).only(yuan("2.00"))),
+            63 => prepare!(hospital.void_spend(hold?)),
+            64..72 if coin => prepare!(hospital.refund(payment?)),
+            64..72 => prepare!(hospital.refund(payment?).only(yuan("1.00"))),
+            72..77 => prepare!(hospital.reverse(request?)),
+            77 => prepare!(acting(&someone).pay_premium(&someone, Premium::Resident, next_year(), amount)),
+            78..80 => prepare!(agency.move_within_province(someone, to)),
+            80..82 => prepare!(agency.payout(someone, PayoutReason::Resettled).only(yuan("0.30"))),
+            82 => prepare!(keeping(&person(0)).payout(person(0), PayoutReason::Resettled).only(yuan("0.30"))),
+            83 => prepare!(cluster.national().enrol_person(someone, Insurance::Employee, to)),
+            84 => prepare!(cluster.national().set_account_keeping(
                 "41",
                 cluster.now() + Duration::from_secs(30),
                 coin
@@ -123,19 +145,19 @@ impl History<'_> {
                 let agency = keeping(&mover.person);
                 let Ok(case) = wire::case_from_proto("case", &mover.transfer) else {
                     return Some(match mover.status() {
-                        InsuranceStatus::Stopped => ask!(agency.apply_transfer(mover.person, to)),
-                        _ => ask!(agency.set_insurance_status(mover.person, InsuranceStatus::Stopped)),
+                        InsuranceStatus::Stopped => prepare!(agency.apply_transfer(mover.person, to)),
+                        _ => prepare!(agency.set_insurance_status(mover.person, InsuranceStatus::Stopped)),
                     });
                 };
                 let record = cluster.node.state().reader().expect("the state").cases.get(case)?.clone();
                 let new = cluster.acting_as(Caller::agency(record.to.to_string()));
                 let case = mover.transfer;
                 match record.state {
-                    ledger::state::CaseState::Applied => ask!(new.accept_transfer(case)),
-                    ledger::state::CaseState::Accepted => ask!(agency.send_transfer(case)),
-                    ledger::state::CaseState::Sent if choice < 89 => ask!(new.fail_transfer(case)),
-                    ledger::state::CaseState::Sent => ask!(new.receive_transfer(case)),
-                    _ => ask!(new.complete_transfer(case)),
+                    ledger::state::CaseState::Applied => prepare!(new.accept_transfer(case)),
+                    ledger::state::CaseState::Accepted => prepare!(agency.send_transfer(case)),
+                    ledger::state::CaseState::Sent if choice < 89 => prepare!(new.fail_transfer(case)),
+                    ledger::state::CaseState::Sent => prepare!(new.receive_transfer(case)),
+                    _ => prepare!(new.complete_transfer(case)),
                 }
             }
         })
@@ -151,13 +173,19 @@ impl History<'_> {
                     self.requests.push(receipt.request_id);
                 }
                 match kind {
-                    Kind::RelationProposed(it) => {
-                        self.relations.push([it.relation, it.donor, it.beneficiary])
+                    Kind::RelationProposed(event) => self.relations.push(Relation {
+                        id: event.relation,
+                        donor: event.donor,
+                        beneficiary: event.beneficiary,
+                    }),
+                    Kind::OfferMade(event) => {
+                        self.waiting.push(Waiting { id: event.offer, relation: event.relation })
                     }
-                    Kind::OfferMade(it) => self.waiting.push((it.offer, it.relation)),
-                    Kind::ApplicationMade(it) => self.waiting.push((it.application, it.relation)),
-                    Kind::SpendAuthorised(it) => self.holds.push(it.hold),
-                    Kind::Settled(it) => self.payments.push(it.payment),
+                    Kind::ApplicationMade(event) => {
+                        self.waiting.push(Waiting { id: event.application, relation: event.relation })
+                    }
+                    Kind::SpendAuthorised(event) => self.holds.push(event.hold),
+                    Kind::Settled(event) => self.payments.push(event.payment),
                     _ => {}
                 }
             }
@@ -174,7 +202,7 @@ fn balances(state: &State) -> BTreeMap<String, [i64; 2]> {
         let record = wire::person_to_proto(state, number);
         let account = record.account?;
         let [available, reserved, held] =
-            [account.available, account.reserved, account.held].map(|it| fen(&it));
+            [account.available, account.reserved, account.held].map(|amount| fen(&amount));
         Some((record.person, [available + reserved + held, available]))
     };
     state.persons.numbers().filter_map(balance).collect()
@@ -242,12 +270,20 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
     for number in 0..PERSONS {
         let insurance = if number == 1 { Insurance::Resident } else { Insurance::Employee };
         let enrol = national.enrol_person(person(number), insurance, AREAS[number % 3]);
-        cluster.done(enrol.with(|it| it.retired = number < 4)).await;
+        cluster.done(enrol.with(|enrol| enrol.retired = number < 4)).await;
     }
     cluster.later(Duration::from_secs(61));
-    let (relations, waiting, holds, payments, requests) = Default::default();
+
     let rng = StdRng::seed_from_u64(seed);
-    let mut history = History { cluster: &cluster, rng, relations, waiting, holds, payments, requests };
+    let mut history = History {
+        cluster: &cluster,
+        rng,
+        relations: Vec::new(),
+        waiting: Vec::new(),
+        holds: Vec::new(),
+        payments: Vec::new(),
+        requests: Vec::new(),
+    };
     for entry in 0..ENTRIES {
         if entry == ENTRIES * 2 / 3 {
             let offers = wire::policy_to_proto(&Policy { offers: true, ..Policy::NATIONAL_2026 });

@@ -1,4 +1,4 @@
-//! Promises that a node is said to have forgotten.
+//! A peer claims that a node has forgotten a promise (a vote or an acknowledged entry).
 
 use crate::support::{peer_header, single_node};
 use ledger::codec;
@@ -13,7 +13,7 @@ async fn a_node_suspected_of_a_forgotten_promise_takes_no_part_until_nobody_repe
     let known = peer_header(&cluster.client, 12_000_001).await;
     let header = |promise| Some(pb::PeerHeader { promise, ..known.clone() });
     let address = format!("http://{}", cluster.node.peer_address());
-    let peer = PeerClient::connect(address).await.expect("the door is open");
+    let peer = PeerClient::connect(address).await.expect("it listens");
     let pre_vote = || {
         let vote = (cluster.node.consensus().term(), 12_000_001_u64, false);
         let body = codec::encode(&(vote, None::<LogId>, false)).into();

@@ -160,7 +160,7 @@ struct ByzantineLeader {
 }
 
 impl ByzantineLeader {
-    /// Tells a node that an area was registered in the next entry. Returns the index of that entry.
+    /// Appends an entry that registers an area to a node's log. Returns the index of that entry.
     async fn append(&self, node: &Node, area: &str) -> u64 {
         let ByzantineLeader { term, id } = *self;
         let client = client_of(node).acting_as(Caller::National);
@@ -187,7 +187,7 @@ impl ByzantineLeader {
         let peer = PeerClient::connect(format!("http://{}", node.peer_address())).await;
         let request =
             pb::AppendRequest { header: Some(peer_header(&client, id).await), body: body.concat().into() };
-        peer.expect("the door is open").append(request).await.expect("it believes the leader");
+        peer.expect("it listens").append(request).await.expect("it believes the leader");
         applied_by(std::slice::from_ref(node), log.index).await;
         log.index
     }
@@ -199,7 +199,8 @@ async fn applied_by(nodes: &[Node], index: u64) {
     wait_for("the entry is applied", applied).await;
 }
 
-/// Three nodes that have applied the same entries. The last one is stopped, and a traitor has its place.
+/// Three nodes that have applied the same entries. The last one is stopped, and a Byzantine leader uses its
+/// id.
 async fn with_byzantine_leader(dir: &Path) -> (Vec<Node>, ByzantineLeader) {
     let (mut nodes, client) = form_cluster(dir, &NODES).await;
     let done = client.acting_as(Caller::National).register_area("320100").send().await;

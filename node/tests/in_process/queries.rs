@@ -1,4 +1,4 @@
-//! Queries: a family's year through the SDK, and then each service is asked about it.
+//! Plays a family's year through the SDK, and checks every query about it.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, furnish, month, propose, today, yuan};
 use crate::one::{NODE, One, settings};
@@ -117,7 +117,7 @@ async fn what_is_held_paid_and_refunded_can_be_asked_for() {
     let bad = cluster.client.reconcile(Payee::Area(SUZHOU.into()), "2026-2-1").await;
     assert!(matches!(bad, Err(Error::Malformed { field, .. }) if field == "day"));
 
-    // A door that supervises: the hospital may be paid no more.
+    // The province suspends the hospital, which is then paid no more.
     let henan = cluster.acting_as(Caller::province("41"));
     cluster.done(henan.suspend_institution(HOSPITAL, SuspensionReason::FalseSettlement, "YB-2026-17")).await;
     let institution = cluster.client.institution(HOSPITAL).await.expect("answered").value;
@@ -238,7 +238,7 @@ async fn offers_and_cases_can_be_followed() {
     cluster.done(his.accept_offer(&offer)).await;
     assert_eq!(cluster.client.offer(&offer).await.expect("answered").value.state(), pb::OfferState::Accepted);
 
-    // Her insurance moves to Henan: the relation ends, and the balance is under way for a while.
+    // Her insurance moves to Henan: the relation ends, and the balance is in transit for a while.
     let [suzhou, zhengzhou] = [SUZHOU, ZHENGZHOU].map(|area| cluster.acting_as(Caller::agency(area)));
     cluster.done(suzhou.set_insurance_status(DAUGHTER, InsuranceStatus::Stopped)).await;
     let applied = cluster.done(hers.apply_transfer(DAUGHTER, ZHENGZHOU)).await;

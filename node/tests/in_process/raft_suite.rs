@@ -44,8 +44,8 @@ async fn the_stores_pass_openrafts_suite() {
     Suite::test_all(Builder).await.unwrap_or_else(|error| panic!("{error}"));
 }
 
-/// Found by the simulation, seed 1060: a stream of replication that had been given up read on while the log was
-/// purged, and what it sent behind the hole stopped the followers.
+/// An abandoned replication stream may read on while the log is purged. If it skipped the hole, its entries
+/// would stop the followers.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn what_is_purged_is_not_skipped_by_those_who_read_on() {
     let (_dir, mut log, _machine) = Builder.build().await.expect("fresh stores");
@@ -57,8 +57,8 @@ async fn what_is_purged_is_not_skipped_by_those_who_read_on() {
     assert_eq!(read.iter().map(|entry| entry.index()).collect::<Vec<_>>(), [5, 6, 7, 8]);
 }
 
-/// Found by chaos, seed 70009: what waited for a purge to be durable held the log, and when it was the last to do
-/// so, the thread that syncs waited for itself.
+/// A task that waits for a purge must not hold the log. If it were the last to do so, the sync thread would
+/// wait for itself.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn whoever_drops_the_log_has_closed_it() {
     let dir = tempfile::tempdir().expect("a temporary folder");
@@ -69,8 +69,8 @@ async fn whoever_drops_the_log_has_closed_it() {
     }
 }
 
-/// Voters that had forgotten what they acknowledged could elect a leader without a committed entry. The node that
-/// still had the entry followed that leader, and went on with another state than the others.
+/// Voters that have forgotten what they acknowledged can elect a leader without a committed entry. A node
+/// that has the entry must not follow that leader, or its state would diverge.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_committed_entry_is_never_cut_off() {
     let (_dir, mut log, _machine) = Builder.build().await.expect("fresh stores");

@@ -1,4 +1,4 @@
-//! A node that comes back to damaged files.
+//! A node restarts with damaged files.
 
 use crate::one::{NODE, One, settings};
 use crate::support::{status_of, wait_for};
@@ -13,8 +13,8 @@ fn short_log(dir: &Path) -> Settings {
     settings
 }
 
-/// Found by the simulation in a debug build: the log had been purged behind a snapshot that a flipped bit then took away, and
-/// the older one led followers to entries that were gone.
+/// The log is purged up to a snapshot, which a flipped bit then damages. The older snapshot would lead
+/// followers to entries that are gone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_that_the_log_was_purged_behind_is_written_again() {
     let dir = tempfile::tempdir().expect("a folder");

@@ -86,7 +86,8 @@ async fn certificates_are_renewed_and_revoked_under_load_without_a_failed_call()
         nation.certificate(folder, &[&format!("node/{node}")]);
         wait_for("the new one is shown", async || (shown(address).await != before).then_some(())).await;
     }
-    // The old ones are revoked, and that of a client. One node is told; the others hear it from that one.
+    // The old ones are revoked, and that of a client. One node gets the list, and the others fetch it from
+    // there.
     for ((node, _), serial) in folders.iter().zip(&old) {
         let name = name(&format!("node/{node}"));
         assert_eq!(nation.authority.revoke(&name, Some(serial)).expect("revoked"), 1);

@@ -1,4 +1,4 @@
-//! Requests that must not stop a node. A review found each of them.
+//! Requests that must not stop a node.
 
 use crate::one::settings;
 use crate::support::{TIMEOUT, form_cluster, peer_header, single_node, stop, wait_for};
@@ -43,7 +43,7 @@ async fn more_transactions_than_an_entry_holds_are_not_proposed_for_a_peer() {
     let transactions = codec::encode(&SealedTransactions::from(many)).into();
     let header = Some(peer_header(&cluster.client, cluster.node.id()).await);
     let stub = pb::peer_client::PeerClient::connect(format!("http://{}", cluster.node.peer_address())).await;
-    let mut stub = stub.expect("the door is open").max_encoding_message_size(64 << 20);
+    let mut stub = stub.expect("it listens").max_encoding_message_size(64 << 20);
     let request = pb::ProposeRequest { header, hops: 1, transactions, were_short: false };
     let status = stub.propose(request).await.expect_err("too many for one entry");
     assert_eq!(proto::status::reason_of(&status), Some(Reason::Overloaded), "{status}");

@@ -89,7 +89,8 @@ async fn senders_sign_once_a_node_asks_for_it_and_anybody_can_check_that() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stolen_node_cannot_forward_what_it_has_invented() {
     let nation = Nation::new();
-    // The ports ask for signatures before the log needs them, because messages wait until they are in the log.
+    // The ports ask for signatures before the log needs them, because messages wait until they are in the
+    // log.
     let nodes = formed(&nation, 1_000, [true; 3]).await;
     let place = leader(&nodes).await;
     let leader = &nodes[place];

@@ -1,4 +1,4 @@
-//! A node behind a thin line catches up, with log entries and with a snapshot.
+//! A node on a slow link catches up, with log entries and with a snapshot.
 
 use crate::one::{One, member, settings};
 use crate::support::{client_of, status_of, stop, wait_for};
@@ -13,10 +13,10 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// The bytes that the line passes on in a second.
+/// The bandwidth of the link.
 const BYTES_PER_SECOND: f64 = 150e3;
 
-/// Passes on bytes at the speed of the line, which all connections share.
+/// Forwards bytes at the bandwidth of the link, which all connections share.
 async fn forward(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
@@ -38,7 +38,7 @@ async fn forward(
     to.shutdown().await.ok();
 }
 
-/// Opens a thin line to an address. Returns the address at its beginning.
+/// Starts a throttled proxy for an address, and returns the proxy's address.
 async fn slow_link(to: String) -> String {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.set_recv_buffer_size(32 << 10).expect("a small buffer");

@@ -1,5 +1,5 @@
-//! For random families and obstacles, a person's page has the amount that a forecast would pay, and every payment in cash has
-//! its reasons.
+//! For random families and obstacles, a person's page has the amount that a forecast would pay, and every
+//! payment in cash has its reasons.
 
 use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, furnish, month, yuan};
 use crate::one::One;
@@ -19,12 +19,19 @@ const FAMILIES: usize = 50;
 /// An area that closes, and one whose province has a fund of one yuan.
 const HEFEI: &str = "340100";
 const SHENZHEN: &str = "440300";
-/// The patients' areas, with their hospitals.
-const HOMES: [(&str, &str); 2] = [(ZHENGZHOU, HOSPITAL), (SUZHOU, "H32050000001")];
+const HOMES: [Home; 2] =
+    [Home { area: ZHENGZHOU, hospital: HOSPITAL }, Home { area: SUZHOU, hospital: "H32050000001" }];
 /// A bill that is larger than all money of a family.
 const LARGE: &str = "100000.00";
 /// The time after which quotas expire and the area closes.
 const SOON: Duration = Duration::from_secs(1_200);
+
+/// A patient's area, with its hospital.
+#[derive(Clone, Copy)]
+struct Home {
+    area: &'static str,
+    hospital: &'static str,
+}
 
 /// The things that become of a relative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -88,8 +95,7 @@ impl Fate {
 
 struct Family {
     patient: String,
-    /// The patient's area and its hospital.
-    home: (&'static str, &'static str),
+    home: Home,
     is_frozen: bool,
     relatives: BTreeMap<String, Fate>,
 }
@@ -126,7 +132,7 @@ impl Country<'_> {
             Direct | Limited => home,
             Closed => HEFEI,
             Unfunded => SHENZHEN,
-            _ => HOMES.choose(&mut self.rng).expect("an area").0,
+            _ => HOMES.choose(&mut self.rng).expect("an area").area,
         };
         let cluster = self.cluster;
         let donor = self.person(Insurance::Employee, area).await;
@@ -167,14 +173,14 @@ impl Country<'_> {
         let cluster = self.cluster;
         let home = *HOMES.choose(&mut self.rng).expect("an area");
         let insurance = *[Insurance::Resident, Insurance::Employee].choose(&mut self.rng).expect("a kind");
-        let patient = self.person(insurance, home.0).await;
+        let patient = self.person(insurance, home.area).await;
         let mut relatives = BTreeMap::new();
         for _ in 0..self.rng.random_range(0..5) {
             let fate = *FATES.choose(&mut self.rng).expect("a fate");
-            relatives.insert(self.relative(&patient, home.0, fate).await, fate);
+            relatives.insert(self.relative(&patient, home.area, fate).await, fate);
         }
         let is_frozen = insurance == Insurance::Employee && self.rng.random_bool(0.3);
-        let agency = cluster.acting_as(Caller::agency(home.0));
+        let agency = cluster.acting_as(Caller::agency(home.area));
         if is_frozen {
             cluster.done(agency.set_insurance_status(&patient, InsuranceStatus::Frozen)).await;
         }
@@ -210,7 +216,9 @@ async fn populate_more(cluster: &One, own_account_first: bool) {
         cluster.done(national.set_province_terms(province, soon, terms)).await;
     }
     let jiangsu = cluster.acting_as(Caller::province("32"));
-    cluster.done(jiangsu.register_institution(HOMES[1].1, InstitutionKind::Hospital, SUZHOU, true)).await;
+    cluster
+        .done(jiangsu.register_institution(HOMES[1].hospital, InstitutionKind::Hospital, SUZHOU, true))
+        .await;
     cluster.later(Duration::from_secs(61));
 }
 
@@ -227,9 +235,11 @@ async fn forecast(cluster: &One, patient: &str, hospital: &str, amount: Yuan) ->
 /// Compares the page of a patient with the forecasts of each hospital.
 async fn compare(cluster: &One, family: &Family) {
     let Family { patient, home, relatives, .. } = family;
-    for (institution, hospital) in
-        [(None, home.1), (Some(HOMES[0].1), HOMES[0].1), (Some(HOMES[1].1), HOMES[1].1)]
-    {
+    for (institution, hospital) in [
+        (None, home.hospital),
+        (Some(HOMES[0].hospital), HOMES[0].hospital),
+        (Some(HOMES[1].hospital), HOMES[1].hospital),
+    ] {
         let page = cluster.client.spendable(patient, institution).await.expect("a page").value;
         let large = match forecast(cluster, patient, hospital, yuan(LARGE)).await {
             Ok(settled) => settled,
@@ -262,7 +272,7 @@ async fn compare(cluster: &One, family: &Family) {
 
 /// Pays a large bill, and checks the reasons for its cash. They stay when the relations end later.
 async fn pay(cluster: &One, family: &Family) -> bool {
-    let Family { patient, home: (_, hospital), is_frozen, relatives } = family;
+    let Family { patient, home: Home { hospital, .. }, is_frozen, relatives } = family;
     let call = cluster.acting_as(Caller::institution(*hospital)).settle(patient, *hospital, yuan(LARGE));
     let Outcome::Done(receipt) = cluster.send(call).await else { return false };
     let read = async || {
@@ -274,8 +284,9 @@ async fn pay(cluster: &One, family: &Family) -> bool {
     expected.extend(relatives.iter().map(|(relation, fate)| (relation.clone(), fate.cause())));
     expected.extend(relatives.is_empty().then(|| (String::new(), plain(ObstacleKind::NoRelation))));
     let obstacles = read().await;
-    let mut actual: Vec<_> = obstacles.iter().map(|one| (one.relation.clone(), cause(one))).collect();
-    actual.sort_by(|one, other| one.0.cmp(&other.0));
+    let mut actual: Vec<_> =
+        obstacles.iter().map(|obstacle| (obstacle.relation.clone(), cause(obstacle))).collect();
+    actual.sort_by(|(left, _), (right, _)| left.cmp(right));
     assert_eq!(actual, expected, "{relatives:?}");
     for (relation, _) in relatives.iter().filter(|(_, fate)| [Unset, Quota].contains(fate)) {
         cluster.done(cluster.acting_as(Caller::person(patient)).release_relation(relation)).await;

@@ -1,4 +1,4 @@
-//! Starting, asking and stopping the nodes of a test.
+//! Starts, queries and stops the nodes of a test.
 
 use crate::one::{One, address, form, settings};
 use client::Client;
@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// The longest time for anything that must happen.
+/// The timeout for anything that must happen.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Waits until `look` finds something.

@@ -1,4 +1,4 @@
-//! Watching with transactions: what was asked, as the journal has it.
+//! A watch with transactions returns them as the journal has them.
 
 use crate::one::sent;
 use crate::support::single_node;
@@ -26,7 +26,7 @@ async fn a_watch_tells_what_was_asked_when_it_is_wanted() {
     let call = cluster.national().register_area("320500");
     let submitted = call.transaction();
     assert!(matches!(sent(call.clone()).await, Outcome::Done(_)));
-    // The same request again is no decision; the same wish under another id is a refusal.
+    // The same request again is no decision; the same transaction under another id is a refusal.
     assert!(matches!(sent(call).await, Outcome::Done(receipt) if receipt.repeated));
     let refused = sent(cluster.national().register_area("320500")).await;
     assert!(matches!(&refused, Outcome::Refused(refused) if refused.reason == Reason::AreaExists));
@@ -42,11 +42,14 @@ async fn a_watch_tells_what_was_asked_when_it_is_wanted() {
         assert_eq!(transaction.request_id, with.outcome.request_id().to_string());
         transaction_from_proto(transaction).expect("what the journal holds is well-formed");
     }
-    assert!(matches!(whole[0].transaction.as_ref().and_then(|it| it.call.as_ref()), Some(Call::Genesis(_))));
+    assert!(matches!(
+        whole[0].transaction.as_ref().and_then(|transaction| transaction.call.as_ref()),
+        Some(Call::Genesis(_))
+    ));
     let of =
         |id: &str| whole.iter().filter(|decision| decision.outcome.request_id().to_string() == id).count();
     assert_eq!(of(&submitted.request_id), 1, "decided once");
     assert!(whole.iter().any(|decision| decision.transaction.as_ref() == Some(&submitted)));
-    assert_eq!(of(&refused.request_id().to_string()), 1, "a refusal is told, too");
+    assert_eq!(of(&refused.request_id().to_string()), 1, "a refusal is delivered, too");
     cluster.node.shutdown().await;
 }
