@@ -1,16 +1,21 @@
-//! The command line. Its comments are the help.
+//! The command line. Its doc comments are the help, and keys of the Chinese catalogue: each has one line.
 
 use clap::Parser;
+use language::{Language, tr};
 use std::path::PathBuf;
 
 /// Connects a province's own book of personal accounts, in PostgreSQL or MySQL, with the ledger
 #[derive(Debug, Parser)]
-#[command(name = "gongji-bridge", version, after_help = "The manual is docs/bridge.md.")]
+#[command(name = "gongji-bridge", version, max_term_width = program::help::MAX_WIDTH)]
+#[command(after_help = tr!("The manual is docs/bridge.md."))]
 pub struct Arguments {
     /// The settings file (TOML)
     #[arg(long, global = true, value_name = "FILE", env = "GONGJI_BRIDGE_CONFIG")]
     #[arg(default_value = "/etc/gongji/bridge.toml")]
     pub config: PathBuf,
+    /// The language of help, tables and errors [default: that of the locale] [env: GONGJI_LANG]
+    #[arg(long, value_enum, global = true)]
+    pub lang: Option<Language>,
     #[command(subcommand)]
     pub command: Command,
 }

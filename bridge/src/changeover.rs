@@ -1,25 +1,28 @@
-//! Takes the accounts over from the ledger, and gives them back. Each command may be killed, and run again.
+//! Takes the accounts over from the ledger, and hands them back. Each command may be killed, and run again.
 
 use crate::database::{Connection, Parameter};
-use crate::error::{BridgeError, Exit, Result};
+use crate::error::{BridgeError, Exit, Result, mask};
 use crate::follow::{Bridge, check_cursor};
 use crate::ledger::{LedgerStatus, ledger_error};
 use crate::monitor::Progress;
 use crate::outbox::DEBIT_WINDOW;
-use crate::plan::{Phase, fen};
+use crate::plan::{Phase, fen, missed_hand_back};
 use crate::store::{self, Batch, Cursor};
-use client::v1::RelationState;
+use client::v1::{Relation, RelationState};
 use client::{Keeper, Outcome, Reason, Side};
 use futures::{StreamExt, TryStreamExt, stream};
+use language::{message, tr};
 use std::pin::pin;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// The beat of a command. It is shorter than that of the service, because somebody waits.
+/// The tick interval of a command. It is shorter than that of the service, because somebody waits.
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
-/// The interval of signs of life to the database while the ledger works.
+/// The longest sleep while waiting for the date of a changeover, which may be moved meanwhile.
+const MAX_CHANGEOVER_SLEEP: Duration = Duration::from_secs(10);
+/// The interval of keep-alive statements to the database while the ledger works.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
-/// The persons whose relations are ended at the same time.
+/// The limit of persons whose relations are ended at the same time.
 const MAX_CONCURRENT_RELEASES: usize = 64;
 /// A page of the persons of whom the ledger holds money.
 const HOLDERS_QUERY: &str =
@@ -40,7 +43,7 @@ fn yuan(fen: i64) -> String {
     format!("{}.{:02}", fen / 100, fen % 100)
 }
 
-/// Waits until the accounts have a keeper, if they are to get it.
+/// Waits until the accounts are outside the ledger, or inside. Fails if no such change is scheduled.
 async fn wait_for_keeper(bridge: &Bridge, outside: bool) -> Result<LedgerStatus> {
     let wanted = if outside { "outside" } else { "inside" };
     let mut has_logged = false;
@@ -50,20 +53,28 @@ async fn wait_for_keeper(bridge: &Bridge, outside: bool) -> Result<LedgerStatus>
             return Ok(status);
         }
         let Some(until) = status.until() else {
-            let problem =
-                format!("the accounts of province {} are not {wanted} the ledger", bridge.ledger.province);
-            let next = format!("send set_account_keeping with outside = {outside}, as docs/bridge.md shows");
-            return Err(BridgeError::new(Exit::WrongState, problem).next(next));
+            let province = &bridge.ledger.province;
+            let what = if outside {
+                message!("the accounts of province {} are not outside the ledger", province)
+            } else {
+                message!("the accounts of province {} are not inside the ledger", province)
+            };
+            let next = message!(
+                "send set_account_keeping with outside = {outside}, as docs/bridge.md shows",
+                outside
+            );
+            return Err(BridgeError::new(Exit::WrongState, what).next(next));
         };
         let remaining = until.duration_since(status.time).unwrap_or_default();
-        if !std::mem::replace(&mut has_logged, true) {
+        if !has_logged {
+            has_logged = true;
             tracing::info!("the accounts will be {wanted} in {} s; waiting", remaining.as_secs() + 1);
         }
-        sleep(remaining.clamp(TICK_INTERVAL, 100 * TICK_INTERVAL)).await;
+        sleep(remaining.clamp(TICK_INTERVAL, MAX_CHANGEOVER_SLEEP)).await;
     }
 }
 
-/// Waits for the ledger, without losing a transaction for being idle.
+/// Waits for the ledger, and keeps the database from ending an idle transaction meanwhile.
 async fn with_keep_alive<T>(database: &mut Connection, work: impl Future<Output = Result<T>>) -> Result<T> {
     let mut work = pin!(work);
     loop {
@@ -79,16 +90,26 @@ fn check_none_refused(refused: i64) -> Result<()> {
     if refused == 0 {
         return Ok(());
     }
-    let problem =
-        BridgeError::new(Exit::Differs, format!("the book has refused calls for {refused} accounts"));
-    Err(problem.next("SELECT * FROM gongji_waiting; docs/bridge.md says what to do, under \"Refused calls\""))
+    let error = BridgeError::new(
+        Exit::Differs,
+        message!("the book has refused calls for {refused} accounts", refused),
+    );
+    Err(error.next(message!(
+        "SELECT * FROM gongji_waiting; docs/bridge.md says what to do, under \"Refused calls\""
+    )))
 }
 
-/// The number of accounts of which the ledger holds money, and its sum.
-async fn held_total(bridge: &Bridge) -> Result<(i64, String)> {
+/// The money that the ledger holds of all accounts.
+struct HeldTotal {
+    accounts: i64,
+    /// The sum in yuan.
+    sum: String,
+}
+
+async fn held_total(bridge: &Bridge) -> Result<HeldTotal> {
     let sql = "SELECT COUNT(*), CONCAT(COALESCE(SUM(amount), 0)) FROM gongji_accounts WHERE amount > 0";
     let row = bridge.database().await?.row(sql, &[]).await?;
-    Ok((row.number(0)?, yuan(row.number(1)?)))
+    Ok(HeldTotal { accounts: row.number(0)?, sum: yuan(row.number(1)?) })
 }
 
 /// Follows the feed until everything up to an index is booked and debited.
@@ -111,19 +132,20 @@ pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> 
     } else if cursor.phase == Phase::Leaving {
         cursor.phase = Phase::Following;
     } else if cursor.phase == Phase::Inside {
-        let problem =
-            BridgeError::new(Exit::WrongState, "the accounts were inside for a while, without a hand-back");
-        return Err(problem.next("see \"Recover\" in docs/bridge.md, then gongji-bridge take-over --again"));
+        return Err(missed_hand_back());
     }
     cursor.check_usable(&status.cluster)?;
     cursor.commit(&mut database).await?;
     drop(database);
+
     tracing::info!(index = cursor.taken_index, "the accounts are listed; freezing and debiting");
     check_none_refused(catch_up(bridge, cursor.taken_index, |_| true).await?.refused)?;
-    let (accounts, sum) = held_total(bridge).await?;
-    Ok(format!(
+    let HeldTotal { accounts, sum } = held_total(bridge).await?;
+    Ok(tr!(
         "taken over at index {}: {sum} yuan of {accounts} accounts are frozen for the ledger",
-        cursor.taken_index
+        cursor.taken_index,
+        sum,
+        accounts
     ))
 }
 
@@ -153,13 +175,14 @@ async fn import_accounts(
             }
         }
         let persons: Vec<&str> = with_money.iter().map(|(person, ..)| *person).collect();
-        let mut work = Batch::load(database, &[], &persons).await?;
+        let mut batch = Batch::load(database, &[], &persons).await?;
         for (person, available, in_force) in with_money {
-            work.plan.account(person).listed(index, available, in_force);
+            batch.plan.account(person).listed(index, available, in_force);
         }
-        work.save(database).await?;
+        batch.save(database).await?;
         database.script("SELECT 1").await?;
     }
+
     if start == StartingPoint::Again {
         // Money that the ledger no longer holds stays frozen, and so do the freezes of open applications.
         let sql = "UPDATE gongji_accounts SET amount = 0, not_frozen = 0, pending = 0, debit_index = 0 \
@@ -169,22 +192,27 @@ async fn import_accounts(
             .script("UPDATE gongji_applications SET state = 'lost' WHERE state IN ('frozen', 'declining')")
             .await?;
     }
+
     let next = match start {
         StartingPoint::Changeover => with_keep_alive(database, ledger.index_at(status.since(), last)).await?,
         StartingPoint::After(booked) if booked <= last => booked + 1,
         StartingPoint::After(_) => {
-            return Err(BridgeError::new(Exit::Usage, format!("--booked-until: the ledger ends at {last}")));
+            return Err(BridgeError::new(
+                Exit::Usage,
+                message!("--booked-until: the ledger ends at {last}", last),
+            ));
         }
         StartingPoint::Again => last + 1,
     };
     let sql = "SELECT log_index FROM gongji_events WHERE log_index >= ? LIMIT 1";
     if !database.query(sql, &[Parameter::Number(next.cast_signed())]).await?.is_empty() {
-        let problem = BridgeError::new(
+        let error = BridgeError::new(
             Exit::WrongState,
-            format!("gongji_events has events from index {next} on already"),
+            message!("gongji_events has events from index {next} on already", next),
         );
-        return Err(problem
-            .next("if the ledger has lost them, move these rows out of gongji_events and gongji_postings"));
+        return Err(error.next(message!(
+            "if the ledger has lost them, move these rows out of gongji_events and gongji_postings"
+        )));
     }
     Ok(Cursor {
         cluster: status.cluster.clone(),
@@ -197,10 +225,12 @@ async fn import_accounts(
 /// Takes the frozen money out of the book, once the ledger keeps the accounts again. The ledger has it already.
 pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     let province = &bridge.ledger.province;
-    let done = "handed back: nothing is frozen for the ledger".to_owned();
+    let done = tr!("handed back: nothing is frozen for the ledger");
     if Cursor::read(&mut bridge.database().await?, province).await?.phase == Phase::HandedBack {
         return Ok(done);
     }
+
+    // A debit that was sent before the changeover may still arrive during its window.
     let mut status = wait_for_keeper(bridge, false).await?;
     while status.time <= status.since() + DEBIT_WINDOW {
         sleep(5 * TICK_INTERVAL).await;
@@ -210,6 +240,7 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
         progress.next_index > status.index && progress.applications == 0 && progress.has_tried_all
     };
     bridge.follow(TICK_INTERVAL, is_done).await?;
+
     let mut database = bridge.database().await?;
     let mut after = String::new();
     loop {
@@ -218,14 +249,14 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
             return Err(store::partly_booked());
         }
         let persons = store::persons(&mut database, HOLDERS_QUERY, &after).await?;
-        let mut work =
+        let mut batch =
             Batch::load(&mut database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;
-        for account in work.plan.accounts.values_mut() {
+        for account in batch.plan.accounts.values_mut() {
             account.spend(account.amount, &format!("gongji:H:{}", cursor.as_of()));
             account.debit_index = 0;
         }
-        work.call_book(&mut database).await?;
-        work.save(&mut database).await?;
+        batch.call_book(&mut database).await?;
+        batch.save(&mut database).await?;
         let refused = store::refused(&mut database).await?;
         let is_over = cursor.phase == Phase::HandedBack || (persons.is_empty() && refused == 0);
         cursor.phase = if is_over { Phase::HandedBack } else { Phase::Inside };
@@ -245,7 +276,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
     let status = with_keep_alive(&mut database, ledger.status()).await?;
     check_cursor(&cursor, &status)?;
     if !status.is_outside() || cursor.phase == Phase::Inside {
-        return Err(BridgeError::new(Exit::WrongState, "the ledger keeps the accounts")
+        return Err(BridgeError::new(Exit::WrongState, message!("the ledger keeps the accounts"))
             .next("gongji-bridge hand-back"));
     }
     cursor.phase = Phase::Leaving;
@@ -266,16 +297,24 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
             with_keep_alive(&mut database, releases.try_collect::<Vec<usize>>()).await?.iter().sum::<usize>();
     }
     check_none_refused(catch_up(bridge, ledger.status().await?.index, |_| true).await?.refused)?;
-    match held_total(bridge).await? {
-        (0, _) => Ok(format!("left: {released} relations have ended, and nothing is frozen for the ledger")),
-        (accounts, sum) => {
-            let problem = format!(
-                "{released} relations have ended, but the ledger still holds {sum} yuan of {accounts} accounts"
-            );
-            let next = "keep the bridge running until open holds and delayed returns have ended, then run this again";
-            Err(BridgeError::new(Exit::Differs, problem).next(next))
-        }
+
+    let HeldTotal { accounts, sum } = held_total(bridge).await?;
+    if accounts == 0 {
+        return Ok(tr!(
+            "left: {released} relations have ended, and nothing is frozen for the ledger",
+            released
+        ));
     }
+    let what = message!(
+        "{released} relations have ended, but the ledger still holds {sum} yuan of {accounts} accounts",
+        released,
+        sum,
+        accounts
+    );
+    let next = message!(
+        "keep the bridge running until open holds and delayed returns have ended, then run this again"
+    );
+    Err(BridgeError::new(Exit::Differs, what).next(next))
 }
 
 /// Ends the relations in which a person gives quota. Returns their number.
@@ -283,9 +322,9 @@ async fn release(bridge: &Bridge, donor: &str) -> Result<usize> {
     let client = &bridge.ledger.client;
     let mut released = 0;
     let relations = client.relations(donor, Side::Donor).all().await.map_err(ledger_error)?;
-    for relation in
-        relations.iter().filter(|one| one.state() == RelationState::Active && one.direct.is_none())
-    {
+    let has_quota =
+        |relation: &&Relation| relation.state() == RelationState::Active && relation.direct.is_none();
+    for relation in relations.iter().filter(has_quota) {
         match client.release_relation(&relation.relation).send().await.map_err(ledger_error)? {
             Outcome::Done(_) => released += 1,
             Outcome::Refused(refused) if refused.reason == Reason::RelationNotActive => {}
@@ -293,7 +332,7 @@ async fn release(bridge: &Bridge, donor: &str) -> Result<usize> {
             other => tracing::warn!(
                 relation = relation.relation,
                 "not ended: {:?}",
-                other.done().err().map(|why| BridgeError::new(Exit::Differs, why.to_string()).what)
+                other.done().err().map(|error| mask(&error))
             ),
         }
     }

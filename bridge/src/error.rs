@@ -1,8 +1,14 @@
 //! Errors, with the exit code and the next step.
+//!
+//! The same error may end a command, or be logged and retried. It therefore keeps its texts in both languages, and
+//! becomes a [`CliError`] only when it is shown.
 
+use language::{Message, in_english};
+use program::CliError;
+use program::mask::replace_secrets;
 use std::fmt;
 
-/// The exit code of a failure. The numbers are those of `gongji`.
+/// The exit codes of the bridge. The numbers are those of `gongji`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Exit {
     /// The command, a setting or a procedure is wrong.
@@ -21,24 +27,39 @@ pub enum Exit {
     Interrupted = 130,
 }
 
-/// An error for the operator. It never names a person.
+/// An error for the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BridgeError {
     pub exit: Exit,
-    pub what: String,
+    what: Message,
+    why: Vec<Message>,
     /// The next thing to try. May be empty.
-    pub next: String,
+    next: Message,
 }
 
 pub type Result<T> = std::result::Result<T, BridgeError>;
 
 impl BridgeError {
-    pub fn new(exit: Exit, what: impl fmt::Display) -> BridgeError {
-        BridgeError { exit, what: masked(&what.to_string()), next: String::new() }
+    pub fn new(exit: Exit, what: impl Into<Message>) -> BridgeError {
+        BridgeError { exit, what: what.into(), why: Vec::new(), next: Message::default() }
+    }
+
+    /// Adds an error of the operating system as a reason.
+    #[must_use]
+    pub fn because(mut self, error: std::io::Error) -> BridgeError {
+        self.why.push(error.to_string().into());
+        self
+    }
+
+    /// Makes this error the reason why a larger step has failed.
+    #[must_use]
+    pub fn context(mut self, what: Message) -> BridgeError {
+        self.why.insert(0, std::mem::replace(&mut self.what, what));
+        self
     }
 
     #[must_use]
-    pub fn next(self, next: impl Into<String>) -> BridgeError {
+    pub fn next(self, next: impl Into<Message>) -> BridgeError {
         BridgeError { next: next.into(), ..self }
     }
 
@@ -46,26 +67,33 @@ impl BridgeError {
     pub fn is_transient(&self) -> bool {
         matches!(self.exit, Exit::Unreachable | Exit::InputOutput)
     }
+
+    /// The error in the language of the user. It never names a person.
+    pub fn for_user(&self) -> CliError {
+        let error = CliError {
+            exit: self.exit as u8,
+            what: mask(&self.what),
+            why: Vec::new(),
+            next: self.next.to_string(),
+        };
+        self.why.iter().fold(error, |error, why| error.because(mask(why)))
+    }
+
+    /// The error in English. It never names a person.
+    pub fn for_log(&self) -> CliError {
+        in_english(|| self.for_user())
+    }
 }
 
 impl fmt::Display for BridgeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.next.is_empty() {
-            true => f.write_str(&self.what),
-            false => write!(f, "{}\n  next: {}", self.what, self.next),
-        }
+        self.for_user().fmt(f)
     }
 }
 
-/// Hides everything that looks like a person's id or a certificate number. Databases quote values in their errors.
-fn masked(text: &str) -> String {
-    let is_part = |letter: char| letter.is_ascii_hexdigit() || letter == '-';
-    let mask = |piece: &str| {
-        let word = piece.trim_end_matches(|letter| !is_part(letter));
-        let is_secret = word.len() >= 32 || (matches!(word.len(), 15 | 17 | 18) && !word.contains('-'));
-        if is_secret { format!("***{}", &piece[word.len()..]) } else { piece.to_owned() }
-    };
-    text.split_inclusive(|letter| !is_part(letter)).map(mask).collect()
+/// Hides everything that looks like a person's id or an identity number, because databases quote values in their errors.
+pub fn mask(text: &impl fmt::Display) -> String {
+    replace_secrets(&text.to_string(), |_| "***".into())
 }
 
 /// An error with its causes, in one line.

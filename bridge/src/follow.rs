@@ -1,33 +1,35 @@
-//! Follows the feed into the database, and goes on by itself after failures.
+//! Follows the feed into the database, and retries after errors.
 //!
-//! Each transaction books the events that have arrived. Once a beat, it also reads what still waits in the tables: the
-//! errands of a bridge that has died, and calls that the book has refused.
+//! Each transaction books the events that have arrived. Once a tick, it also reads what still waits in the tables: the
+//! requests of a bridge that has died, and calls that the book has refused.
 
 use crate::database::{Connection, Parameter};
 use crate::error::{BridgeError, Exit, Result};
 use crate::ledger::{self, Ledger, LedgerStatus, time_of};
-use crate::monitor::{Monitor, Progress};
-use crate::outbox::{LedgerRequest, MAX_PENDING_REQUESTS, Outbox};
+use crate::monitor::{Monitor, Progress, SeenIndex};
+use crate::outbox::{EmptyAccount, LedgerRequest, MAX_PENDING_REQUESTS, Outbox};
 use crate::plan::{self, Context, Stage, take_over_reference};
 use crate::settings::Settings;
-use crate::store::{self, Batch, Cursor};
+use crate::store::{self, AccountChange, Batch, Cursor};
 use client::v1::{DeclineReason, FeedEvent};
 use client::{Client, FeedPage};
+use language::message;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-/// The events of one transaction, unless one log entry has more, and the accounts whose waiting calls it tries. The book's
-/// rows stay locked until its end.
+/// The limit of events in one transaction, unless one log entry has more. It also limits the accounts whose waiting calls
+/// a transaction retries. The book's rows stay locked until the transaction ends.
 const MAX_BATCH_EVENTS: usize = 1_000;
-/// The pages that wait for the database.
+/// The capacity of the queue of pages that wait for the database.
 const MAX_QUEUED_PAGES: usize = 16;
-/// The beats between two rounds over all waiting calls.
+/// The number of ticks between two rounds over all waiting calls.
 const RETRY_TICKS: u32 = 5;
-/// The shortest and the longest pause after a failure.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
+/// The backoff after an error. It doubles with each further one.
+const MIN_BACKOFF: Duration = Duration::from_millis(20);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// The settings, with the connection to the ledger.
 pub struct Bridge {
@@ -39,8 +41,7 @@ pub struct Bridge {
 impl Bridge {
     pub fn new(settings: Settings) -> Result<Bridge> {
         let ledger = Ledger::open(&settings)?;
-        let monitor =
-            Arc::new(Monitor::new(&ledger.province, Duration::from_secs(settings.monitor.lag_seconds)));
+        let monitor = Arc::new(Monitor::new(&ledger.province, settings.monitor.max_lag()));
         Ok(Bridge { settings, ledger, monitor })
     }
 
@@ -67,34 +68,34 @@ impl Bridge {
             match follower.session(&is_done).await {
                 Ok(()) => return Ok(follower.progress),
                 Err(error) if error.exit == Exit::Unreachable => {
-                    self.monitor.record_error("ledger", &error.what)
+                    self.monitor.record_error("ledger", &error.for_log().summary())
                 }
                 Err(error) if error.is_transient() => {
                     follower.batch_size = follower.last_batch_size.clamp(1, follower.batch_size).div_ceil(2);
                     self.monitor.state.lock().database_up = false;
-                    self.monitor.record_error("database", &error.what);
+                    self.monitor.record_error("database", &error.for_log().summary());
                 }
                 Err(error) => return Err(error),
             }
-            sleep((PAUSES.0 * (1 << follower.failures.min(8))).min(PAUSES.1)).await;
+            sleep(MIN_BACKOFF.saturating_mul(2_u32.saturating_pow(follower.failures)).min(MAX_BACKOFF)).await;
             follower.failures = follower.failures.saturating_add(1);
         }
     }
 }
 
-/// Looks at the ledger once a beat.
+/// Reads the ledger's status once a tick.
 async fn poll_ledger(ledger: Ledger, monitor: Arc<Monitor>, tick: Duration) {
     loop {
         match ledger.status().await {
             Ok(status) => {
                 monitor.record_recovery("ledger");
                 let mut state = monitor.state.lock();
-                if state.target.is_none_or(|(index, _)| index < state.progress.next_index) {
-                    state.target = Some((status.index, status.at));
+                if state.target.is_none_or(|target| target.index < state.progress.next_index) {
+                    state.target = Some(SeenIndex { index: status.index, seen_at: status.at });
                 }
                 state.ledger_status = Some(status);
             }
-            Err(error) if error.is_transient() => monitor.record_error("ledger", &error.what),
+            Err(error) if error.is_transient() => monitor.record_error("ledger", &error.for_log().summary()),
             Err(error) => monitor.state.lock().fatal = Some(error),
         }
         sleep(tick).await;
@@ -149,13 +150,13 @@ impl Inbox {
         Ok(())
     }
 
-    /// Takes the events of whole entries from the cursor on. Returns them, and the index behind them.
-    fn take(&mut self, cursor: i64, batch_size: usize) -> (Vec<FeedEvent>, i64) {
+    /// Takes the events of whole entries from the cursor on. Afterwards, `from` is the index after them.
+    fn take(&mut self, cursor: i64, batch_size: usize) -> Vec<FeedEvent> {
         self.events.retain(|event| event.index.cast_signed() >= cursor);
         let last = self.events.get(batch_size - 1).map_or(u64::MAX, |event| event.index);
         let rest = self.events.split_off(self.events.partition_point(|event| event.index <= last));
         self.from = rest.first().map_or(self.next, |event| event.index.cast_signed()).max(cursor);
-        (std::mem::replace(&mut self.events, rest), self.from)
+        std::mem::replace(&mut self.events, rest)
     }
 }
 
@@ -167,9 +168,9 @@ struct Follower<'a> {
     /// The last person of the round over the waiting calls. None between two rounds.
     retry_after: Option<String>,
     retried_at: Instant,
-    /// The failures in a row.
+    /// The number of errors in a row.
     failures: u32,
-    /// The size of the next transaction. A failure halves it, which gets past deadlocks and time limits. Quick work
+    /// The size of the next transaction. An error halves it, which gets past deadlocks and timeouts. Quick work
     /// doubles it.
     batch_size: usize,
     /// The size of the last transaction.
@@ -177,7 +178,7 @@ struct Follower<'a> {
 }
 
 impl Follower<'_> {
-    /// Works on one connection to the database, until the first failure.
+    /// Works on one connection to the database, until the first error.
     async fn session(&mut self, is_done: &impl Fn(&Progress) -> bool) -> Result<()> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         let mut database = self.bridge.database().await?;
@@ -186,6 +187,7 @@ impl Follower<'_> {
         let status = ledger.status().await.inspect_err(|_| monitor.state.lock().database_up = true)?;
         check_cursor(&cursor, &status)?;
         monitor.state.lock().ledger_status = Some(status.clone());
+
         let mut inbox = Inbox::open(&ledger.client, cursor.next_index);
         // After a failure, an empty transaction before the feed's first page would pass for a recovery.
         inbox.fill(Instant::now() + self.tick * u32::from(self.failures > 0)).await?;
@@ -194,14 +196,14 @@ impl Follower<'_> {
             inbox.fill(next_tick).await?;
             let mut status = {
                 let state = monitor.state.lock();
-                state
-                    .fatal
-                    .clone()
-                    .map_or_else(|| Ok(state.ledger_status.clone().unwrap_or_else(|| status.clone())), Err)?
+                if let Some(error) = &state.fatal {
+                    return Err(error.clone());
+                }
+                state.ledger_status.as_ref().unwrap_or(&status).clone()
             };
             if inbox.next > inbox.from {
-                // The feed may have moved to a node of another cluster since the last look.
-                status.cluster = ledger.identify().await?.0;
+                // The feed may have moved to a node of another cluster since the status was read.
+                status.cluster = ledger.identify().await?.cluster;
             }
             let is_tick = Instant::now() >= next_tick;
             self.transact(&mut database, &mut inbox, &status, is_tick).await?;
@@ -216,6 +218,7 @@ impl Follower<'_> {
         }
     }
 
+    /// Books the events that have arrived in one transaction, and then sends the requests that follow from it.
     async fn transact(
         &mut self,
         database: &mut Connection,
@@ -228,52 +231,55 @@ impl Follower<'_> {
         let mut cursor = Cursor::lock(database, &ledger.province).await?;
         cursor.check_usable(&status.cluster)?;
         if cursor.next_index < inbox.from {
-            return Err(BridgeError::new(Exit::InputOutput, "database: the cursor has gone back"));
+            return Err(BridgeError::new(Exit::InputOutput, message!("database: the cursor has gone back")));
         }
         // Another bridge may have booked some of the events.
-        let (events, next) = inbox.take(cursor.next_index, self.batch_size);
+        let events = inbox.take(cursor.next_index, self.batch_size);
+        let next = inbox.from;
         self.outbox.collect();
-        let emptied: Vec<(String, i64)> =
-            self.outbox.emptied.iter().filter(|(_, at)| *at < next).cloned().collect();
+        let emptied: Vec<EmptyAccount> =
+            self.outbox.emptied.iter().filter(|account| account.index < next).cloned().collect();
         let retried = if is_tick { self.next_retries(database).await? } else { None };
 
         let mut persons: Vec<&str> =
             events.iter().flat_map(|event| plan::owners(event, &ledger.province)).collect();
         persons.extend(
-            emptied.iter().map(|(person, _)| person).chain(retried.iter().flatten()).map(String::as_str),
+            emptied.iter().map(|account| &account.person).chain(retried.iter().flatten()).map(String::as_str),
         );
         self.last_batch_size = events.len().max(retried.as_ref().map_or(0, Vec::len));
         let has_worked = !persons.is_empty();
         let ended: Vec<&str> = events.iter().filter_map(plan::ended_application).collect();
-        let mut work = Batch::load(database, &ended, &persons).await?;
+        let mut batch = Batch::load(database, &ended, &persons).await?;
+
         let province = ledger.province.as_str();
         let taken_index = cursor.taken_index;
         let phase = cursor.phase;
         let mut context = Context { province, taken_index, phase, now: status.now() };
         for event in &events {
-            work.plan.read(event, &mut context)?;
+            batch.plan.read(event, &mut context)?;
         }
-        for (person, index) in &emptied {
-            let account = work.plan.account(person);
+        for EmptyAccount { person, index } in &emptied {
+            let account = batch.plan.account(person);
             if (1..*index).contains(&account.debit_index) {
                 account.emptied(&take_over_reference(*index));
             }
         }
+
         store::record(database, &events).await?;
-        work.call_book(database).await?;
-        work.save(database).await?;
+        batch.call_book(database).await?;
+        batch.save(database).await?;
         let open = if is_tick { Some(self.read_pending_requests(database).await?) } else { None };
         cursor.next_index = next;
         cursor.phase = context.phase;
         cursor.commit(database).await?;
 
         // Only now may the ledger hear of a freeze.
-        self.outbox.send(new_requests(&work), status);
+        self.outbox.send(new_requests(&batch), status);
         if let Some(open) = open {
             self.outbox.retain_answered(&open);
             self.outbox.send(open, status);
         }
-        self.outbox.emptied.retain(|(_, at)| *at >= next);
+        self.outbox.emptied.retain(|account| account.index >= next);
         if let Some(retried) = retried {
             self.retry_after = retried.get(self.batch_size - 1).cloned();
             self.retried_at = Instant::now();
@@ -283,7 +289,8 @@ impl Follower<'_> {
             self.batch_size = (2 * self.batch_size).min(MAX_BATCH_EVENTS);
         }
         self.progress.next_index = next;
-        report(monitor, &work, events.len(), started);
+
+        report(monitor, &batch, events.len(), started);
         let mut state = monitor.state.lock();
         state.database_up = true;
         state.progress = self.progress.clone();
@@ -303,13 +310,13 @@ impl Follower<'_> {
         store::persons(database, &sql, after).await.map(Some)
     }
 
-    /// Reads the oldest errands, and notes how much waits.
+    /// Reads the oldest requests that are due, and records their numbers.
     async fn read_pending_requests(&mut self, database: &mut Connection) -> Result<Vec<LedgerRequest>> {
-        let batch_size = [Parameter::Number(MAX_PENDING_REQUESTS as i64)];
+        let limit = [Parameter::Number(MAX_PENDING_REQUESTS as i64)];
         let sql = "SELECT application, state, reason FROM gongji_applications WHERE state IN ('frozen', 'declining') \
              ORDER BY log_index LIMIT ?";
         let mut open = Vec::new();
-        for row in database.query(sql, &batch_size).await? {
+        for row in database.query(sql, &limit).await? {
             open.extend(request_for_application(
                 &row.text(0),
                 Stage::of(&row.text(1))?,
@@ -318,11 +325,11 @@ impl Follower<'_> {
         }
         self.progress.applications = open.len();
         let sql = "SELECT person, debit_index FROM gongji_accounts WHERE debit_index > 0 ORDER BY debit_index LIMIT ?";
-        let debits = database.query(sql, &batch_size).await?;
+        let debits = database.query(sql, &limit).await?;
         self.progress.debits = debits.len();
         self.progress.oldest_debit = debits.first().map(|row| row.number(1)).transpose()?;
         for row in debits {
-            open.push(LedgerRequest::Debit(row.text(0), row.number(1)?));
+            open.push(LedgerRequest::Debit { person: row.text(0), since: row.number(1)? });
         }
         self.progress.refused = store::refused(database).await?;
         Ok(open)
@@ -333,9 +340,11 @@ impl Follower<'_> {
 pub fn check_cursor(cursor: &Cursor, status: &LedgerStatus) -> Result<()> {
     cursor.check_usable(&status.cluster)?;
     if cursor.as_of() > status.index {
-        let problem =
-            format!("the tables are at index {}, but the ledger ends at {}", cursor.as_of(), status.index);
-        return Err(BridgeError::new(Exit::WrongState, problem).next("see \"Recover\" in docs/bridge.md"));
+        let what =
+            message!("the tables are at index {}, but the ledger ends at {}", cursor.as_of(), status.index);
+        return Err(
+            BridgeError::new(Exit::WrongState, what).next(message!("see \"Recover\" in docs/bridge.md"))
+        );
     }
     Ok(())
 }
@@ -354,29 +363,32 @@ fn request_for_application(
     }
 }
 
-/// The errands that a transaction has made, applications first and in their order.
-fn new_requests(work: &Batch) -> Vec<LedgerRequest> {
-    let mut applications: Vec<_> = work.plan.applications.iter().collect();
+/// The requests that a transaction has made due: first those for applications, in their order, then the debits.
+fn new_requests(batch: &Batch) -> Vec<LedgerRequest> {
+    let mut applications: Vec<_> = batch.plan.applications.iter().collect();
     applications.sort_by_key(|(_, application)| application.index);
-    let answers = applications
-        .into_iter()
-        .filter_map(|(id, application)| request_for_application(id, application.stage, application.reason));
-    let freed = work.changed().filter(|(_, current, before)| current.debit_index > before.debit_index);
-    answers
-        .chain(freed.map(|(person, current, _)| LedgerRequest::Debit(person.clone(), current.debit_index)))
-        .collect()
+    let mut requests = Vec::new();
+    for (id, application) in applications {
+        requests.extend(request_for_application(id, application.stage, application.reason));
+    }
+    for AccountChange { person, previous, current } in batch.changed() {
+        if current.debit_index > previous.debit_index {
+            requests.push(LedgerRequest::Debit { person: person.clone(), since: current.debit_index });
+        }
+    }
+    requests
 }
 
 /// Counts and logs what a transaction has done.
-fn report(monitor: &Monitor, work: &Batch, events: usize, started: Instant) {
+fn report(monitor: &Monitor, batch: &Batch, events: usize, started: Instant) {
     if events > 0 {
         monitor.events.inc_by(events as u64);
         monitor.transactions.observe(started.elapsed().as_secs_f64());
     }
-    for action in &work.done {
+    for action in &batch.done {
         monitor.calls.get_or_create(&[("procedure", action.word())]).inc();
     }
-    for application in work.plan.applications.values() {
+    for application in batch.plan.applications.values() {
         if matches!(application.stage, Stage::Funded | Stage::Declined | Stage::Lapsed) {
             monitor.applications.get_or_create(&[("end", application.stage.word())]).inc();
         }
@@ -384,7 +396,7 @@ fn report(monitor: &Monitor, work: &Batch, events: usize, started: Instant) {
     let is_refused =
         |account: &plan::Account| account.calls.first().is_some_and(|call| call.refusal.is_some());
     let accounts =
-        work.changed().filter(|(_, current, before)| is_refused(current) && !is_refused(before)).count();
+        batch.changed().filter(|change| is_refused(change.current) && !is_refused(change.previous)).count();
     if accounts > 0 {
         tracing::warn!(accounts, "the book has refused calls, which now wait: see the table gongji_waiting");
     }

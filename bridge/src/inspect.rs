@@ -7,6 +7,7 @@ use crate::ledger::{Ledger, ledger_error};
 use crate::plan::{Action, Phase};
 use crate::settings::{Dialect, Settings};
 use crate::store::{self, Answer, Cursor};
+use language::{message, tr};
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -15,62 +16,76 @@ use std::path::Path;
 /// The id of a person who has no account.
 const UNKNOWN_PERSON: &str = "00000000-0000-0000-0000-000000000000";
 
-/// Tries everything that the bridge needs, and says each thing that works.
+/// Tries everything that the bridge needs, and prints a line for each thing that works.
 pub async fn check(settings: Settings, print: impl Fn(String)) -> Result<()> {
-    print(format!("settings: province {}", settings.province));
+    print(tr!("settings: province {}", settings.province));
     let bridge = Bridge::new(settings)?;
-    let settings = &bridge.settings;
-    let province = &bridge.ledger.province;
+
     let mut database = bridge.database().await?;
-    let secured = if settings.database.plain { "WITHOUT TLS" } else { "with TLS" };
-    print(format!("database: {}:{}, {secured}", settings.database.host, settings.database.port()));
+    let server = &bridge.settings.database;
+    print(if server.plain {
+        tr!("database: {host}:{port}, WITHOUT TLS", server.host, server.port())
+    } else {
+        tr!("database: {host}:{port}, with TLS", server.host, server.port())
+    });
     check_durability(&mut database).await?;
-    let cursor = Cursor::read(&mut database, province).await?;
-    print(format!("tables: {}, at index {}", cursor.phase.word(), cursor.as_of()));
-    for action in [Action::Freeze, Action::Spend, Action::GiveBack, Action::Unfreeze] {
+    let cursor = Cursor::read(&mut database, &bridge.ledger.province).await?;
+    print(tr!("tables: {state}, at index {index}", cursor.phase.word(), cursor.as_of()));
+    check_procedures(&mut database).await?;
+    print(tr!("procedures: gongji_freeze, gongji_spend, gongji_give_back, gongji_unfreeze"));
+
+    let status = bridge.ledger.status().await?;
+    for node in &bridge.settings.ledger.nodes {
+        print(check_node(&bridge.settings, node, &status.cluster).await?);
+    }
+    print(if status.is_outside() {
+        tr!("ledger: at index {}, the accounts are outside", status.index)
+    } else {
+        tr!("ledger: at index {}, the accounts are inside", status.index)
+    });
+
+    let client = &bridge.ledger.client;
+    if matches!(cursor.phase, Phase::New | Phase::HandedBack) {
+        client.feed(None).next().await.map_err(ledger_error)?;
+        print(tr!("feed: open; next: gongji-bridge take-over"));
+    } else {
+        check_cursor(&cursor, &status)?;
+        client.feed(Some(cursor.next_index.cast_unsigned())).next().await.map_err(ledger_error)?;
+        print(tr!("feed: goes on at the cursor"));
+    }
+    Ok(())
+}
+
+/// Calls each procedure for a person without an account, and rolls the call back. Each must refuse it.
+async fn check_procedures(database: &mut Connection) -> Result<()> {
+    for action in Action::ALL {
         database.begin().await?;
         let answers =
-            store::call(&mut database, &[store::call_row(UNKNOWN_PERSON, action, 1, "gongji:check", false)])
+            store::call(database, &[store::call_row(UNKNOWN_PERSON, *action, 1, "gongji:check", false)])
                 .await?;
         database.roll_back().await?;
         if !matches!(answers[..], [Answer::Refused(_)]) {
-            let problem = format!("gongji_{} answers OK for a person who has no account", action.word());
-            return Err(BridgeError::new(Exit::Usage, problem).next("let it answer ACCOUNT_UNKNOWN"));
+            let what = message!("gongji_{} answers OK for a person who has no account", action.word());
+            return Err(BridgeError::new(Exit::Usage, what).next(message!("let it answer ACCOUNT_UNKNOWN")));
         }
     }
-    print("procedures: gongji_freeze, gongji_spend, gongji_give_back, gongji_unfreeze".into());
-
-    let status = bridge.ledger.status().await?;
-    for node in &settings.ledger.nodes {
-        let mut single_node = settings.clone();
-        single_node.ledger.nodes = vec![node.clone()];
-        match Ledger::open(&single_node)?.identify().await {
-            Ok((cluster, _)) if cluster == status.cluster => {
-                print(format!("node {node}: accepts province/{province}"))
-            }
-            Ok(_) => {
-                let problem = BridgeError::new(
-                    Exit::WrongState,
-                    format!("{node} belongs to another cluster than the other nodes"),
-                );
-                return Err(problem.next("correct ledger.nodes"));
-            }
-            Err(problem) => print(format!("node {node}: DOES NOT ANSWER: {}", problem.what)),
-        }
-    }
-    let keeper = if status.is_outside() { "outside" } else { "inside" };
-    print(format!("ledger: at index {}, the accounts are {keeper}", status.index));
-    let is_in_use = !matches!(cursor.phase, Phase::New | Phase::HandedBack);
-    if is_in_use {
-        check_cursor(&cursor, &status)?;
-    }
-    let from = is_in_use.then_some(cursor.next_index.cast_unsigned());
-    bridge.ledger.client.feed(from).next().await.map_err(ledger_error)?;
-    print(
-        if is_in_use { "feed: goes on at the cursor" } else { "feed: open; next: gongji-bridge take-over" }
-            .into(),
-    );
     Ok(())
+}
+
+/// Asks one node, and returns the line about it. A node that does not answer is no error, because the others may.
+async fn check_node(settings: &Settings, node: &str, cluster: &str) -> Result<String> {
+    let mut single_node = settings.clone();
+    single_node.ledger.nodes = vec![node.to_owned()];
+    match Ledger::open(&single_node)?.identify().await {
+        Ok(info) if info.cluster == cluster => {
+            Ok(tr!("node {node}: accepts province/{}", node, settings.province))
+        }
+        Ok(_) => {
+            let what = message!("{node} belongs to another cluster than the other nodes", node);
+            Err(BridgeError::new(Exit::WrongState, what).next(message!("correct ledger.nodes")))
+        }
+        Err(error) => Ok(tr!("node {node}: DOES NOT ANSWER: {}", node, error.for_user().summary())),
+    }
 }
 
 /// Fails if the database may forget a freeze that it has confirmed.
@@ -84,19 +99,23 @@ async fn check_durability(database: &mut Connection) -> Result<()> {
     if wanted.contains(&database.row(sql, &[]).await?.text(0).as_str()) {
         return Ok(());
     }
-    Err(BridgeError::new(Exit::Differs, "the database may lose a committed freeze in a crash")
-        .next(format!("set {setting}")))
+    Err(BridgeError::new(Exit::Differs, message!("the database may lose a committed freeze in a crash"))
+        .next(message!("set {setting}", setting)))
 }
 
 /// Writes the rows of a view as csv, from one snapshot. Returns their index. The file appears only when it is complete.
 pub async fn balances(settings: &Settings, view: &str, out: &Path) -> Result<i64> {
-    // A name cannot be bound.
+    // The name of a view cannot be a bound parameter, so it must not be able to change the statement.
     let is_name = |part: &str| {
         !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
     };
     if !view.split('.').all(is_name) {
-        return Err(BridgeError::new(Exit::Usage, "--view must be a name of letters, digits and _"));
+        return Err(BridgeError::new(
+            Exit::Usage,
+            message!("--view must be a name of letters, digits and _"),
+        ));
     }
+
     let mut database = Connection::open(&settings.database).await?;
     match database.dialect() {
         Dialect::Postgresql => {
@@ -109,8 +128,9 @@ pub async fn balances(settings: &Settings, view: &str, out: &Path) -> Result<i64
     }
     let cursor = Cursor::read(&mut database, &settings.province.to_string()).await?;
     cursor.check_usable(&cursor.cluster)?;
-    let write_error = |error: std::io::Error| {
-        BridgeError::new(Exit::InputOutput, format!("cannot write {}: {error}", out.display()))
+
+    let write_error = |error| {
+        BridgeError::new(Exit::InputOutput, message!("cannot write {}", out.display())).because(error)
     };
     let mut partial = out.as_os_str().to_owned();
     partial.push(".partial");

@@ -6,12 +6,17 @@ use client::trust::{Name, Purpose};
 use client::v1::cluster_client::ClusterClient;
 use client::v1::{AccountKeepingVersion, FeedEvent, ServerInfoRequest};
 use client::{Caller, Client, Error, Keyring};
+use language::message;
+use program::describe_client_error;
+use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::time::timeout;
 use tonic::Code;
 
-/// The time limit of one node's answer.
+/// The timeout of one attempt at one node.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// The timeout of a query, with its attempts at several nodes.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// The nodes of the settings.
 #[derive(Clone, Debug)]
@@ -32,8 +37,22 @@ pub struct LedgerStatus {
     pub time: SystemTime,
     /// The same moment by this machine's clock.
     pub at: Instant,
-    /// The times at which the keeper of the accounts changes, past and future. True stands for outside.
-    changes: Vec<(SystemTime, bool)>,
+    /// The changes of the accounts' keeper, past and future.
+    changes: Vec<KeeperChange>,
+}
+
+/// The moment at which the accounts go outside the ledger, or come back inside.
+#[derive(Clone, Copy, Debug)]
+struct KeeperChange {
+    from: SystemTime,
+    is_outside: bool,
+}
+
+/// The facts that any node can tell without a quorum.
+pub struct NodeInfo {
+    pub cluster: String,
+    /// The time by the leader's clock.
+    pub time: SystemTime,
 }
 
 impl LedgerStatus {
@@ -42,37 +61,32 @@ impl LedgerStatus {
         self.time + self.at.elapsed()
     }
 
-    /// The last change of the keeper.
-    fn last_change(&self) -> (SystemTime, bool) {
-        self.changes
-            .iter()
-            .rfind(|(from, _)| *from <= self.time)
-            .copied()
-            .unwrap_or((SystemTime::UNIX_EPOCH, false))
+    fn last_change(&self) -> Option<&KeeperChange> {
+        self.changes.iter().rfind(|change| change.from <= self.time)
     }
 
     pub fn is_outside(&self) -> bool {
-        self.last_change().1
+        self.last_change().is_some_and(|change| change.is_outside)
     }
 
     /// The time since which the accounts have their keeper.
     pub fn since(&self) -> SystemTime {
-        self.last_change().0
+        self.last_change().map_or(SystemTime::UNIX_EPOCH, |change| change.from)
     }
 
-    /// The time at which they will get the other one.
+    /// The time at which they will get the other keeper.
     pub fn until(&self) -> Option<SystemTime> {
-        self.changes.iter().map(|(from, _)| *from).find(|from| *from > self.time)
+        self.changes.iter().map(|change| change.from).find(|from| *from > self.time)
     }
 }
 
 /// Keeps only the versions that change the keeper. Of two with the same date, the later one counts.
-fn changes(versions: &[AccountKeepingVersion]) -> Vec<(SystemTime, bool)> {
-    let mut changes: Vec<(SystemTime, bool)> = Vec::new();
+fn changes(versions: &[AccountKeepingVersion]) -> Vec<KeeperChange> {
+    let mut changes: Vec<KeeperChange> = Vec::new();
     for same_date in versions.chunk_by(|first, second| first.effective == second.effective) {
         let version = &same_date[same_date.len() - 1];
-        if version.outside != changes.last().is_some_and(|(_, outside)| *outside) {
-            changes.push((time_of(version.effective), version.outside));
+        if version.outside != changes.last().is_some_and(|change| change.is_outside) {
+            changes.push(KeeperChange { from: time_of(version.effective), is_outside: version.outside });
         }
     }
     changes
@@ -82,23 +96,37 @@ pub fn time_of(timestamp: Option<prost_types::Timestamp>) -> SystemTime {
     timestamp.and_then(|timestamp| timestamp.try_into().ok()).unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
-/// Explains an error of the SDK.
+/// Converts an error of the SDK.
 pub fn ledger_error(error: Error) -> BridgeError {
-    let recover =
-        "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/bridge.md";
-    let (exit, next) = match &error {
+    let with_exit = |exit| BridgeError::new(exit, message!("ledger: {}", describe_client_error(&error)));
+    match &error {
         Error::Compacted { .. } | Error::Rejected { code: Code::OutOfRange, .. } => {
-            (Exit::WrongState, recover)
+            with_exit(Exit::WrongState).next(message!(
+                "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/bridge.md"
+            ))
         }
         Error::Rejected { code: Code::PermissionDenied | Code::Unauthenticated, .. }
-        | Error::Certificates { .. } => {
-            (Exit::NotAllowed, "gongji cert show FOLDER, with the folder of ledger.certs")
+        | Error::Certificates { .. } => with_exit(Exit::NotAllowed)
+            .next(message!("gongji cert show FOLDER, with the folder of ledger.certs")),
+        Error::Address { .. } => with_exit(Exit::Usage).next(message!("correct ledger.nodes")),
+        Error::Absent { .. } | Error::Malformed { .. } => {
+            with_exit(Exit::Usage).next(message!("check `province` in the settings"))
         }
-        Error::Address { .. } => (Exit::Usage, "correct ledger.nodes"),
-        Error::Absent { .. } | Error::Malformed { .. } => (Exit::Usage, "check `province` in the settings"),
-        _ => (Exit::Unreachable, ""),
+        _ => with_exit(Exit::Unreachable),
+    }
+}
+
+/// Opens a folder of certificates, and checks that it has a valid one with the province's name.
+fn open_keyring(folder: &Path, province: u8, caller: &Caller) -> Result<Keyring> {
+    let keyring = Keyring::open(folder).map_err(ledger_error)?;
+    let keys = keyring.keys();
+    let pair = keys.pair(&Purpose::Caller(caller.clone()));
+    let problem = match keys.authorities().own(pair) {
+        Ok(_) if pair.names.contains(&Name::Province(province)) => return Ok(keyring),
+        Ok(_) => format!("none has the name province/{province}"),
+        Err(refused) => format!("{}.crt is refused: {refused}", pair.file),
     };
-    BridgeError::new(exit, format!("ledger: {error}")).next(next)
+    Err(ledger_error(Error::Certificates { folder: folder.into(), problem }))
 }
 
 impl Ledger {
@@ -109,18 +137,7 @@ impl Ledger {
         let caller = Caller::province(&province);
         let client = match &settings.ledger.certs {
             Some(folder) => {
-                let keyring = Keyring::open(folder).map_err(ledger_error)?;
-                let keys = keyring.keys();
-                let pair = keys.pair(&Purpose::Caller(caller.clone()));
-                let problem = match keys.authorities().own(pair) {
-                    Err(refused) => Some(format!("{}.crt is refused: {refused}", pair.file)),
-                    Ok(_) if pair.names.contains(&Name::Province(settings.province)) => None,
-                    Ok(_) => Some(format!("none has the name province/{province}")),
-                };
-                if let Some(problem) = problem {
-                    return Err(ledger_error(Error::Certificates { folder: folder.clone(), problem }));
-                }
-                Client::connect_lazy_with(&keyring, nodes)
+                Client::connect_lazy_with(&open_keyring(folder, settings.province, &caller)?, nodes)
             }
             None => Client::connect_lazy(nodes),
         };
@@ -131,30 +148,29 @@ impl Ledger {
         })
     }
 
-    /// The cluster of the node that the client uses now, and the time by the leader's clock.
-    pub async fn identify(&self) -> Result<(String, SystemTime)> {
+    /// Asks the node that the client uses now for its cluster and the time.
+    pub async fn identify(&self) -> Result<NodeInfo> {
         for _ in 0..=self.node_count {
             let mut node = ClusterClient::new(self.client.channel());
             if let Ok(Ok(info)) = timeout(REQUEST_TIMEOUT, node.server_info(ServerInfoRequest {})).await
                 && !info.get_ref().cluster.is_empty()
             {
                 let info = info.into_inner();
-                return Ok((info.cluster, time_of(info.time)));
+                return Ok(NodeInfo { cluster: info.cluster, time: time_of(info.time) });
             }
             // A query moves on to a node that answers, and passes over one that has not joined yet.
-            let client = self.client.attempting(REQUEST_TIMEOUT).within(3 * REQUEST_TIMEOUT);
+            let client = self.client.attempting(REQUEST_TIMEOUT).within(QUERY_TIMEOUT);
             client.province(&self.province).await.map_err(ledger_error)?;
         }
-        Err(BridgeError::new(Exit::Unreachable, "ledger: no node names its cluster"))
+        Err(BridgeError::new(Exit::Unreachable, message!("ledger: no node names its cluster")))
     }
 
-    /// Asks the ledger how far it is, and who keeps the accounts.
+    /// Reads the ledger's index, and the keeper of the accounts.
     pub async fn status(&self) -> Result<LedgerStatus> {
         // The time is read first, so the answer has every version that was in force then.
-        let (cluster, time) = self.identify().await?;
+        let NodeInfo { cluster, time } = self.identify().await?;
         let at = Instant::now();
-        let read =
-            self.client.within(3 * REQUEST_TIMEOUT).province(&self.province).await.map_err(ledger_error)?;
+        let read = self.client.within(QUERY_TIMEOUT).province(&self.province).await.map_err(ledger_error)?;
         Ok(LedgerStatus {
             cluster,
             index: read.index.cast_signed(),
@@ -181,7 +197,7 @@ impl Ledger {
         }
     }
 
-    /// Finds the index from which the feed has only events at or after a time. It is at most `last + 1`.
+    /// Finds by binary search the index from which the feed has only events at or after a time. It is at most `last + 1`.
     pub async fn index_at(&self, time: SystemTime, last: u64) -> Result<u64> {
         let mut low = 1;
         let mut high = last + 1;
@@ -189,17 +205,24 @@ impl Ledger {
         while low < high {
             let middle = low + (high - low) / 2;
             match self.first_event(middle, last).await {
-                Ok(Some(event)) if time_of(event.at) < time => (low, has_gap) = (event.index + 1, false),
+                Ok(Some(event)) if time_of(event.at) < time => {
+                    low = event.index + 1;
+                    has_gap = false;
+                }
                 Ok(_) => high = middle,
-                Err(Error::Compacted { .. }) => (low, has_gap) = (middle + 1, true),
+                Err(Error::Compacted { .. }) => {
+                    low = middle + 1;
+                    has_gap = true;
+                }
                 Err(error) => return Err(ledger_error(error)),
             }
         }
         if has_gap {
-            let problem =
-                format!("the nodes no longer have the feed since the changeover: it begins at {low}");
-            return Err(BridgeError::new(Exit::WrongState, problem)
-                .next("gongji-bridge take-over --booked-until INDEX"));
+            let what =
+                message!("the nodes no longer have the feed since the changeover: it begins at {low}", low);
+            return Err(
+                BridgeError::new(Exit::WrongState, what).next("gongji-bridge take-over --booked-until INDEX")
+            );
         }
         Ok(low)
     }

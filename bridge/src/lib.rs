@@ -7,8 +7,9 @@
 //!   in one transaction, with the rows and the cursor. Only the feed changes the book. An answer of the ledger never
 //!   does, so it does not matter if one is lost.
 //! * [`outbox`] sends what a committed transaction asks of the ledger. Sending it twice does no harm.
-//! * [`changeover`] begins and ends all this, and [`inspect`] has the commands that only look. [`arguments`] names all.
-//! * [`database`] and [`ledger`] are the two connections. [`monitor`] serves metrics and the health check.
+//! * [`changeover`] takes the accounts over and hands them back, and [`inspect`] has the commands that change nothing.
+//!   [`arguments`] lists all commands.
+//! * [`database`] and [`ledger`] are the two connections. [`monitor`] serves the metrics and the health checks.
 
 pub mod arguments;
 pub mod changeover;

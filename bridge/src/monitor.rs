@@ -1,4 +1,4 @@
-//! Metrics and the health check. They name no person, and show no money.
+//! Metrics and the health checks. They name no person, and show no money.
 
 use crate::error::BridgeError;
 use crate::ledger::LedgerStatus;
@@ -15,14 +15,14 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::net::TcpListener;
 
-/// The longest time without an answer of the ledger in which it counts as reached.
+/// The age of the ledger's last status up to which the ledger counts as reachable.
 const MAX_STATUS_AGE: Duration = Duration::from_secs(10);
-/// The interval at which the same trouble is logged again.
-const REPEAT: Duration = Duration::from_secs(60);
+const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// Counters by one label.
 pub type Counters = Family<[(&'static str, &'static str); 1], Counter>;
@@ -43,7 +43,14 @@ pub struct Progress {
     pub has_tried_all: bool,
 }
 
-/// The last news of the bridge's tasks.
+/// An index of the ledger, and the time at which the bridge has first seen it.
+#[derive(Clone, Copy, Debug)]
+pub struct SeenIndex {
+    pub index: i64,
+    pub seen_at: Instant,
+}
+
+/// The state that the bridge's tasks share.
 #[derive(Debug, Default)]
 pub struct BridgeState {
     pub ledger_status: Option<LedgerStatus>,
@@ -52,8 +59,8 @@ pub struct BridgeState {
     /// True unless the database has failed since its last good answer.
     pub database_up: bool,
     pub progress: Progress,
-    /// An index of the ledger that the cursor has not passed, and the time at which it was seen.
-    pub target: Option<(i64, Instant)>,
+    /// The next index that the cursor must pass. The time until it does is the lag.
+    pub target: Option<SeenIndex>,
     /// The time of the last event that was booked, while further ones wait.
     pub booked_until: Option<SystemTime>,
 }
@@ -65,17 +72,22 @@ impl BridgeState {
 
     /// The age of the oldest entry that is not booked, as far as it is known.
     fn lag(&self) -> Duration {
-        let unreached = self.target.filter(|(index, _)| *index >= self.progress.next_index);
-        let backlog_age = self
-            .ledger_status
-            .as_ref()
-            .zip(self.booked_until)
-            .and_then(|(ledger_status, at)| ledger_status.now().duration_since(at).ok());
-        unreached.map(|(_, seen)| seen.elapsed()).max(backlog_age).unwrap_or_default()
+        let mut lag = Duration::ZERO;
+        if let Some(target) = self.target
+            && target.index >= self.progress.next_index
+        {
+            lag = target.seen_at.elapsed();
+        }
+        if let Some(status) = &self.ledger_status
+            && let Some(booked_until) = self.booked_until
+        {
+            lag = lag.max(status.now().duration_since(booked_until).unwrap_or_default());
+        }
+        lag
     }
 }
 
-/// Everything that the bridge tells about itself.
+/// The bridge's state and its metrics.
 #[derive(Debug)]
 pub struct Monitor {
     pub state: Mutex<BridgeState>,
@@ -86,8 +98,8 @@ pub struct Monitor {
     pub transactions: Histogram,
     province: String,
     max_lag: Duration,
-    /// The last trouble of each source, and the time at which it was logged.
-    logged: Mutex<Vec<(&'static str, String, Instant)>>,
+    /// The sources of errors that have not recovered yet.
+    failing: Mutex<BTreeSet<&'static str>>,
 }
 
 fn counters(label: &'static str, values: &[&'static str]) -> Counters {
@@ -110,45 +122,50 @@ impl Monitor {
             transactions: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
             province: province.into(),
             max_lag,
-            logged: Mutex::default(),
+            failing: Mutex::default(),
         }
     }
 
-    /// Counts an error after which the bridge goes on. The same one is logged once a minute.
+    /// Logs and counts an error after which the bridge tries again.
     pub fn record_error(&self, source: &'static str, message: &str) {
         self.errors.get_or_create(&[("source", source)]).inc();
-        let mut logged = self.logged.lock();
-        if !logged
-            .iter()
-            .any(|(known, text, at)| *known == source && text == message && at.elapsed() < REPEAT)
-        {
-            logged.retain(|(known, ..)| *known != source);
-            logged.push((source, message.into(), Instant::now()));
-            tracing::warn!(source, "{message}; trying again");
-        }
+        self.failing.lock().insert(source);
+        tracing::warn!(source, "{message}; trying again");
     }
 
-    /// Logs the end of a source's trouble.
+    /// Logs that a source works again, if it has failed.
     pub fn record_recovery(&self, source: &'static str) {
-        let mut logged = self.logged.lock();
-        if let Some(place) = logged.iter().position(|(known, ..)| *known == source) {
-            logged.remove(place);
+        if self.failing.lock().remove(source) {
             tracing::info!(source, "it works again");
         }
     }
 
-    /// The reasons why applications are not answered now.
+    /// The reasons why the bridge is not ready to answer applications.
     fn problems(&self) -> Vec<String> {
         let state = self.state.lock();
-        let is_inside = state.ledger_status.as_ref().is_some_and(|ledger_status| !ledger_status.is_outside());
-        let all = [
-            (!state.database_up).then(|| "the database does not work".into()),
-            (!state.ledger_up()).then(|| "the ledger does not answer".into()),
-            (state.lag() > self.max_lag)
-                .then(|| format!("the bridge is {} s behind the ledger", state.lag().as_secs())),
-            is_inside.then(|| "the ledger keeps the accounts: run gongji-bridge hand-back".into()),
-        ];
-        all.into_iter().flatten().collect()
+        let mut problems = Vec::new();
+        if !state.database_up {
+            problems.push("the database does not work".into());
+        }
+        if !state.ledger_up() {
+            problems.push("the ledger does not answer".into());
+        }
+        if state.lag() > self.max_lag {
+            problems.push(format!("the bridge is {} s behind the ledger", state.lag().as_secs()));
+        }
+        if state.ledger_status.as_ref().is_some_and(|status| !status.is_outside()) {
+            problems.push("the ledger keeps the accounts: run gongji-bridge hand-back".into());
+        }
+        problems
+    }
+
+    /// The response to `/readyz`.
+    fn readiness(&self) -> (StatusCode, String) {
+        let problems = self.problems();
+        if problems.is_empty() {
+            return (StatusCode::OK, "ok\n".to_owned());
+        }
+        (StatusCode::SERVICE_UNAVAILABLE, problems.join("\n") + "\n")
     }
 
     /// The text of `/metrics`.
@@ -156,6 +173,7 @@ impl Monitor {
         let mut registry = Registry::with_prefix("gongji_bridge");
         let labels = [("version", env!("CARGO_PKG_VERSION").to_owned()), ("province", self.province.clone())];
         registry.register("build", "The program and its province", Info::new(labels));
+
         let is_healthy = self.problems().is_empty();
         let state = self.state.lock();
         let progress = &state.progress;
@@ -173,6 +191,7 @@ impl Monitor {
             registry.register(name, help, ConstGauge::new(value));
         }
         drop(state);
+
         registry.register("events", "Events that this process has booked", self.events.clone());
         registry.register("calls", "Calls that the book has done", self.calls.clone());
         registry.register("applications", "Applications that have ended", self.applications.clone());
@@ -184,24 +203,17 @@ impl Monitor {
         text
     }
 
-    /// Serves `/metrics` and `/healthz` for ever.
+    /// Serves the port for monitoring for ever. `/healthz` is the older name of `/readyz`.
     pub async fn serve(self: Arc<Monitor>, listener: TcpListener) {
         let monitor = self.clone();
-        let metrics = move || {
-            let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-            std::future::ready(([(CONTENT_TYPE, kind)], monitor.metrics()))
-        };
-        let health = move || {
-            std::future::ready(match self.problems().join("\n") {
-                problems if problems.is_empty() => (StatusCode::OK, "ok\n".to_owned()),
-                problems => (StatusCode::SERVICE_UNAVAILABLE, problems + "\n"),
-            })
-        };
+        let metrics = get(move || std::future::ready(([(CONTENT_TYPE, OPEN_METRICS)], monitor.metrics())));
+        let readiness = get(move || std::future::ready(self.readiness()));
+        let routes = Router::new()
+            .route("/metrics", metrics)
+            .route("/livez", get(async || "ok\n"))
+            .route("/readyz", readiness.clone())
+            .route("/healthz", readiness);
         // The server tries again after every error.
-        _ = axum::serve(
-            listener,
-            Router::new().route("/metrics", get(metrics)).route("/healthz", get(health)),
-        )
-        .await;
+        _ = axum::serve(listener, routes).await;
     }
 }

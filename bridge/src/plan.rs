@@ -4,6 +4,7 @@ use crate::error::{BridgeError, Exit, Result};
 use client::Yuan;
 use client::v1::event::Kind;
 use client::v1::{DeclineReason, FeedEvent, Posting, PostingKind};
+use language::{Message, message};
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
@@ -37,7 +38,7 @@ macro_rules! words {
             pub fn of(word: &str) -> Result<$name> {
                 match word {
                     $($word => Ok($name::$variant),)*
-                    _ => Err(unreadable("a value in the bridge's tables")),
+                    _ => Err(unreadable(message!("a value in the bridge's tables"))),
                 }
             }
         }
@@ -89,15 +90,21 @@ words! {
     }
 }
 
-/// The error of something that only a later version writes.
-pub fn unreadable(what: &str) -> BridgeError {
-    BridgeError::new(Exit::WrongState, format!("this version cannot read {what}"))
-        .next("upgrade gongji-bridge")
+/// The error for something that only a later version writes.
+pub fn unreadable(what: Message) -> BridgeError {
+    BridgeError::new(Exit::WrongState, message!("this version cannot read {what}", what))
+        .next(message!("upgrade gongji-bridge"))
+}
+
+/// The error for accounts that are outside again, although they were never handed back.
+pub fn missed_hand_back() -> BridgeError {
+    BridgeError::new(Exit::WrongState, message!("the accounts were inside for a while, without a hand-back"))
+        .next(message!("see \"Recover\" in docs/bridge.md, then gongji-bridge take-over --again"))
 }
 
 /// Reads an amount of the API.
 pub fn fen(yuan: &str) -> Result<i64> {
-    yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unreadable("an amount"))
+    yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unreadable(message!("an amount")))
 }
 
 /// A call that the book must do, because the ledger has done its part already.
@@ -181,8 +188,8 @@ impl Account {
         self.listed_index = index;
     }
 
-    /// Lessens a freeze that the book has refused by the money that the ledger has returned since. So a quota that the
-    /// book cannot cover is put right by ending it. No call in between may lose its cover.
+    /// Nets a freeze that the book has refused against the unfreezes that wait after it. This way, ending a quota that the
+    /// book cannot cover resolves the refusal. The freeze keeps enough to cover every call in between.
     pub fn offset(&mut self) {
         let Some((first, rest)) = self.calls.split_first_mut() else { return };
         if first.action != Action::Freeze || first.refusal.is_none() {
@@ -193,10 +200,10 @@ impl Account {
         for call in rest {
             if call.action == Action::Unfreeze {
                 let netted = call.amount.min(reducible).max(0);
-                first.amount = first.amount - netted;
-                call.amount = call.amount - netted;
-                frozen = frozen - netted;
-                reducible = reducible - netted;
+                first.amount -= netted;
+                call.amount -= netted;
+                frozen -= netted;
+                reducible -= netted;
             }
             frozen += if matches!(call.action, Action::Freeze | Action::GiveBack) {
                 call.amount
@@ -362,7 +369,7 @@ impl Plan {
             // The province has frozen this itself.
             PostingKind::Funded => &[Action::Unfreeze],
             PostingKind::Debited | PostingKind::Freed => &[],
-            PostingKind::Unspecified => return Err(unreadable("a kind of posting")),
+            PostingKind::Unspecified => return Err(unreadable(message!("a kind of posting"))),
         };
         for action in actions {
             self.account(&posting.person).call(*action, fen(&posting.amount)?, reference);
@@ -395,14 +402,9 @@ impl Plan {
             return Ok(());
         }
         if *phase == Phase::Inside {
-            let problem = BridgeError::new(
-                Exit::WrongState,
-                "the accounts were inside for a while, without a hand-back",
-            );
-            return Err(
-                problem.next("see \"Recover\" in docs/bridge.md, then gongji-bridge take-over --again")
-            );
+            return Err(missed_hand_back());
         }
+
         let account = self.account(&posting.person);
         match posting.kind() {
             PostingKind::Funded => account.amount += amount,
@@ -423,7 +425,7 @@ impl Plan {
                     account.emptied(reference);
                 }
             }
-            PostingKind::Unspecified => return Err(unreadable("a kind of posting")),
+            PostingKind::Unspecified => return Err(unreadable(message!("a kind of posting"))),
         }
         Ok(())
     }

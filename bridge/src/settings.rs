@@ -1,14 +1,27 @@
 //! The settings of the bridge: a TOML file.
 
 use crate::error::{BridgeError, Exit, Result};
+use language::{Message, message, tr};
+use program::CliError;
+use program::log::{LevelFilter, LogSettings, Targets, parse_filter};
+use program::settings::{SettingsFile, given_twice, invalid_value, value};
 use serde::Deserialize;
-use std::fmt::Display;
 use std::fs;
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use tracing_subscriber::filter::LevelFilter;
+
+const CHECK_COMMAND: &str = "gongji-bridge check --config";
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
+const TIMEOUT_RANGE: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(3_600);
+const DEFAULT_MAX_LAG: Duration = Duration::from_secs(30);
+const MAX_LAG_RANGE: RangeInclusive<Duration> = Duration::from_secs(10)..=Duration::from_secs(86_400);
+/// The bits of a file's mode that give rights to all users.
+const OTHERS_MODE: u32 = 0o007;
+/// The crates whose events are logged. Libraries stay silent, because the drivers would log the parameters of statements.
+const LOGGED_CRATES: [&str; 3] = ["bridge", "gongji_bridge", "program"];
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -57,122 +70,112 @@ pub struct DatabaseSettings {
     /// True for a connection without TLS.
     #[serde(default)]
     pub plain: bool,
-    /// The time limit of a connection attempt and of a statement.
-    #[serde(default = "usual_timeout")]
-    pub timeout_seconds: u64,
-}
-
-fn usual_timeout() -> u64 {
-    10
+    /// The timeout of a connection attempt and of a statement.
+    #[serde(default, deserialize_with = "value::deserialize_duration")]
+    pub timeout: Option<Duration>,
+    /// The older spelling of `timeout`.
+    pub timeout_seconds: Option<u64>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct MonitorSettings {
-    /// The address of `/metrics` and `/healthz`. Port 0 takes a free port.
+    /// The address of `/metrics`, `/livez` and `/readyz`. Port 0 takes a free port.
     pub listen: SocketAddr,
-    /// The health check fails if the bridge is further behind the ledger.
-    pub lag_seconds: u64,
+    /// The bridge is not ready while its lag behind the ledger is longer.
+    #[serde(deserialize_with = "value::deserialize_duration")]
+    pub max_lag: Option<Duration>,
+    /// The older spelling of `max_lag`.
+    pub lag_seconds: Option<u64>,
 }
 
 impl Default for MonitorSettings {
     fn default() -> MonitorSettings {
-        MonitorSettings { listen: SocketAddr::from(([127, 0, 0, 1], 7705)), lag_seconds: 30 }
+        MonitorSettings { listen: SocketAddr::from(([127, 0, 0, 1], 7705)), max_lag: None, lag_seconds: None }
     }
 }
 
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct LogSettings {
-    pub level: String,
-    pub format: LogFormat,
-}
-
-impl Default for LogSettings {
-    fn default() -> LogSettings {
-        LogSettings { level: "info".into(), format: LogFormat::Text }
+impl MonitorSettings {
+    pub fn max_lag(&self) -> Duration {
+        self.max_lag.or(self.lag_seconds.map(Duration::from_secs)).unwrap_or(DEFAULT_MAX_LAG)
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum LogFormat {
-    Text,
-    Json,
+/// The error for a file that the settings name.
+pub fn invalid_setting(what: Message) -> BridgeError {
+    BridgeError::new(Exit::Usage, what).next(message!("docs/bridge.md explains each setting"))
 }
 
-/// The error of a setting.
-pub fn invalid_setting(problem: impl Display) -> BridgeError {
-    BridgeError::new(Exit::Usage, problem).next("docs/bridge.md explains each setting")
-}
-
-/// Reads a text file. Windows saves texts with a byte order mark, which is left out.
+/// Reads a file that the settings name. Windows saves texts with a byte order mark, which is left out.
 pub fn read_text(path: &Path) -> Result<String> {
     let text = fs::read_to_string(path)
-        .map_err(|why| invalid_setting(format!("cannot read {}: {why}", path.display())))?;
+        .map_err(|error| invalid_setting(message!("cannot read {}", path.display())).because(error))?;
     Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
 impl Settings {
-    /// Reads and checks a file. Paths in it count from its folder.
-    pub fn read(path: &Path) -> Result<Settings> {
-        let text = read_text(path)?;
-        // The library's own text would quote the line, which may be a password in the wrong place.
-        let mut settings: Settings = toml::from_str(&text).map_err(|problem| {
-            let before = problem.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            invalid_setting(format!(
-                "{} line {}: {}",
-                path.display(),
-                before.split('\n').count(),
-                problem.message()
-            ))
-        })?;
+    /// Reads and checks a file. Relative paths in it count from its folder.
+    pub fn read(path: &Path) -> std::result::Result<Settings, CliError> {
+        let mut settings: Settings = SettingsFile::read(path, CHECK_COMMAND)?.parse()?;
+        settings.check().map_err(|error| error.because(tr!("given by {}", path.display())))?;
+
         let folder = path.parent().unwrap_or(Path::new(""));
         let database = &mut settings.database;
         let files = [&mut settings.ledger.certs, &mut database.password_file, &mut database.ca_file];
         for file in files.into_iter().flatten() {
             *file = folder.join(&*file);
         }
-        match settings.problem() {
-            Some(problem) => Err(invalid_setting(format!("{}: {problem}", path.display()))),
-            None => Ok(settings),
-        }
+        Ok(settings)
     }
 
-    fn problem(&self) -> Option<&'static str> {
-        let ledger = &self.ledger;
-        let database = &self.database;
-        let is_secured = ledger.nodes.iter().any(|node| !node.starts_with("http://"));
-        let problems = [
-            (!(11..=99).contains(&self.province), "province must have two digits, such as 32"),
-            (ledger.nodes.is_empty(), "ledger.nodes needs at least one address"),
-            (
-                is_secured && ledger.certs.is_none(),
-                "ledger.certs must name the folder of the province's certificate",
-            ),
-            (
-                database.host.is_empty() || database.host.starts_with('/'),
-                "database.host must be a name or an address",
-            ),
-            (
-                !database.plain && database.ca_file.is_none(),
-                "database.ca_file must name the authority of the database's certificate, unless database.plain is true",
-            ),
-            (
-                database.plain && database.ca_file.is_some(),
-                "database.plain and database.ca_file exclude each other",
-            ),
-            (
-                !(1..=3_600).contains(&database.timeout_seconds),
-                "database.timeout_seconds must be from 1 to 3600",
-            ),
-            (
-                !(10..=86_400).contains(&self.monitor.lag_seconds),
-                "monitor.lag_seconds must be from 10 to 86400",
-            ),
-            (self.log.level.parse::<LevelFilter>().is_err(), "log.level must be error, warn, info or debug"),
-        ];
-        problems.into_iter().find_map(|(is_wrong, problem)| is_wrong.then_some(problem))
+    fn check(&self) -> std::result::Result<(), CliError> {
+        let Settings { ledger, database, monitor, log, .. } = self;
+        if database.timeout.is_some() && database.timeout_seconds.is_some() {
+            return Err(given_twice("database.timeout", "database.timeout_seconds"));
+        }
+        if monitor.max_lag.is_some() && monitor.lag_seconds.is_some() {
+            return Err(given_twice("monitor.max_lag", "monitor.lag_seconds"));
+        }
+
+        let needs_certificate = ledger.nodes.iter().any(|node| !node.starts_with("http://"));
+        let error = if !(11..=99).contains(&self.province) {
+            CliError::usage(tr!("province must have two digits, such as 32"))
+        } else if ledger.nodes.is_empty() {
+            CliError::usage(tr!("ledger.nodes needs at least one address"))
+        } else if needs_certificate && ledger.certs.is_none() {
+            CliError::usage(tr!("ledger.certs must name the folder of the province's certificate"))
+        } else if database.host.is_empty() || database.host.starts_with('/') {
+            CliError::usage(tr!("database.host must be a name or an address"))
+        } else if !database.plain && database.ca_file.is_none() {
+            CliError::usage(tr!(
+                "database.ca_file must name the authority of the database's certificate, unless database.plain is true"
+            ))
+        } else if database.plain && database.ca_file.is_some() {
+            CliError::usage(tr!("database.plain and database.ca_file exclude each other"))
+        } else if !TIMEOUT_RANGE.contains(&database.timeout()) {
+            CliError::usage(tr!("database.timeout must be from 1 to 3600 seconds"))
+        } else if !MAX_LAG_RANGE.contains(&monitor.max_lag()) {
+            CliError::usage(tr!("monitor.max_lag must be from 10 to 86400 seconds"))
+        } else if let Err(what) = parse_filter(&log.level) {
+            invalid_value("log.level", &log.level, what)
+        } else {
+            return Ok(());
+        };
+        Err(error.next(tr!("docs/bridge.md explains each setting")))
+    }
+
+    /// The filter of `log.level`, which [`Settings::read`] has checked, for the bridge's own crates. Errors always pass it.
+    pub fn log_filter(&self) -> Targets {
+        let wanted = parse_filter(&self.log.level).unwrap_or_default();
+        let default_level = wanted.default_level().unwrap_or(LevelFilter::ERROR);
+        let mut filter = Targets::new()
+            .with_targets(LOGGED_CRATES.map(|name| (name, default_level.max(LevelFilter::ERROR))));
+        for (module, level) in wanted {
+            if LOGGED_CRATES.iter().any(|name| module.starts_with(name)) {
+                filter = filter.with_target(module, level.max(LevelFilter::ERROR));
+            }
+        }
+        filter
     }
 }
 
@@ -185,19 +188,19 @@ impl DatabaseSettings {
     }
 
     pub fn timeout(&self) -> Duration {
-        Duration::from_secs(self.timeout_seconds)
+        self.timeout.or(self.timeout_seconds.map(Duration::from_secs)).unwrap_or(DEFAULT_TIMEOUT)
     }
 
     /// Reads the password. Each connection does, so a new password needs no restart.
     pub fn password(&self) -> Result<Option<String>> {
         let Some(path) = &self.password_file else { return Ok(None) };
         let text = read_text(path)?;
-        if fs::metadata(path).is_ok_and(|file| file.permissions().mode() & 0o007 != 0) {
-            let problem = BridgeError::new(Exit::Usage, format!("everybody may read {}", path.display()));
-            return Err(problem.next(format!("chmod o= {}", path.display())));
+        if fs::metadata(path).is_ok_and(|file| file.permissions().mode() & OTHERS_MODE != 0) {
+            let error = BridgeError::new(Exit::Usage, message!("everybody may read {}", path.display()));
+            return Err(error.next(format!("chmod o= {}", path.display())));
         }
         match text.trim_end_matches(['\r', '\n']) {
-            "" => Err(invalid_setting(format!("{} is empty", path.display()))),
+            "" => Err(invalid_setting(message!("{} is empty", path.display()))),
             password => Ok(Some(password.to_owned())),
         }
     }

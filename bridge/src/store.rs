@@ -1,7 +1,7 @@
 //! The bridge's tables, and the calls of the province's procedures.
 //!
-//! Every transaction that writes begins with [`Cursor::lock`] and ends with [`Cursor::commit`]. So all bridges take
-//! turns, and each sees what the one before has done.
+//! Every transaction that writes begins with [`Cursor::lock`] and ends with [`Cursor::commit`]. The lock serializes the
+//! transactions of all bridges, so each sees what the previous one has done.
 
 use crate::database::Column::{Json, Number, Time, Word};
 use crate::database::{Connection, Parameter, Table, no_tables};
@@ -11,6 +11,7 @@ use crate::plan::{
 };
 use crate::settings::Dialect;
 use client::v1::{DeclineReason, FeedEvent};
+use language::message;
 use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,7 @@ use std::sync::LazyLock;
 
 /// The version of the tables.
 const VERSION: i64 = 1;
-/// The calls of one round trip, unless one person has more.
+/// The limit of calls in one round trip, unless one person has more.
 const MAX_BATCH_CALLS: usize = 1_000;
 
 const EVENTS: Table = Table {
@@ -114,11 +115,11 @@ pub async fn create(database: &mut Connection, province: &str, example_book: boo
             }
         };
         if database.row(sql, &[]).await?.number(0)? > 0 {
-            let problem = BridgeError::new(
+            let error = BridgeError::new(
                 Exit::WrongState,
-                "the database has procedures of its own, which the example would replace",
+                message!("the database has procedures of its own, which the example would replace"),
             );
-            return Err(problem.next("try the example in another database"));
+            return Err(error.next(message!("try the example in another database")));
         }
         database.script(book).await?;
     }
@@ -145,7 +146,7 @@ impl Cursor {
         Cursor::select(database, province, Cursor::SELECT).await
     }
 
-    /// Begins a transaction, and waits for its turn.
+    /// Begins a transaction, and waits for the lock on the row.
     pub async fn lock(database: &mut Connection, province: &str) -> Result<Cursor> {
         database.begin().await?;
         let cursor = Cursor::select(database, province, &format!("{} FOR UPDATE", Cursor::SELECT)).await?;
@@ -160,12 +161,12 @@ impl Cursor {
     async fn select(database: &mut Connection, province: &str, sql: &str) -> Result<Cursor> {
         let row = database.query(sql, &[]).await?.pop().ok_or_else(no_tables)?;
         if row.number(0)? != VERSION {
-            return Err(unreadable("the version of the bridge's tables"));
+            return Err(unreadable(message!("the version of the bridge's tables")));
         }
         if row.text(1) != province {
-            let problem = format!("the tables belong to province {}, not to {province}", row.text(1));
-            return Err(BridgeError::new(Exit::WrongState, problem)
-                .next("correct `province` or [database] in the settings"));
+            let what = message!("the tables belong to province {}, not to {province}", row.text(1), province);
+            return Err(BridgeError::new(Exit::WrongState, what)
+                .next(message!("correct `province` or [database] in the settings")));
         }
         let phase = Phase::of(&row.text(3))?;
         Ok(Cursor { cluster: row.text(2), phase, taken_index: row.number(4)?, next_index: row.number(5)? })
@@ -185,19 +186,22 @@ impl Cursor {
 
     /// Fails unless the bridge may follow the feed of this cluster.
     pub fn check_usable(&self, cluster: &str) -> Result<()> {
-        let (problem, next) = match self.phase {
-            Phase::PartlyBooked => return Err(partly_booked()),
-            Phase::New => ("the accounts were not taken over yet", "gongji-bridge take-over"),
-            Phase::HandedBack => {
-                ("the accounts were handed back to the ledger", "systemctl disable --now gongji-bridge")
+        let wrong_state = |what| BridgeError::new(Exit::WrongState, what);
+        Err(match self.phase {
+            Phase::PartlyBooked => partly_booked(),
+            Phase::New => {
+                wrong_state(message!("the accounts were not taken over yet")).next("gongji-bridge take-over")
             }
-            _ if self.cluster != cluster => (
-                "the nodes belong to another cluster than the tables do",
-                "correct ledger.nodes; if the ledger was restored, see \"Recover\" in docs/bridge.md",
-            ),
+            Phase::HandedBack => wrong_state(message!("the accounts were handed back to the ledger"))
+                .next("systemctl disable --now gongji-bridge"),
+            _ if self.cluster != cluster => wrong_state(message!(
+                "the nodes belong to another cluster than the tables do"
+            ))
+            .next(message!(
+                "correct ledger.nodes; if the ledger was restored, see \"Recover\" in docs/bridge.md"
+            )),
             _ => return Ok(()),
-        };
-        Err(BridgeError::new(Exit::WrongState, problem).next(next))
+        })
     }
 
     /// The index at which `gongji_accounts` is true.
@@ -210,11 +214,11 @@ impl Cursor {
 pub fn partly_booked() -> BridgeError {
     BridgeError::new(
         Exit::Usage,
-        "a procedure has ended the transaction with a commit, so a part of its calls is booked",
+        message!("a procedure has ended the transaction with a commit, so a part of its calls is booked"),
     )
-    .next(
-        "remove COMMIT and DDL from the procedures, then see \"A procedure has committed\" in docs/bridge.md",
-    )
+    .next(message!(
+        "remove COMMIT and DDL from the procedures, then see \"A procedure has committed\" in docs/bridge.md"
+    ))
 }
 
 /// A reason as procedures and tables write it: `BELOW_FLOOR`.
@@ -227,21 +231,31 @@ pub fn reason_of(word: &str) -> Option<DeclineReason> {
         .filter(|reason| *reason != DeclineReason::Unspecified)
 }
 
-/// An event as JSON, with the names of the HTTP API, and its kind.
-fn body(event: &FeedEvent) -> Result<(String, String)> {
+/// An event as `gongji_events` stores it.
+struct EncodedEvent {
+    kind: String,
+    /// The event as JSON, with the names of the HTTP API.
+    body: String,
+}
+
+fn encode(event: &FeedEvent) -> Result<EncodedEvent> {
     static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
         let pool = DescriptorPool::decode(proto::DESCRIPTORS).expect("the descriptors are our own");
         pool.get_message_by_name("gongji.v1.FeedEvent").expect("the API has a feed")
     });
     let mut message = DynamicMessage::new(EVENT.clone());
-    message.transcode_from(event).map_err(|_| unreadable("an event"))?;
-    let inner = message.get_field_by_name("event");
-    let kind =
-        inner.as_ref().and_then(|inner| Some(inner.as_message()?.fields().next()?.0.name().to_owned()));
+    message.transcode_from(event).map_err(|_| unreadable(message!("an event")))?;
+    let mut kind = String::new();
+    if let Some(inner) = message.get_field_by_name("event")
+        && let Some((field, _)) = inner.as_message().and_then(|inner| inner.fields().next())
+    {
+        field.name().clone_into(&mut kind);
+    }
+
     let mut json = serde_json::Serializer::new(Vec::new());
     let options = SerializeOptions::new().use_proto_field_name(true);
-    message.serialize_with_options(&mut json, &options).map_err(|_| unreadable("an event"))?;
-    Ok((kind.unwrap_or_default(), String::from_utf8(json.into_inner()).expect("JSON is UTF-8")))
+    message.serialize_with_options(&mut json, &options).map_err(|_| unreadable(message!("an event")))?;
+    Ok(EncodedEvent { kind, body: String::from_utf8(json.into_inner()).expect("JSON is UTF-8") })
 }
 
 /// Adds events with their postings.
@@ -250,9 +264,9 @@ pub async fn record(database: &mut Connection, events: &[FeedEvent]) -> Result<(
     let mut postings = Vec::new();
     for event in events {
         let id: Vec<i64> = event.id.split('-').map_while(|part| part.parse().ok()).collect();
-        let [index, place, number] = id[..] else { return Err(unreadable("the id of an event")) };
+        let [index, place, number] = id[..] else { return Err(unreadable(message!("the id of an event"))) };
         let at = event.at.map_or(0, |at| at.seconds * 1_000 + i64::from(at.nanos) / 1_000_000);
-        let (kind, body) = body(event)?;
+        let EncodedEvent { kind, body } = encode(event)?;
         rows.push(json!([index, place, number, at, kind, event.institution, body]));
         for (line, posting) in event.postings.iter().enumerate() {
             let kind = posting.kind().as_str_name().trim_start_matches("POSTING_KIND_");
@@ -305,9 +319,12 @@ pub async fn call(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
         "WAITS" => Ok(Answer::Waits),
         word => reason_of(word).map(Answer::Refused).ok_or_else(|| {
             let [action, reference] = [1, 3].map(|place| call[place].as_str().unwrap_or_default());
-            let problem =
-                format!("gongji_{action} has answered {reference} with neither OK nor a known reason");
-            BridgeError::new(Exit::InputOutput, problem).next("docs/bridge.md lists the answers")
+            let what = message!(
+                "gongji_{action} has answered {reference} with neither OK nor a known reason",
+                action,
+                reference
+            );
+            BridgeError::new(Exit::InputOutput, what).next(message!("docs/bridge.md lists the answers"))
         }),
     });
     answers.collect()
@@ -318,19 +335,27 @@ pub async fn call(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
 fn as_deadlock(error: BridgeError) -> BridgeError {
     match error.exit {
         // The driver blames the procedures for nothing else.
-        Exit::Usage => {
-            BridgeError::new(Exit::InputOutput, format!("database: {}, or a deadlock has", error.what))
-        }
+        Exit::Usage => BridgeError::new(
+            Exit::InputOutput,
+            message!("database: {}, or a deadlock has", error.for_user().summary()),
+        ),
         _ => error,
     }
 }
 
-/// A plan, with its rows as they were read.
+/// An account that a transaction has changed.
+pub struct AccountChange<'a> {
+    pub person: &'a String,
+    pub previous: &'a Account,
+    pub current: &'a Account,
+}
+
+/// The work of one transaction: a plan, with its rows as they were read.
 #[derive(Debug, Default)]
 pub struct Batch {
     pub plan: Plan,
     before: BTreeMap<String, Account>,
-    /// The number of calls that were done, by procedure.
+    /// The procedure of each call that was done.
     pub done: Vec<Action>,
 }
 
@@ -378,8 +403,8 @@ impl Batch {
         Ok(Batch { before: plan.accounts.clone(), plan, done: Vec::new() })
     }
 
-    /// Makes the calls of all accounts, and the freezes of new applications. Persons take turns in the order of their
-    /// ids, which keeps deadlocks rare.
+    /// Makes the calls of all accounts, and the freezes of new applications. The calls go in the order of the
+    /// persons' ids, which keeps deadlocks rare.
     pub async fn call_book(&mut self, database: &mut Connection) -> Result<()> {
         let mut new_applications: BTreeMap<String, Vec<(&String, &mut Application)>> = BTreeMap::new();
         for (id, application) in
@@ -414,7 +439,8 @@ impl Batch {
                 return Ok(());
             }
             let mut answers = call(database, &rows).await.map_err(as_deadlock)?.into_iter();
-            let mut answer = || answers.next().ok_or_else(|| unreadable("the answer of gongji_call"));
+            let mut answer =
+                || answers.next().ok_or_else(|| unreadable(message!("the answer of gongji_call")));
             for (account, new) in part {
                 for item in std::mem::take(&mut account.calls) {
                     match answer()? {
@@ -424,12 +450,15 @@ impl Batch {
                     }
                 }
                 for (_, application) in new {
-                    (application.stage, application.reason) = match answer()? {
-                        Answer::Done => (Stage::Frozen, None),
-                        Answer::Refused(reason) => (Stage::Declining, Some(reason)),
-                        Answer::Waits => (Stage::Declining, Some(DeclineReason::AccountBlocked)),
+                    application.reason = match answer()? {
+                        Answer::Done => None,
+                        Answer::Refused(reason) => Some(reason),
+                        Answer::Waits => Some(DeclineReason::AccountBlocked),
                     };
-                    if application.stage == Stage::Frozen {
+                    if application.reason.is_some() {
+                        application.stage = Stage::Declining;
+                    } else {
+                        application.stage = Stage::Frozen;
                         account.pending += application.amount;
                         self.done.push(Action::Freeze);
                     }
@@ -438,15 +467,15 @@ impl Batch {
         }
     }
 
-    /// The accounts that have changed, each with its state before.
-    pub fn changed(&self) -> impl Iterator<Item = (&String, &Account, &Account)> {
+    /// The accounts that have changed.
+    pub fn changed(&self) -> impl Iterator<Item = AccountChange<'_>> {
         static EMPTY: LazyLock<Account> = LazyLock::new(Account::default);
-        let all = self
-            .plan
-            .accounts
-            .iter()
-            .map(|(person, current)| (person, current, self.before.get(person).unwrap_or(&EMPTY)));
-        all.filter(|(_, current, before)| current != before)
+        let all = self.plan.accounts.iter().map(|(person, current)| AccountChange {
+            person,
+            previous: self.before.get(person).unwrap_or(&EMPTY),
+            current,
+        });
+        all.filter(|change| change.current != change.previous)
     }
 
     /// Writes the applications, and the accounts that have changed.
@@ -463,10 +492,11 @@ impl Batch {
             ])
         });
         APPLICATIONS.upsert(database, applications.collect()).await?;
+
         let mut accounts = Vec::new();
         let mut waited = Vec::new();
         let mut waiting = Vec::new();
-        for (person, current, before) in self.changed() {
+        for AccountChange { person, previous, current } in self.changed() {
             let Account { amount, not_frozen, pending, debit_index, listed_index, calls } = current;
             accounts.push(json!([
                 person,
@@ -477,7 +507,7 @@ impl Batch {
                 listed_index,
                 calls.len()
             ]));
-            if !before.calls.is_empty() {
+            if !previous.calls.is_empty() {
                 waited.push(person.as_str());
             }
             waiting.extend(calls.iter().enumerate().map(|(place, item)| {

@@ -44,7 +44,7 @@ impl Story<'_> {
         let paid = nation.everybody.pay(rich, 7_000).await;
         nation.everybody.done(refund(rich, &paid, 2_000)).await;
 
-        // The first attempt is killed behind its list, while it waits for an account that somebody has locked.
+        // The first attempt is killed after it has listed the accounts, while it waits for an account that somebody has locked.
         let mut other = province.database.connect().await;
         other.script("START TRANSACTION").await.expect("a transaction");
         other.script("UPDATE book_accounts SET minimum = 1").await.expect("locks");
@@ -95,7 +95,7 @@ impl Story<'_> {
         );
         province.await_balance(&rich.donor, 95_000, 40_000).await;
 
-        until("a good health check", async || bridge.get("/healthz").await.contains("200 OK")).await;
+        until("a good health check", async || bridge.get("/readyz").await.contains("200 OK")).await;
         let metrics = bridge.get("/metrics").await;
         let page = include_str!("../../docs/bridge.md");
         let words = include_str!("../../docs/monitoring/bridge-alerts.yml").split([' ', '(', '[', '{', '\n']);

@@ -22,11 +22,12 @@ use tests::harness::{number_from_env, rng};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-/// The balance of each account at the beginning, and its quota, in fen.
-const OPENING: (u64, u64) = (30_000, 5_000);
+/// The balance and the quota of each account at the beginning.
+const OPENING_BALANCE_FEN: u64 = 30_000;
+const OPENING_QUOTA_FEN: u64 = 5_000;
 /// The largest amount of an application or a payment. Accounts often have less.
 const MAX_AMOUNT_FEN: u64 = 8_000;
-/// The time limit of the bridges' statements, in seconds. Applications lapse after the same time.
+/// The timeout of the bridges' statements. Applications lapse after the same time.
 const TIMEOUT_SECONDS: u32 = 2;
 
 #[derive(Default)]
@@ -169,7 +170,7 @@ async fn check_coverage(
                 continue;
             };
             let [covered, funded] = [0, 1].map(|column| row[0].number(column).expect("fen"));
-            let given = asked.max(OPENING.0.cast_signed() + funded);
+            let given = asked.max(OPENING_BALANCE_FEN.cast_signed() + funded);
             assert!(
                 given <= covered,
                 "the ledger has got {given} fen of {donor}, but the book covers only {covered}"
@@ -281,7 +282,7 @@ impl World {
             for row in province.database.connect().await.query(sql, &[]).await.expect("the book") {
                 let account = &ledger[&row.text(0)];
                 let spent = in_fen(&account.credited) - in_fen(&account.debited) - in_fen(&account.reserved);
-                let left = OPENING.0.cast_signed() + row.number(2).expect("fen") - spent;
+                let left = OPENING_BALANCE_FEN.cast_signed() + row.number(2).expect("fen") - spent;
                 assert!(
                     left >= in_fen(&account.reserved),
                     "more was spent or promised than there was: {row:?} {account:?}"
@@ -315,8 +316,9 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
         let (nation, provinces) = Province::start_both(3).await;
         let everybody = nation.everybody.clone();
         // A family applies five times a second. More than this would leave the bridges no time to catch up after a fault.
-        let families =
-            nation.families(seed, (wanted / 400).clamp(8, 64) as usize, OPENING.0, OPENING.1).await;
+        let families = nation
+            .families(seed, (wanted / 400).clamp(8, 64) as usize, OPENING_BALANCE_FEN, OPENING_QUOTA_FEN)
+            .await;
         let policy =
             Some(v1::Policy { hold_ms: 1_000, ..everybody.client.policy().await.expect("a policy").value });
         let setting = |from: SystemTime| {
@@ -329,7 +331,7 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
             let own = families.iter().filter(|family| family.donor_area.starts_with(province.code));
             let donors = own.map(|family| family.donor.clone()).collect::<Vec<_>>();
             let settings = &province.database.settings;
-            province.open(&donors, OPENING.0.cast_signed()).await;
+            province.open(&donors, OPENING_BALANCE_FEN.cast_signed()).await;
             everybody.set_account_keeping(province.code, true, TIMEOUT_SECONDS).await;
             province.succeeds("take-over").await;
             province.set("[database]", &format!("[database]\ntimeout_seconds = {TIMEOUT_SECONDS}"));

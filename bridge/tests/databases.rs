@@ -36,8 +36,14 @@ pub fn missing() -> Option<&'static str> {
     needed.into_iter().find(|name| program(name).is_none())
 }
 
-/// Returns the certificate of a new authority, and one that it has signed for a host, with its key.
-pub fn certificates(host: &str) -> (String, String, String) {
+/// A new authority, and the certificate and key of a server that it has signed, as PEM.
+pub struct Certificates {
+    pub authority: String,
+    certificate: String,
+    key: String,
+}
+
+pub fn certificates(host: &str) -> Certificates {
     let mut authority = CertificateParams::default();
     let key = KeyPair::generate().expect("a key");
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -46,7 +52,11 @@ pub fn certificates(host: &str) -> (String, String, String) {
     let server = CertificateParams::new([host.to_owned()]);
     let server_key = KeyPair::generate().expect("a key");
     let signed = server.expect("a name").signed_by(&server_key, &Issuer::new(authority, key));
-    (own, signed.expect("a certificate").pem(), server_key.serialize_pem())
+    Certificates {
+        authority: own,
+        certificate: signed.expect("a certificate").pem(),
+        key: server_key.serialize_pem(),
+    }
 }
 
 /// A database server. Dropping it ends the server and deletes its folder.
@@ -81,7 +91,7 @@ impl Database {
         let folder =
             tempfile::Builder::new().prefix("gongji-database-").tempdir().expect("a temporary folder");
         chown_to_nobody(folder.path());
-        let (authority, certificate, key) = certificates(&host);
+        let Certificates { authority, certificate, key } = certificates(&host);
         let grants = format!(
             "CREATE DATABASE IF NOT EXISTS book;\nCREATE USER IF NOT EXISTS bridge IDENTIFIED BY '{PASSWORD}';\n\
              GRANT ALL ON book.* TO bridge;\n"
@@ -109,7 +119,8 @@ impl Database {
             password_file: Some(folder.path().join("password")),
             ca_file: Some(folder.path().join("ca.crt")),
             plain: false,
-            timeout_seconds: 60,
+            timeout: Some(Duration::from_secs(60)),
+            timeout_seconds: None,
         };
         let mut database = Database { settings, flags: Vec::new(), server: None, folder };
         let mut install = match kind {

@@ -14,6 +14,7 @@ mod nation;
 mod plan;
 mod province;
 mod releases;
+mod service;
 mod slow;
 mod speed;
 

@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt;
 use tests::program;
 use tokio::net::{TcpListener, TcpStream};
 
-const EXAMPLE: &str = include_str!("../../node/package/etc/gongji/bridge.example.toml");
+pub const EXAMPLE: &str = include_str!("../../node/package/etc/gongji/bridge.example.toml");
 
 /// Shows that `check` fails for each mistake, and passes without them. It shares the databases of another test.
 pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
@@ -25,7 +25,7 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
     let [password, authority] = [&settings.password_file, &settings.ca_file]
         .map(|path| format!("{:?}", path.as_ref().expect("a file")));
     let other = format!("{file:?}");
-    fs::write(&file, certificates("127.0.0.1").0).expect("written");
+    fs::write(&file, certificates("127.0.0.1").authority).expect("written");
     with(&authority, &other, 10, "UnknownIssuer").await;
     fs::write(&file, "wrong")
         .and_then(|()| fs::set_permissions(&file, Permissions::from_mode(0o644)))
@@ -49,12 +49,12 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
 
     // The same server, under an address that its certificate does not have.
     let relay = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let server = (settings.host.clone(), settings.port());
+    let server = format!("{}:{}", settings.host, settings.port());
     let place = |host: &str, port: u16| format!("host = {host:?}\nport = {port}");
-    let direct = place(&server.0, server.1);
+    let direct = place(&settings.host, settings.port());
     let relayed = place("127.0.0.1", relay.local_addr().expect("an address").port());
     tokio::spawn(async move {
-        let mut near = relay.accept().await?.0;
+        let (mut near, _) = relay.accept().await?;
         let mut far = TcpStream::connect(server).await?;
         tokio::io::copy_bidirectional(&mut near, &mut far).await
     });
@@ -105,14 +105,19 @@ fn wrong_settings_are_named() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("bridge.toml");
     let cases = [
-        ("province = 32", "provinze = 32", "unknown field `provinze`"),
+        ("province = 32", "provinze = 32", "provinze: no such key\n  did you mean province?"),
         ("province = 32", "province = 3", "two digits"),
-        ("[database]", "[database]\npassword = 'made-up-password'", "unknown field `password`"),
-        ("kind = \"postgresql\"", "kind = \"oracle\"", "unknown variant `oracle`"),
+        ("[database]", "[database]\npassword = 'made-up-password'", "password: no such key"),
+        ("kind = \"postgresql\"", "kind = \"oracle\"", "must be one of postgresql"),
         ("\nca_file", "\n#ca_file", "unless database.plain is true"),
         ("#plain = false", "plain = true", "exclude each other"),
         ("\ncerts", "\n#certs", "ledger.certs"),
-        ("#timeout_seconds = 10", "timeout_seconds = 0", "from 1 to 3600"),
+        ("#timeout = \"10s\"", "timeout_seconds = 0", "from 1 to 3600"),
+        ("#timeout = \"10s\"", "timeout = '2h'", "from 1 to 3600"),
+        ("#timeout = \"10s\"", "timeout = 10", "write a duration"),
+        ("#timeout = \"10s\"", "timeout = '5s'\ntimeout_seconds = 5", "remove database.timeout_seconds"),
+        ("#max_lag = \"30s\"", "max_lag = '1s'", "from 10 to 86400"),
+        ("#max_lag = \"30s\"", "max_lag = '1m'\nlag_seconds = 60", "remove monitor.lag_seconds"),
         ("#level = \"info\"", "level = \"inof\"", "log.level"),
     ];
     for (old, new, words) in cases {
@@ -133,7 +138,11 @@ fn the_example_and_the_page_have_every_setting() {
     let settings = format!("{:#?}", Settings::read(example.path()).expect("the example is right"));
     for (name, _) in settings.lines().filter_map(|line| line.trim().split_once(": ")) {
         let is_section = EXAMPLE.contains(&format!("[{name}]"));
-        assert!(is_section || EXAMPLE.contains(&format!("{name} = ")), "the example lacks {name}");
+        let is_older_spelling = name.ends_with("_seconds");
+        assert!(
+            is_section || is_older_spelling || EXAMPLE.contains(&format!("{name} = ")),
+            "the example lacks {name}"
+        );
         assert!(
             is_section || include_str!("../../docs/bridge.md").contains(&format!("{name}`")),
             "the page lacks {name}"
@@ -143,7 +152,7 @@ fn the_example_and_the_page_have_every_setting() {
 
 #[test]
 fn errors_name_no_person() {
-    let message = |text: &str| BridgeError::new(Exit::InputOutput, text).what;
+    let message = |text: &str| BridgeError::new(Exit::InputOutput, text).for_log().what;
     assert_eq!(message("entry '6f9619ff-8b86-4011-b42d-00c04fc964ff' for 12-0"), "entry '***' for 12-0");
     assert_eq!(message("号码 320500199001011234。"), "号码 ***。");
 }

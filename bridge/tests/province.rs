@@ -34,6 +34,13 @@ pub struct Running {
 }
 
 impl Running {
+    /// Waits until a bridge that was started with `run` listens.
+    pub async fn when_ready(mut server: Server) -> Running {
+        let line =
+            server.ready(WAIT_TIMEOUT).await.unwrap_or_else(|exit| panic!("the bridge has ended: {exit}"));
+        Running { server, monitor: line.trim_start_matches("ready monitor=").into() }
+    }
+
     /// The whole answer for a path of the port for monitoring.
     pub async fn get(&self, path: &str) -> String {
         let mut stream = tokio::net::TcpStream::connect(&self.monitor).await.expect("the bridge listens");
@@ -166,10 +173,7 @@ impl Province {
 
     /// Starts the service.
     pub async fn run(&self) -> Running {
-        let mut server = self.spawn("run");
-        let line =
-            server.ready(WAIT_TIMEOUT).await.unwrap_or_else(|exit| panic!("the bridge has ended: {exit}"));
-        Running { server, monitor: line.trim_start_matches("ready monitor=").into() }
+        Running::when_ready(self.spawn("run")).await
     }
 
     /// Opens accounts in the book.

@@ -7,7 +7,7 @@ use crate::run;
 use bridge::settings::Dialect;
 
 #[test]
-fn a_backlog_that_exceeds_the_time_limit_is_booked_in_smaller_parts() {
+fn a_backlog_that_exceeds_the_timeout_is_booked_in_smaller_parts() {
     run(async |seed| {
         let (nation, database) = tokio::join!(Nation::start(1), Database::start(Dialect::Postgresql));
         let province = Province::new(&nation, "32", database);
@@ -24,7 +24,7 @@ fn a_backlog_that_exceeds_the_time_limit_is_booked_in_smaller_parts() {
         let slow = "CREATE FUNCTION slowly() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.2); RETURN NEW; END $$; \
              CREATE TRIGGER slowly BEFORE INSERT ON book_entries FOR EACH ROW EXECUTE FUNCTION slowly()";
         province.database.connect().await.script(slow).await.expect("a trigger");
-        province.set("[database]\n", "[database]\ntimeout_seconds = 2\n");
+        province.set("[database]\n", "[database]\ntimeout = '2s'\n");
         for _ in 0..20 {
             everybody.pay(family, 10).await;
         }

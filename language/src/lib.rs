@@ -114,14 +114,14 @@ fn in_language<T>(language: Language, function: impl FnOnce() -> T) -> T {
 /// It is displayed in the language of the user.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Message {
-    english: String,
-    translated: String,
+    english: Box<str>,
+    translated: Box<str>,
 }
 
 impl Message {
     /// Formats a text twice: in English, and in the language of the user.
     pub fn new(format: impl Fn() -> String) -> Message {
-        Message { english: in_english(&format), translated: format() }
+        Message { english: in_english(&format).into(), translated: format().into() }
     }
 
     /// The text for the log.
@@ -133,7 +133,7 @@ impl Message {
 /// Takes a text that is the same in both languages, such as a command.
 impl<T: Into<String>> From<T> for Message {
     fn from(text: T) -> Message {
-        let english = text.into();
+        let english = text.into().into_boxed_str();
         Message { translated: english.clone(), english }
     }
 }

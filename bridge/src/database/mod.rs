@@ -1,4 +1,4 @@
-//! A connection to PostgreSQL or MySQL. Everything that it does has a time limit.
+//! A connection to PostgreSQL or MySQL. Everything that it does has a timeout.
 
 mod mysql;
 mod postgresql;
@@ -8,6 +8,7 @@ pub use table::{Column, Table};
 
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::{DatabaseSettings, Dialect, invalid_setting, read_text};
+use language::message;
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -32,7 +33,7 @@ impl Row {
 
     pub fn number(&self, column: usize) -> Result<i64> {
         let number = self.0.get(column).and_then(|text| text.parse().ok());
-        number.ok_or_else(|| database_error(format!("column {} of an answer is not a number", column + 1)))
+        number.ok_or_else(|| database_error(message!("column {} of an answer is not a number", column + 1)))
     }
 }
 
@@ -48,51 +49,62 @@ pub struct Connection {
 }
 
 /// The error of a database.
-fn database_error(problem: impl Display) -> BridgeError {
-    BridgeError::new(Exit::InputOutput, format!("database: {problem}"))
+fn database_error(cause: impl Display) -> BridgeError {
+    BridgeError::new(Exit::InputOutput, message!("database: {}", cause))
 }
 
 /// The error of a database without the bridge's tables.
 pub fn no_tables() -> BridgeError {
-    BridgeError::new(Exit::WrongState, "the database lacks a table or a view").next("gongji-bridge init")
+    BridgeError::new(Exit::WrongState, message!("the database lacks a table or a view"))
+        .next("gongji-bridge init")
 }
 
 async fn with_timeout<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
-    let timed_out = |_| Err(database_error(format!("no answer within {} s", limit.as_secs())));
+    let timed_out = |_| Err(database_error(message!("no answer within {} s", limit.as_secs_f64())));
     tokio::time::timeout(limit, work).await.unwrap_or_else(timed_out)
 }
 
+/// The authorities that may have signed the server's certificate, in the forms that the two drivers take.
+struct Authorities {
+    certificates: Vec<CertificateDer<'static>>,
+    store: RootCertStore,
+}
+
 /// Reads the authorities of the settings. Returns none for a plain connection.
-fn authorities(settings: &DatabaseSettings) -> Result<Option<(Vec<CertificateDer<'static>>, RootCertStore)>> {
+fn authorities(settings: &DatabaseSettings) -> Result<Option<Authorities>> {
     let Some(path) = &settings.ca_file else { return Ok(None) };
     let text = read_text(path)?;
     let certificates: Vec<_> =
         CertificateDer::pem_slice_iter(text.as_bytes()).map_while(|certificate| certificate.ok()).collect();
     let mut store = RootCertStore::empty();
-    match store.add_parsable_certificates(certificates.clone()) {
-        (1.., 0) => Ok(Some((certificates, store))),
-        _ => Err(invalid_setting(format!("{} is not a list of certificates in PEM", path.display()))),
+    let (accepted, rejected) = store.add_parsable_certificates(certificates.clone());
+    if accepted == 0 || rejected > 0 {
+        return Err(invalid_setting(message!("{} is not a list of certificates in PEM", path.display())));
     }
+    Ok(Some(Authorities { certificates, store }))
 }
 
 impl Connection {
     pub async fn open(settings: &DatabaseSettings) -> Result<Connection> {
         let password = settings.password()?;
         let timeout = settings.timeout();
-        let (certificates, store) = authorities(settings)?.unzip();
+        let authorities = authorities(settings)?;
         let open = async {
             Ok(match settings.kind {
-                Dialect::Postgresql => Driver::Postgresql(
-                    postgresql::PostgresqlDriver::open(settings, password, store).await?.into(),
-                ),
+                Dialect::Postgresql => {
+                    let store = authorities.map(|authorities| authorities.store);
+                    Driver::Postgresql(
+                        postgresql::PostgresqlDriver::open(settings, password, store).await?.into(),
+                    )
+                }
                 Dialect::Mysql => {
+                    let certificates = authorities.map(|authorities| authorities.certificates);
                     Driver::Mysql(mysql::MysqlDriver::open(settings, password, certificates).await?)
                 }
             })
         };
-        let driver = with_timeout(timeout, open).await.map_err(|problem| {
-            let place = format!("{}:{}", settings.host, settings.port());
-            BridgeError { what: format!("cannot connect to {place}: {}", problem.what), ..problem }
+        let driver = with_timeout(timeout, open).await.map_err(|error| {
+            error.context(message!("cannot connect to {host}:{port}", settings.host, settings.port()))
         })?;
         Ok(Connection { driver, timeout })
     }
@@ -139,7 +151,10 @@ impl Connection {
 
     /// Runs a statement that returns one row.
     pub async fn row(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Row> {
-        self.query(sql, parameters).await?.pop().ok_or_else(|| database_error("an answer has no row"))
+        self.query(sql, parameters)
+            .await?
+            .pop()
+            .ok_or_else(|| database_error(message!("an answer has no row")))
     }
 
     /// Runs a statement without parameters, or a whole file as the database's own client would.

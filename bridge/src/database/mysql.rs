@@ -3,6 +3,7 @@
 use super::{Parameter, Row, database_error, no_tables};
 use crate::error::{BridgeError, Exit, Result, with_causes};
 use crate::settings::DatabaseSettings;
+use language::message;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, OptsBuilder, Params, SslOpts, Value};
 use rustls::pki_types::CertificateDer;
@@ -13,13 +14,17 @@ const NO_SUCH_TABLE: u16 = 1146;
 /// rolled it back after a deadlock, and the procedure's handler has hidden the error.
 const TRANSACTION_ENDED: &str = "has ended the transaction";
 
+/// The time by which a session may be idle for longer than the timeout of a statement.
+const IDLE_MARGIN_SECONDS: i64 = 2;
+const STATEMENT_CACHE_CAPACITY: usize = 64;
+
 pub(super) struct MysqlDriver(Conn);
 
 fn driver_error(error: Error) -> BridgeError {
     match error {
         Error::Server(error) if error.message.contains(TRANSACTION_ENDED) => {
             BridgeError::new(Exit::Usage, error.message)
-                .next("remove COMMIT, ROLLBACK and DDL from the procedures")
+                .next(message!("remove COMMIT, ROLLBACK and DDL from the procedures"))
         }
         Error::Server(error) if error.code == NO_SUCH_TABLE && error.message.starts_with("Table") => {
             no_tables()
@@ -46,16 +51,19 @@ impl MysqlDriver {
             .user(Some(&settings.user))
             .pass(password)
             .ssl_opts(tls)
-            .stmt_cache_size(64)
+            .stmt_cache_size(STATEMENT_CACHE_CAPACITY)
             .prefer_socket(false);
         let mut driver = MysqlDriver(Conn::new(options).await.map_err(driver_error)?);
+
         driver.script("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED").await?;
         // The server may have other defaults, under which a statement outside a transaction is never committed.
         driver.script("SET SESSION autocommit = 1, completion_type = 'NO_CHAIN'").await?;
         // The server ends the transaction of a bridge that hangs. A bridge that runs is never idle for so long.
         let session = "SET SESSION innodb_lock_wait_timeout = ?, wait_timeout = ?";
-        let limit = settings.timeout_seconds.cast_signed();
-        driver.query(session, &[Parameter::Number(limit), Parameter::Number(limit + 2)]).await?;
+        let seconds = settings.timeout().as_secs_f64().ceil() as i64;
+        driver
+            .query(session, &[Parameter::Number(seconds), Parameter::Number(seconds + IDLE_MARGIN_SECONDS)])
+            .await?;
         Ok(driver)
     }
 

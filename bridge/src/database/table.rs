@@ -3,9 +3,10 @@
 use super::{Connection, Parameter, Row, database_error};
 use crate::error::Result;
 use crate::settings::Dialect;
+use language::message;
 use serde_json::Value;
 
-/// The bytes of rows at which a statement is sent. Servers take at least 16 MiB by default.
+/// The size of a batch of rows at which its statement is sent. Servers take at least 16 MiB by default.
 const MAX_STATEMENT_BYTES: usize = 1 << 20;
 /// The numbers of rows in MySQL's statements with `VALUES`. Each number needs a prepared statement for each table.
 const BATCH_SIZES: [usize; 3] = [128, 8, 1];
@@ -42,15 +43,22 @@ fn input_value(position: usize, column: Column) -> String {
     }
 }
 
-/// A table expression for the keys in the parameter, and an expression for each key.
-fn input_keys(dialect: Dialect) -> (&'static str, &'static str) {
+/// The SQL that reads a list of keys from the parameter.
+struct InputKeys {
+    /// A table expression with a row for each key.
+    source: &'static str,
+    /// The expression for the key in such a row.
+    value: &'static str,
+}
+
+fn input_keys(dialect: Dialect) -> InputKeys {
     match dialect {
-        Dialect::Postgresql => (INPUT_ROWS, "(given.item ->> 0)"),
-        Dialect::Mysql => (
-            "JSON_TABLE(?, '$[*]' COLUMNS (c0 VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin \
+        Dialect::Postgresql => InputKeys { source: INPUT_ROWS, value: "(given.item ->> 0)" },
+        Dialect::Mysql => InputKeys {
+            source: "JSON_TABLE(?, '$[*]' COLUMNS (c0 VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin \
              PATH '$[0]' ERROR ON ERROR)) AS given",
-            "given.c0",
-        ),
+            value: "given.c0",
+        },
     }
 }
 
@@ -73,7 +81,7 @@ async fn run(database: &mut Connection, sql: &str, rows: impl Iterator<Item = Va
 
 fn parameter(value: &Value) -> Result<Parameter<'_>> {
     let parameter = value.as_str().map(Parameter::Text).or(value.as_i64().map(Parameter::Number));
-    parameter.ok_or_else(|| database_error("a value is neither a text nor a number"))
+    parameter.ok_or_else(|| database_error(message!("a value is neither a text nor a number")))
 }
 
 fn keys(keys: &[&str]) -> std::vec::IntoIter<Value> {
@@ -81,11 +89,16 @@ fn keys(keys: &[&str]) -> std::vec::IntoIter<Value> {
 }
 
 impl Table {
+    fn key_column(&self) -> &str {
+        let (name, _) = self.columns[0];
+        name
+    }
+
     fn names(&self, prefix: &str) -> String {
         self.columns.iter().map(|(name, _)| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
     }
 
-    /// Inserts rows by a statement with this end. MariaDB takes `VALUES` faster than JSON.
+    /// Inserts rows by a statement that ends with the clause `end`. MariaDB takes `VALUES` faster than JSON.
     async fn write(&self, database: &mut Connection, rows: Vec<Value>, end: &str) -> Result<()> {
         let begin = format!("INSERT INTO {} ({})", self.name, self.names(""));
         if database.dialect() == Dialect::Postgresql {
@@ -124,7 +137,7 @@ impl Table {
             Dialect::Mysql => format!("{name} = VALUES({name})"),
         });
         let conflict = match dialect {
-            Dialect::Postgresql => format!("ON CONFLICT ({}) DO UPDATE SET", self.columns[0].0),
+            Dialect::Postgresql => format!("ON CONFLICT ({}) DO UPDATE SET", self.key_column()),
             Dialect::Mysql => "ON DUPLICATE KEY UPDATE".into(),
         };
         self.write(database, rows, &format!("{conflict} {}", changes.collect::<Vec<_>>().join(", "))).await
@@ -132,9 +145,9 @@ impl Table {
 
     /// Returns the rows that have one of these values in the first column, in any order.
     pub async fn get(&self, database: &mut Connection, wanted: &[&str]) -> Result<Vec<Row>> {
-        let (source, value) = input_keys(database.dialect());
+        let InputKeys { source, value } = input_keys(database.dialect());
         let table = self.name;
-        let key = self.columns[0].0;
+        let key = self.key_column();
         let names = self.names("kept.");
         // Both look up one key after the other, whatever the statistics say about a table that grows.
         let sql = match database.dialect() {
@@ -150,9 +163,9 @@ impl Table {
 
     /// Deletes the rows that have one of these values in the first column.
     pub async fn delete(&self, database: &mut Connection, unwanted: &[&str]) -> Result<()> {
-        let (source, value) = input_keys(database.dialect());
+        let InputKeys { source, value } = input_keys(database.dialect());
         let table = self.name;
-        let key = self.columns[0].0;
+        let key = self.key_column();
         let sql = match database.dialect() {
             Dialect::Postgresql => {
                 format!("DELETE FROM {table} WHERE {key} = ANY (ARRAY(SELECT {value} FROM {source}))")

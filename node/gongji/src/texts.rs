@@ -17,7 +17,7 @@ const RECORDS: &str = "Person Balances Relation Payment Grant Institution Policy
     Offer Application Booking Hold RefundRecord Case Period Fund Obligation ClearingLine ProvincePosition Result Decision ReconcileRow \
     FeedEvent Spendable";
 /// The parts of the catalogue whose texts stand in no source of the workspace, or not in one piece.
-const FOREIGN: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
+const FOREIGN_PARTS: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
 /// Programs whose names begin a command. A command stays as it is.
 const PROGRAMS: &str = "gongji systemctl sudo openssl chronyc getent mkdir fuser chmod ping dmesg iostat df ls ss cp cat head ulimit";
 
@@ -72,7 +72,7 @@ fn sources_without(folder: &str, names: &[&str]) -> Vec<String> {
 }
 
 /// Reads the string that a text begins with, as Rust does.
-fn string(text: &str) -> Option<String> {
+fn leading_string(text: &str) -> Option<String> {
     let mut letters = text.trim_start().strip_prefix('"')?.chars().peekable();
     let mut found = String::new();
     loop {
@@ -89,20 +89,20 @@ fn string(text: &str) -> Option<String> {
 }
 
 /// The values of a call, from the text that begins with its first argument.
-fn values(call: &str) -> Vec<&str> {
+fn call_values(call: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut start = 0;
     let mut depth = 0;
     let mut quoted = false;
-    for (at, letter) in call.char_indices() {
+    for (offset, letter) in call.char_indices() {
         match letter {
-            '"' if !call[..at].ends_with('\\') => quoted = !quoted,
+            '"' if !call[..offset].ends_with('\\') => quoted = !quoted,
             _ if quoted => {}
             '(' | '[' | '{' => depth += 1,
             ')' | ']' | '}' if depth > 0 => depth -= 1,
             ',' | ')' if depth == 0 => {
-                found.push(call[start..at].trim());
-                start = at + 1;
+                found.push(call[start..offset].trim());
+                start = offset + 1;
                 if letter == ')' {
                     break;
                 }
@@ -120,9 +120,9 @@ fn templates() -> BTreeSet<String> {
         let marks = text.match_indices("tr!(").chain(text.match_indices("message!("));
         let marks = marks.filter(|(offset, _)| !text[..*offset].ends_with(char::is_alphabetic));
         for call in marks.map(|(offset, mark)| &text[offset + mark.len()..]) {
-            let Some(template) = string(call) else { continue };
+            let Some(template) = leading_string(call) else { continue };
             let names: Vec<&str> = placeholders(&template).map(|placeholder| placeholder.name).collect();
-            let values = values(call);
+            let values = call_values(call);
             let is_in_place = |(name, value): (&&str, &&str)| name == value || !names.contains(value);
             let fit = names.len() == values.len() && names.iter().zip(&values).all(is_in_place);
             assert!(fit, "{template:?} needs one value for each pair of braces, in their order: {values:?}");
@@ -142,7 +142,9 @@ fn headings() -> BTreeSet<String> {
         for mark in ["show::table(&[", "heads = [", "AMOUNTS: [&str; 4] = ["] {
             for list in text.split(mark).skip(1).filter_map(|rest| rest.split(']').next()) {
                 found.extend(
-                    list.split(',').filter_map(string).filter(|head| head.chars().any(char::is_alphabetic)),
+                    list.split(',')
+                        .filter_map(leading_string)
+                        .filter(|head| head.chars().any(char::is_alphabetic)),
                 );
             }
         }
@@ -166,8 +168,14 @@ fn help(command: &Command, found: &mut BTreeSet<String>) {
     command.get_subcommands().for_each(|command| help(command, found));
 }
 
-/// The names of all fields of these messages, and the values of their enumerations.
-fn fields() -> (BTreeSet<String>, BTreeSet<String>) {
+/// The help of `gongji-bridge`, which is not linked into this program: the doc comments of its arguments.
+fn bridge_help() -> impl Iterator<Item = String> {
+    let source = include_str!("../../../bridge/src/arguments.rs");
+    source.lines().filter_map(|line| line.trim_start().strip_prefix("/// ")).map(str::to_owned)
+}
+
+/// The names of all fields of [`RECORDS`], and those values of their enumerations that are no reasons.
+fn fields() -> BTreeSet<String> {
     let message = |name: &str| POOL.get_message_by_name(&format!("gongji.v1.{name}")).expect("a message");
     let mut open: Vec<MessageDescriptor> = RECORDS.split(' ').map(message).collect();
     let mut seen = BTreeSet::new();
@@ -186,12 +194,13 @@ fn fields() -> (BTreeSet<String>, BTreeSet<String>) {
             }
         }
     }
-    values.retain(|value| !value.ends_with("_UNSPECIFIED"));
-    (names, values)
+    values.retain(|value| !value.ends_with("_UNSPECIFIED") && Reason::from_str_name(value).is_none());
+    names.extend(values);
+    names
 }
 
 /// A template with unnamed values, to compare texts of libraries.
-fn bare(text: &str) -> String {
+fn without_names(text: &str) -> String {
     literals(text).collect::<Vec<_>>().join("{}")
 }
 
@@ -199,11 +208,10 @@ fn bare(text: &str) -> String {
 fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     let mut wanted = templates();
     help(&cli::command(), &mut wanted);
+    wanted.extend(bridge_help());
     wanted.extend(KEYS.iter().map(|key| key.help.to_owned()));
     wanted.extend(headings());
-    let (names, values) = fields();
-    wanted.extend(names);
-    wanted.extend(values.into_iter().filter(|value| Reason::from_str_name(value).is_none()));
+    wanted.extend(fields());
     let missing: Vec<String> = wanted
         .iter()
         .filter(|text| !PARTS.values().any(|texts| texts.contains_key(*text)))
@@ -219,19 +227,21 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     let libraries: BTreeSet<String> = sources_of_crates(|_| true)
         .into_iter()
         .flat_map(|text| {
-            let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..]));
-            strings.flat_map(|text| text.split("; next: ").map(bare).collect::<Vec<_>>()).collect::<Vec<_>>()
+            let strings = text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..]));
+            strings
+                .flat_map(|text| text.split("; next: ").map(without_names).collect::<Vec<_>>())
+                .collect::<Vec<_>>()
         })
         .collect();
-    let ours = PARTS.iter().filter(|(part, _)| !FOREIGN.contains(&part.as_str()));
+    let ours = PARTS.iter().filter(|(part, _)| !FOREIGN_PARTS.contains(&part.as_str()));
     let mut unused: Vec<String> = ours.flat_map(|(_, texts)| texts.keys().cloned()).collect();
-    unused.retain(|english| !wanted.contains(english) && !libraries.contains(&bare(english)));
-    assert!(unused.is_empty(), "language/src/zh.toml has texts that nobody says:\n{}", unused.join("\n"));
+    unused.retain(|english| !wanted.contains(english) && !libraries.contains(&without_names(english)));
+    assert!(unused.is_empty(), "language/src/zh.toml has texts that nobody uses:\n{}", unused.join("\n"));
 }
 
 /// Fills the values of a template in, as the program might.
-fn filled(text: &str) -> String {
-    bare(text).replace("{}", "X7")
+fn with_sample_values(text: &str) -> String {
+    without_names(text).replace("{}", "X7")
 }
 
 /// True for a letter of a Chinese text.
@@ -256,18 +266,19 @@ fn no_english_stands_inside_a_chinese_sentence() {
     assert!(is_mixed("第 2 行 of the file") && !is_mixed("运行 gongji cert show"));
     let catalogue = PARTS.iter().filter(|(part, _)| *part != "api").flat_map(|(_, texts)| texts.values());
     let mut mixed: Vec<String> =
-        catalogue.map(|chinese| bare(chinese)).filter(|text| is_mixed(text)).collect();
+        catalogue.map(|chinese| without_names(chinese)).filter(|text| is_mixed(text)).collect();
     // A text of a library may fit a template that was written for another one.
     let is_text = |text: &String| !text.contains(['\n', ';']) && !text.contains(is_chinese);
     for text in ["client/src", "node/src", "node/platform/src", "node/state/src", "node/wire/src"]
         .into_iter()
         .flat_map(sources)
     {
-        let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..])).filter(is_text);
-        for text in strings.map(|text| filled(&text)) {
+        let strings =
+            text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..])).filter(is_text);
+        for text in strings.map(|text| with_sample_values(&text)) {
             let sources = [CONNECTION, FAULT, FIELD, NOTE, STATUS];
-            let said = sources.map(|source| language::in_chinese(|| source.translate(&text)));
-            mixed.extend(said.into_iter().filter(|text| is_mixed(text)));
+            let translations = sources.map(|source| language::in_chinese(|| source.translate(&text)));
+            mixed.extend(translations.into_iter().filter(|text| is_mixed(text)));
         }
     }
     assert!(mixed.is_empty(), "{}", mixed.join("\n"));
@@ -317,13 +328,15 @@ fn one_thing_has_one_word() {
 }
 
 #[test]
-fn every_error_can_be_said_in_chinese() {
+fn every_error_can_be_shown_in_chinese() {
     // These begin an argument that people read. The text may be made by `format!`.
     let marks = [
         "CliError::usage(",
         "Exit::Usage, ",
         "Exit::NotFound, ",
         "Exit::Refused, ",
+        "Exit::WrongState, ",
+        "database_error(",
         ".because(",
         ".next(",
         "eprintln!(",
@@ -331,40 +344,52 @@ fn every_error_can_be_said_in_chinese() {
     ];
     let mut english = BTreeSet::new();
     for text in translated_sources() {
-        let behind = marks.iter().flat_map(|mark| text.split(mark).skip(1));
-        let behind = behind.map(|rest| rest.trim_start().strip_prefix("format!(").unwrap_or(rest));
-        english.extend(behind.filter_map(string).map(|text| filled(&text)).filter(|text| is_english(text)));
+        let arguments = marks.iter().flat_map(|mark| text.split(mark).skip(1));
+        let arguments = arguments.map(|rest| rest.trim_start().strip_prefix("format!(").unwrap_or(rest));
+        english.extend(
+            arguments
+                .filter_map(leading_string)
+                .map(|text| with_sample_values(&text))
+                .filter(|text| is_english(text)),
+        );
     }
     assert!(english.is_empty(), "use tr! for these:\n{}", english.into_iter().collect::<Vec<_>>().join("\n"));
 }
 
 #[test]
-fn every_problem_of_a_field_can_be_said_in_chinese() {
+fn every_problem_of_a_field_can_be_shown_in_chinese() {
     // The problem of a field goes on where its name ends.
     let verbs = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
     let mut problems = BTreeSet::new();
     for text in sources("node/wire/src") {
-        let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..]));
+        let strings = text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..]));
         problems.extend(strings.filter(|text| verbs.iter().any(|verb| text.starts_with(verb))));
     }
     assert!(problems.len() > 30, "{problems:?}");
     problems.retain(|text| {
         language::in_chinese(|| {
-            language::chinese(text).is_none() && !FIELD.translate(&filled(text)).contains(is_chinese)
+            language::chinese(text).is_none()
+                && !FIELD.translate(&with_sample_values(text)).contains(is_chinese)
         })
     });
     assert!(problems.is_empty(), "language/src/zh.toml lacks these: {problems:#?}");
 }
 
 #[test]
-fn every_message_of_a_node_can_be_said_in_chinese() {
+fn every_message_of_a_node_can_be_shown_in_chinese() {
     let mut messages = BTreeSet::new();
-    // The program hears neither answers over HTTP nor those to other nodes.
+    // The program gets neither the responses over HTTP nor those to other nodes.
     for text in sources_without("node/src/service", &["tests", "rest", "peer"]) {
-        let given = text.split("status::status(").skip(1).filter_map(|call| values(call).first().copied());
-        let behind = given.chain(text.split("let text = ").skip(1));
-        let behind = behind.map(|rest| rest.trim_start_matches('&').trim_start_matches("format!("));
-        messages.extend(behind.filter_map(string).map(|text| filled(&text)).filter(|text| is_english(text)));
+        let given =
+            text.split("status::status(").skip(1).filter_map(|call| call_values(call).first().copied());
+        let arguments = given.chain(text.split("let text = ").skip(1));
+        let arguments = arguments.map(|rest| rest.trim_start_matches('&').trim_start_matches("format!("));
+        messages.extend(
+            arguments
+                .filter_map(leading_string)
+                .map(|text| with_sample_values(&text))
+                .filter(|text| is_english(text)),
+        );
     }
     assert!(messages.len() > 15, "{messages:?}");
     messages.retain(|text| language::in_chinese(|| STATUS.within(text)).is_none());
