@@ -6,7 +6,7 @@ use std::io::{Cursor, Read, Write};
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 
-/// The most bytes of an unpacked text. The rows of a month of the largest hospitals have fewer.
+/// The limit of an unpacked text. It is enough for a month's rows of the largest hospitals.
 const MAX_TEXT_BYTES: u64 = 64 << 20;
 
 /// A text with its name in the archive.
@@ -26,7 +26,7 @@ impl ArchivedText {
         ArchivedText { name: name.to_owned(), text, charset: Charset::Utf8 }
     }
 
-    /// Reads the text wherever it lies. Windows and macOS pack folders, and macOS adds notes of its own.
+    /// Reads the text from any folder of the archive. Windows and macOS pack whole folders, and macOS adds files of its own.
     pub fn unpack(archive: &[u8]) -> Result<ArchivedText, GatewayError> {
         let invalid = |problem: &str| GatewayError::refused(format!("明细文件不正确：{problem}"));
         let mut archive =
@@ -34,12 +34,13 @@ impl ArchivedText {
         let mut files = Vec::new();
         for index in 0..archive.len() {
             let file = archive.by_index_raw(index).map_err(|_| invalid("ZIP 已损坏，请重新生成并上传"))?;
-            // Names in GBK are shortened, which does not matter.
+            // A name in GBK loses characters here, which does not matter.
             let name = String::from_utf8_lossy(file.name_raw()).into_owned();
             if !file.is_dir() && !name.starts_with("__MACOSX/") {
                 files.push((index, name));
             }
         }
+
         let is_text = |(_, name): &&(usize, String)| name.to_ascii_lowercase().ends_with(".txt");
         let texts: Vec<_> = files.iter().filter(is_text).collect();
         let (index, name) = match (&texts[..], &files[..]) {
@@ -48,6 +49,7 @@ impl ArchivedText {
             ([], []) => return Err(invalid("ZIP 中没有文件")),
             _ => return Err(invalid("ZIP 中应只有一个 TXT 文件")),
         };
+
         let mut bytes = Vec::new();
         let file = archive.by_index(index).map_err(|_| invalid("ZIP 无法解压，不能有密码"))?;
         file.take(MAX_TEXT_BYTES + 1)

@@ -9,7 +9,7 @@ use client::v1::{Payment, ReconcileRow};
 use futures::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeMap;
 
-/// The payments that are looked up at the same time.
+/// The limit of payments that are looked up at the same time.
 pub const MAX_CONCURRENT_LOOKUPS: usize = 64;
 
 /// A payment or a refund.
@@ -56,15 +56,17 @@ pub async fn rows_by_payment(
 ) -> Result<BTreeMap<String, Vec<ReconcileRow>>, GatewayError> {
     let mut payments: BTreeMap<String, Vec<ReconcileRow>> = BTreeMap::new();
     for day in days {
-        // Payments without a reference did not come through a gateway, and neither did recoveries by an agency.
-        for row in
-            ledger.day(day).await?.into_iter().filter(|row| !row.reference.is_empty() && row.file.is_none())
-        {
+        for row in ledger.day(day).await? {
+            // Payments without a reference did not come through a gateway, and neither did recoveries by an agency.
+            if row.reference.is_empty() || row.file.is_some() {
+                continue;
+            }
             let rows = payments.entry(row.payment.clone()).or_default();
-            match row.is_refund || row.refund.is_empty() {
-                true => rows.push(row),
-                // A refund was reversed.
-                false => _ = rows.pop_if(|last| last.is_refund),
+            let reverses_refund = !row.is_refund && !row.refund.is_empty();
+            if reverses_refund {
+                rows.pop_if(|last| last.is_refund);
+            } else {
+                rows.push(row);
             }
         }
     }
@@ -78,7 +80,7 @@ pub async fn payments(ledger: &LedgerClient, ids: Vec<String>) -> Result<Vec<Pay
     Ok(found.into_iter().flatten().filter(|payment| !payment.reversed).collect())
 }
 
-/// Reads which rows `data` asks for: refunds, payments, or both if it is none.
+/// True if `data` asks only for refunds, false if only for payments, and none if for both.
 pub fn wants_refunds(data: &Fields) -> Option<bool> {
     data.text("refd_setl_flag").map(|flag| is_set(&flag))
 }
@@ -94,10 +96,8 @@ pub async fn rows(
     let refunds = wants_refunds(data);
     let mut rows = Vec::new();
     for (payment, found) in payments {
-        let refunded = match found.iter().any(|row| row.is_refund) {
-            true => ledger.payment(&payment).await?,
-            false => None,
-        };
+        let has_refund = found.iter().any(|row| row.is_refund);
+        let refunded = if has_refund { ledger.payment(&payment).await? } else { None };
         if refunded.as_ref().is_some_and(|payment| payment.reversed) {
             continue;
         }

@@ -4,6 +4,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use time::{Date, Month, OffsetDateTime, PrimitiveDateTime, Time, UtcOffset};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+/// The length of a time in digits, down to the seconds: "20261123101530".
+pub const TIME_DIGITS: usize = 14;
+/// The longest period that a hospital may reconcile at once.
+const MAX_PERIOD_DAYS: usize = 31;
 
 /// The time of this machine.
 pub fn now() -> SystemTime {
@@ -40,7 +44,7 @@ pub fn digits(time: SystemTime) -> String {
 /// Reads a time in 14 digits, or in 12 without the century.
 pub fn from_digits(text: &str) -> Option<SystemTime> {
     let text = if text.len() == 12 { format!("20{text}") } else { text.to_owned() };
-    if text.len() != 14 || !text.bytes().all(|byte| byte.is_ascii_digit()) {
+    if text.len() != TIME_DIGITS || !text.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
     let part = |from: usize, to: usize| text[from..to].parse::<u16>().ok();
@@ -56,12 +60,13 @@ pub fn from_digits(text: &str) -> Option<SystemTime> {
     u64::try_from(at.unix_timestamp()).ok().map(|seconds| UNIX_EPOCH + Duration::from_secs(seconds))
 }
 
-/// Reads the date of a time in this century, with or without signs between its digits.
+/// Reads the date of a time in this century, with or without separators between its digits.
 pub fn date_of(text: &str) -> Option<String> {
     let digits: String = text.chars().filter(char::is_ascii_digit).take(8).collect();
-    from_digits(&format!("{digits}000000"))
-        .filter(|_| digits.len() == 8 && digits.starts_with("20"))
-        .map(date)
+    if digits.len() != 8 || !digits.starts_with("20") {
+        return None;
+    }
+    from_digits(&format!("{digits}000000")).map(date)
 }
 
 /// The day before a date, and the day after another one.
@@ -73,16 +78,19 @@ fn midnight(text: &str) -> Option<SystemTime> {
     from_digits(&format!("{}000000", text.get(..10)?.replace('-', "")))
 }
 
-/// The days from one date to another, at most 31. Times behind the dates do not count.
+/// The days from one date to another, at most 31. A time of day after a date is ignored.
 pub fn days(from: &str, to: &str) -> Option<Vec<String>> {
     let mut at = midnight(from)?;
     let last = midnight(to)?;
     let mut days = Vec::new();
-    while at <= last && days.len() < 31 {
+    while at <= last && days.len() < MAX_PERIOD_DAYS {
         days.push(date(at));
         at += DAY;
     }
-    (at > last && !days.is_empty()).then_some(days)
+    if days.is_empty() || at <= last {
+        return None;
+    }
+    Some(days)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use client::{Error, NotDone, Outcome, Reason, Receipt, Refused};
 
-/// The most characters of `err_msg`.
+/// The limit of `err_msg`.
 const MAX_MESSAGE_CHARS: usize = 200;
 
 /// The reason why a transaction has no result.
@@ -31,7 +31,7 @@ impl GatewayError {
         }
     }
 
-    /// A field is missing or wrong.
+    /// The refusal of a message with a missing or wrong field.
     pub fn invalid_field(field: &str, problem: &str) -> GatewayError {
         GatewayError::refused(format!("报文不正确：{field} {problem}"))
     }
@@ -40,6 +40,11 @@ impl GatewayError {
     pub fn not_served() -> GatewayError {
         let text = "不是本网关服务的机构。测试环境请使用 H41010000001（医院）或 P41010000001（药店）";
         GatewayError::invalid_field("fixmedins_code", text)
+    }
+
+    /// True if the ledger or the platform has given no decision.
+    pub fn is_unreachable(&self) -> bool {
+        matches!(self, GatewayError::NotSent | GatewayError::Unknown)
     }
 
     /// True if the ledger has refused it for this reason.

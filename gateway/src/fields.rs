@@ -10,9 +10,19 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::value::{RawValue, to_raw_value};
 use std::fmt;
 
+/// The largest number of digits before the point. With two decimals, such an amount fits into `i64`.
+const MAX_WHOLE_DIGITS: usize = 14;
+
 /// A JSON object.
 #[derive(Clone, Default)]
-pub struct Fields(Vec<(String, Box<RawValue>)>);
+pub struct Fields(Vec<Field>);
+
+#[derive(Clone)]
+struct Field {
+    name: String,
+    /// The value as it was written.
+    value: Box<RawValue>,
+}
 
 impl Fields {
     /// Reads an object. Returns none for anything else.
@@ -20,15 +30,15 @@ impl Fields {
         serde_json::from_str(text).ok()
     }
 
-    /// The place of a field. If it occurs twice, the last one counts. Programs in Go and C# write names with capitals.
+    /// The position of a field. If it occurs twice, the last one counts. Programs in Go and C# write names with capitals.
     fn position(&self, name: &str) -> Option<usize> {
-        let exact = self.0.iter().rposition(|(found, _)| found == name);
-        exact.or_else(|| self.0.iter().rposition(|(found, _)| found.eq_ignore_ascii_case(name)))
+        let exact = self.0.iter().rposition(|field| field.name == name);
+        exact.or_else(|| self.0.iter().rposition(|field| field.name.eq_ignore_ascii_case(name)))
     }
 
     /// The value of a field as it was written.
     fn raw(&self, name: &str) -> Option<&str> {
-        self.position(name).map(|position| self.0[position].1.get())
+        self.position(name).map(|position| self.0[position].value.get())
     }
 
     /// The text or the number in a field. Null and empty texts count as absent.
@@ -39,7 +49,7 @@ impl Fields {
             b'-' | b'0'..=b'9' => raw.to_owned(),
             _ => return None,
         };
-        Some(text).filter(|text| !text.is_empty())
+        if text.is_empty() { None } else { Some(text) }
     }
 
     /// The text or the number in a field that must be there.
@@ -77,8 +87,9 @@ impl Fields {
         let Some(raw) = self.raw(name) else { return Ok(0) };
         let fen = match self.text(name) {
             Some(text) => parse_fen(&text),
-            // Null, or a text without letters.
-            None => raw.starts_with(['n', '"']).then_some(0),
+            // Null and a blank text count as absent.
+            None if raw.starts_with(['n', '"']) => Some(0),
+            None => None,
         };
         fen.ok_or_else(|| GatewayError::invalid_field(name, "不是最多两位小数的金额"))
     }
@@ -89,12 +100,12 @@ impl Fields {
         fen.ok_or_else(|| GatewayError::invalid_field(name, "不能是负数"))
     }
 
-    /// Sets a field, in its old place if there is one.
+    /// Sets a field, in its old position if there is one.
     pub fn set(&mut self, name: &str, value: impl Serialize) {
         let raw = to_raw_value(&value).expect("texts, numbers and objects can be written");
         match self.position(name) {
-            Some(position) => self.0[position].1 = raw,
-            None => self.0.push((name.to_owned(), raw)),
+            Some(position) => self.0[position].value = raw,
+            None => self.0.push(Field { name: name.to_owned(), value: raw }),
         }
     }
 
@@ -130,7 +141,7 @@ impl Fields {
 
     /// Removes a field.
     pub fn remove(&mut self, name: &str) {
-        self.0.retain(|(found, _)| found != name);
+        self.0.retain(|field| field.name != name);
     }
 
     /// Adds a field.
@@ -168,7 +179,7 @@ fn parse_decimal(text: &str) -> Option<i64> {
     let decimals = decimals.trim_end_matches('0');
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
     if matches!(text, "" | ".")
-        || whole.len() > 14
+        || whole.len() > MAX_WHOLE_DIGITS
         || !digits(whole)
         || !digits(decimals)
         || decimals.len() > 2
@@ -178,15 +189,16 @@ fn parse_decimal(text: &str) -> Option<i64> {
     format!("{whole}{decimals:0<2}").parse().ok()
 }
 
-/// Reads a number as programs print one that they have calculated: `1E+2`, `34.800000000000004`. What a
-/// floating-point number has left behind the fen is rounded away.
+/// Reads a floating-point number as programs print it: `1E+2`, `34.800000000000004`. Its rounding error is removed.
 fn parse_float(text: &str) -> Option<i64> {
     const MAX_ROUNDING_ERROR: f64 = 1e-4;
     const MAX_FEN: f64 = 1e15;
-    let is_number = text.starts_with(|first: char| first.is_ascii_digit());
-    let fen = text.parse::<f64>().ok().filter(|_| is_number)? * 100.0;
+    if !text.starts_with(|first: char| first.is_ascii_digit()) {
+        return None;
+    }
+    let fen = text.parse::<f64>().ok()? * 100.0;
     let whole = fen.round();
-    ((fen - whole).abs() < MAX_ROUNDING_ERROR && whole < MAX_FEN).then_some(whole as i64)
+    if (fen - whole).abs() < MAX_ROUNDING_ERROR && whole < MAX_FEN { Some(whole as i64) } else { None }
 }
 
 impl fmt::Display for Fields {
@@ -198,14 +210,14 @@ impl fmt::Display for Fields {
 impl fmt::Debug for Fields {
     /// Shows only the names of fields, because the values may be names of persons.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.0.iter().map(|(name, _)| name)).finish()
+        f.debug_list().entries(self.0.iter().map(|field| &field.name)).finish()
     }
 }
 
 impl Serialize for Fields {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.0.len()))?;
-        for (name, value) in &self.0 {
+        for Field { name, value } in &self.0 {
             map.serialize_entry(name, value)?;
         }
         map.end()
@@ -224,8 +236,8 @@ impl<'de> Deserialize<'de> for Fields {
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Fields, A::Error> {
                 let mut fields = Vec::new();
-                while let Some(field) = map.next_entry()? {
-                    fields.push(field);
+                while let Some((name, value)) = map.next_entry()? {
+                    fields.push(Field { name, value });
                 }
                 Ok(Fields(fields))
             }

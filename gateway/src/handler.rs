@@ -1,4 +1,5 @@
-//! The door for hospitals: the settings in force, and the form of answers.
+//! Handles a hospital's request: authenticates it, passes it to the front or the sandbox, and writes the answer. It also
+//! holds the settings in force, and reloads them.
 
 use crate::clock;
 use crate::error::GatewayError;
@@ -56,10 +57,10 @@ impl Credentials {
     }
 }
 
-/// The platform behind the door.
+/// The platform that answers the requests.
 #[derive(Debug)]
 enum Platform {
-    Front(Box<Front>, Box<Upstream>),
+    Front { front: Box<Front>, upstream: Box<Upstream> },
     Sandbox(Box<Sandbox>),
 }
 
@@ -90,7 +91,7 @@ impl Gateway {
                 let persons = Persons::new(settings.person_key()?);
                 let upstream = Upstream::new(address, credentials.authorities.clone(), monitor.clone());
                 let front = Front::new(client.clone(), upstream.clone(), persons);
-                Platform::Front(Box::new(front), Box::new(upstream))
+                Platform::Front { front: Box::new(front), upstream: Box::new(upstream) }
             }
             None => Platform::Sandbox(Box::new(Sandbox::new(client.clone()))),
         };
@@ -127,7 +128,8 @@ impl Gateway {
             }
         };
 
-        if let (Platform::Front(_, upstream), Some(authorities)) = (&self.platform, &credentials.authorities)
+        if let (Platform::Front { upstream, .. }, Some(authorities)) =
+            (&self.platform, &credentials.authorities)
         {
             upstream.connector.trust(authorities.clone());
         }
@@ -156,14 +158,14 @@ impl Gateway {
     /// The fingerprint of the key for persons. A sandbox has none.
     pub fn person_key(&self) -> Option<String> {
         match &self.platform {
-            Platform::Front(front, _) => Some(front.person_key()),
+            Platform::Front { front, .. } => Some(front.person_key()),
             Platform::Sandbox(_) => None,
         }
     }
 
     /// True if the platform answers. A sandbox has none.
     pub(crate) async fn platform_is_up(&self) -> Option<bool> {
-        let Platform::Front(_, upstream) = &self.platform else { return None };
+        let Platform::Front { upstream, .. } = &self.platform else { return None };
         Some(self.platform_probe.is_up(upstream.probe()).await)
     }
 
@@ -175,7 +177,7 @@ impl Gateway {
 
     /// Warns of settings in the ledger that do not fit a gateway in front of a platform.
     pub(crate) async fn warn(self: Arc<Self>) {
-        if let Platform::Front(front, _) = &self.platform {
+        if let Platform::Front { front, .. } = &self.platform {
             front.warn_of_double_spending(self.settings.institution.keys()).await;
         }
     }
@@ -187,6 +189,7 @@ impl Gateway {
         let started = Instant::now();
         let credentials = self.credentials();
         let peer = head.extensions.get::<Peer>().map(|peer| peer.0);
+
         let text =
             Charset::read(&body).ok_or_else(|| GatewayError::refused("报文不正确：既不是 UTF-8 也不是 GBK"));
         let mut request = match text.and_then(|text| Request::read(&text)) {
@@ -203,12 +206,13 @@ impl Gateway {
                 return refusal.into_response();
             }
         };
+
         let answer = self.dispatch(&request, sender, head, body, received).await;
         self.monitor.answered(&request, answer.status().as_u16(), started.elapsed());
         answer
     }
 
-    /// Answers a request that was let in.
+    /// Answers a request that was admitted.
     async fn dispatch(
         &self,
         request: &Request,
@@ -219,10 +223,10 @@ impl Gateway {
     ) -> Response {
         let member = if let Sender::Listed(member) = sender { Some(member) } else { None };
         let answer = match (&self.platform, sender) {
-            (Platform::Front(_, upstream), Sender::Unlisted) => {
+            (Platform::Front { upstream, .. }, Sender::Unlisted) => {
                 upstream.forward(head, body, Charset::Utf8).await
             }
-            (Platform::Front(front, _), _) => front.answer(request, member, head, body).await,
+            (Platform::Front { front, .. }, _) => front.answer(request, member, head, body).await,
             (Platform::Sandbox(sandbox), _) => {
                 return self.answer_from_sandbox(sandbox, request, member, received).await;
             }
@@ -242,7 +246,7 @@ impl Gateway {
         received: SystemTime,
     ) -> Response {
         let (result, fault) = match sandbox.answer(request, quirks(member), received).await {
-            Reply::Message(result, fault) => (result, fault),
+            Reply::Message { result, fault } => (result, fault),
             Reply::File(bytes) => {
                 return ([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response();
             }
@@ -294,7 +298,7 @@ impl Gateway {
 
 /// A settlement of 120 yuan by a test person, as a hospital would send it now.
 pub fn example() -> String {
-    let timestamp = &clock::digits(clock::now())[..14];
+    let timestamp = &clock::digits(clock::now())[..clock::TIME_DIGITS];
     let fee = Fields::default()
         .with("psn_no", "410100TEST-ID-0001")
         .with("mdtrt_cert_type", "02")
@@ -321,7 +325,7 @@ fn json(member: Option<&Member>, message: &Fields) -> Response {
     ([(header::CONTENT_TYPE, kind)], charset.write(message.to_string())).into_response()
 }
 
-/// Spoils an answer after the money has moved.
+/// Injects a test person's fault into an answer, after the money has moved.
 async fn inject_fault(fault: Fault, answer: Response) -> Response {
     match fault {
         Fault::Slow => {

@@ -11,15 +11,19 @@ use uuid::Builder;
 
 /// The length of an institution's code at the beginning of a message's id.
 const INSTITUTION_CODE_LENGTH: usize = 12;
-/// The longest id of a message that the ledger keeps as it is. So there is no room for a certificate number.
+/// The longest id of a message that the ledger keeps as it is. It is too short to hide an identity number.
 const MAX_MSGID_LENGTH: usize = 30;
 /// The longest name in the ledger.
 const MAX_NAME_LENGTH: usize = 64;
-/// The step of the gateway's own time in request ids. No request is on its way for longer.
+/// The granularity of the gateway's own time in request ids. No request is in flight for longer.
 const TIME_SLOT: Duration = Duration::from_secs(10 * 60);
-/// The most age and lead of a message's time in a request id. The ledger takes a day and an hour.
+/// The oldest time of a message that a request id may have. The ledger accepts a day.
 const MAX_AGE: Duration = Duration::from_secs(23 * 60 * 60);
+/// The time by which it may lie in the future. The ledger accepts an hour.
 const MAX_LEAD: Duration = Duration::from_secs(50 * 60);
+
+/// The hash that tells a message from all others. It fills the random part of a UUIDv7.
+pub type MessageHash = [u8; 10];
 
 /// The time in a message's id. It has one of two forms: `H41010000001`, 14 digits and a number, or 12
 /// digits, `-H41010000001-` and a number.
@@ -27,7 +31,9 @@ pub fn timestamp(msgid: &str) -> Option<SystemTime> {
     match msgid.split_once('-') {
         _ if msgid.len() > MAX_MSGID_LENGTH => None,
         Some((digits, _)) => clock::from_digits(digits),
-        None => clock::from_digits(msgid.get(INSTITUTION_CODE_LENGTH..INSTITUTION_CODE_LENGTH + 14)?),
+        None => clock::from_digits(
+            msgid.get(INSTITUTION_CODE_LENGTH..INSTITUTION_CODE_LENGTH + clock::TIME_DIGITS)?,
+        ),
     }
 }
 
@@ -42,13 +48,14 @@ pub fn institution(msgid: &str) -> Option<&str> {
 
 /// The times that the request id of a message may have. The first one is for sending it now. A reversal needs all.
 ///
-/// It is the message's own time if the ledger takes that. Otherwise, it is the gateway's, in steps of ten minutes.
+/// The time is the message's own if the ledger accepts that. Otherwise, it is the beginning of the gateway's time slot.
 pub fn timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
     let own = timestamp(msgid);
     let fits = |margin| own.is_some_and(|at| now - MAX_AGE + margin <= at && at <= now + MAX_LEAD - margin);
     let slot =
         UNIX_EPOCH + Duration::from_secs(clock::seconds(now) / TIME_SLOT.as_secs() * TIME_SLOT.as_secs());
     let slots = [slot, slot - TIME_SLOT, slot + TIME_SLOT];
+    // Near the edge of the accepted range, another gateway may decide otherwise, so both kinds of times are possible.
     match (fits(TIME_SLOT), fits(Duration::ZERO)) {
         (true, _) => own.into_iter().collect(),
         (false, true) => own.into_iter().chain(slots).collect(),
@@ -58,7 +65,7 @@ pub fn timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
 
 /// The hash of a message. `infno` is the number of its transaction without a letter. `patient` is its `psn_no`, or
 /// empty.
-pub fn hash(institution: &str, infno: &str, msgid: &str, patient: &str) -> [u8; 10] {
+pub fn hash(institution: &str, infno: &str, msgid: &str, patient: &str) -> MessageHash {
     let mut text = ["gongji/his/1", institution, infno, msgid].join("\0");
     if !patient.is_empty() {
         text = [&text, patient].join("\0");
@@ -67,13 +74,13 @@ pub fn hash(institution: &str, infno: &str, msgid: &str, patient: &str) -> [u8; 
 }
 
 /// The request id of a message with this hash.
-pub fn request(hash: &[u8; 10], at: SystemTime) -> RequestId {
+pub fn request(hash: &MessageHash, at: SystemTime) -> RequestId {
     let id = Builder::from_unix_timestamp_millis(clock::seconds(at) * 1_000, hash).into_uuid();
     id.to_string().parse().expect("an id of version 7")
 }
 
 /// True if a request id belongs to a message with this hash, whatever its time is.
-pub fn has_hash(request_id: &str, hash: &[u8; 10]) -> bool {
+pub fn has_hash(request_id: &str, hash: &MessageHash) -> bool {
     const TIMESTAMP_LENGTH: usize = "01a2062f-ddd0".len();
     request_id.get(TIMESTAMP_LENGTH..) == request(hash, UNIX_EPOCH).to_string().get(TIMESTAMP_LENGTH..)
 }
@@ -86,10 +93,10 @@ pub fn hex(bytes: &[u8]) -> String {
 /// A text as the ledger can keep it: the text itself, or else its hash.
 fn name(text: &str, max_length: usize) -> String {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
-    match is_plain && text.len() <= max_length {
-        true => text.to_owned(),
-        false => format!("sha256:{}", hex(&digest::digest(&digest::SHA256, text.as_bytes()).as_ref()[..16])),
+    if is_plain && text.len() <= max_length {
+        return text.to_owned();
     }
+    format!("sha256:{}", hex(&digest::digest(&digest::SHA256, text.as_bytes()).as_ref()[..16]))
 }
 
 /// The reference in the ledger for a message's id.

@@ -1,4 +1,4 @@
-//! Cases that an operator must hear of. Each one is logged and counted.
+//! Incidents: messages whose aid may be lost or wrong, or that were refused. Each one is logged and counted for the operator.
 
 use crate::error::GatewayError;
 use crate::ids;

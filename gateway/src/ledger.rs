@@ -1,14 +1,14 @@
-//! The counter of an institution: payments in the ledger, and their undoing.
+//! Calls the ledger for an institution: pays, forecasts, refunds and reverses, with request ids that follow from the messages.
 
 use crate::clock;
 use crate::error::{GatewayError, into_receipt};
-use crate::ids;
+use crate::ids::{self, MessageHash};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
 use client::v1::{Original, Payment, ReconcileRow, Settle, Settled, TrackCancellation};
 use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Yuan};
 use std::time::Duration;
 
-/// The most time for reading a day.
+/// The timeout of the query for a day's payments.
 const DAY_QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A personal share to pay.
@@ -45,16 +45,18 @@ pub struct Parts {
     pub aid: i64,
     /// `psn_cash_pay`.
     pub cash: i64,
-    /// The reason for which the first relative was passed over. Unspecified if nobody was.
+    /// The reason for which the first relative was skipped. Unspecified if nobody was.
     pub skip_reason: Reason,
 }
 
 impl Parts {
-    /// Says to the patient why a relative has not paid.
+    /// Explains to the patient why a relative has not paid, if cash is left to pay.
     pub fn notice(&self) -> Option<String> {
         let reason = self.skip_reason;
-        (reason != Reason::Unspecified && self.cash > 0)
-            .then(|| format!("有亲属未代付：{}[{}]", client::explain(reason).zh, reason as i32))
+        if reason == Reason::Unspecified || self.cash <= 0 {
+            return None;
+        }
+        Some(format!("有亲属未代付：{}[{}]", client::explain(reason).zh, reason as i32))
     }
 }
 
@@ -63,7 +65,7 @@ pub fn fen(amount: &str) -> i64 {
     amount.parse::<Yuan>().map_or(0, |amount| amount.fen().cast_signed())
 }
 
-/// True if something is left of a payment.
+/// True if a payment is not wholly refunded.
 pub fn is_outstanding(payment: &Payment) -> bool {
     fen(&payment.refunded) < fen(&payment.amount)
 }
@@ -77,7 +79,7 @@ fn is_cancelled(payment: &Payment) -> bool {
             .any(|cancellation| cancellation.confirmed || cancellation.unanswered > 0)
 }
 
-/// True if the nodes do not take a transaction, because their rules are older than level 5.
+/// True if the nodes do not support a transaction, because their rules are older than level 5.
 fn is_unsupported(result: &Result<Outcome, client::Error>) -> bool {
     matches!(result, Err(client::Error::Malformed { field, .. }) if field.rsplit('.').next() == Some("call"))
 }
@@ -109,14 +111,21 @@ impl Share {
     }
 }
 
-/// The counter of an institution.
+/// A payment that the ledger has just decided.
+pub struct Paid {
+    /// The id of the payment.
+    pub payment: String,
+    pub parts: Parts,
+}
+
+/// A client of the ledger that acts as one institution.
 #[derive(Clone, Debug)]
 pub struct LedgerClient {
     client: Client,
     institution: String,
     /// The `psn_no` of the patient. Empty if messages say nothing of it.
     patient: String,
-    /// The most time for reading.
+    /// The timeout of queries and forecasts. None for that of the client.
     read_timeout: Option<Duration>,
     /// True if the time in a message's id must be right.
     is_strict: bool,
@@ -135,7 +144,7 @@ impl LedgerClient {
         }
     }
 
-    /// Sets the most time for reading. A payment that was begun is waited for.
+    /// Sets the timeout of queries and forecasts. Transactions keep the timeout of the client, because their outcome matters.
     pub fn with_read_timeout(self, read_timeout: Duration) -> LedgerClient {
         LedgerClient { read_timeout: Some(read_timeout), ..self }
     }
@@ -144,7 +153,7 @@ impl LedgerClient {
         self.read_timeout.map_or_else(|| self.client.clone(), |read_timeout| self.client.within(read_timeout))
     }
 
-    /// Tells apart messages with the same `msgid` by their patients. Programs that count from 1 in each
+    /// Makes the patient a part of each request id, to tell apart messages with the same `msgid`. Programs that count from 1 in each
     /// window, or end in a constant number, use an id more than once in a second.
     pub fn for_patient(self, patient: Option<String>) -> LedgerClient {
         LedgerClient { patient: patient.unwrap_or_default(), ..self }
@@ -156,7 +165,7 @@ impl LedgerClient {
     }
 
     /// The hash that tells a message from all others.
-    pub fn hash(&self, infno: &str, msgid: &str) -> [u8; 10] {
+    pub fn hash(&self, infno: &str, msgid: &str) -> MessageHash {
         ids::hash(&self.institution, infno, msgid, &self.patient)
     }
 
@@ -175,8 +184,8 @@ impl LedgerClient {
         self.request_ids(infno, msgid)[0]
     }
 
-    /// The request id with which a message has paid before, or else that for now. They differ if it has the gateway's
-    /// time.
+    /// The request id with which a message has paid before, or else the one that it gets now. They can differ if the id has
+    /// the gateway's time, and not the message's own.
     pub async fn first_request_id(&self, infno: &str, msgid: &str) -> Result<RequestId, GatewayError> {
         let request_ids = self.request_ids(infno, msgid);
         if request_ids.len() == 1 {
@@ -206,8 +215,8 @@ impl LedgerClient {
         if share.own_account { call } else { call.without_own_account() }
     }
 
-    /// Pays a share. Returns the payment and its parts.
-    pub async fn settle(&self, request: RequestId, share: &Share) -> Result<(String, Parts), GatewayError> {
+    /// Pays a share.
+    pub async fn settle(&self, request: RequestId, share: &Share) -> Result<Paid, GatewayError> {
         let booked = self.call(request, share).with(|settle| {
             settle.booked_as.clone_from(&share.booked_as);
             settle.booked_on.clone_from(&share.booked_on);
@@ -218,11 +227,11 @@ impl LedgerClient {
         }
         let receipt = into_receipt(result)?;
         let settled = receipt.settled().ok_or(GatewayError::Unknown)?;
-        Ok((settled.payment.clone(), settled.into()))
+        Ok(Paid { payment: settled.payment.clone(), parts: settled.into() })
     }
 
-    /// Returns the payment that an earlier message has made for the same settlement. `refusal` is what the
-    /// ledger has said to this one, and comes back if there is none.
+    /// Returns the payment that an earlier message has made for the same settlement. `refusal` is the ledger's
+    /// answer to this message, and is the error if there is no such payment.
     pub async fn earlier_payment(
         &self,
         share: &Share,
@@ -241,7 +250,7 @@ impl LedgerClient {
             .ok_or(refusal)
     }
 
-    /// Returns the parts that a payment would have now. Nothing is done, whatever happens.
+    /// Returns the parts that a payment would have now. A forecast changes nothing, so its outcome is never unknown.
     pub async fn forecast(&self, request: RequestId, share: &Share) -> Result<Parts, GatewayError> {
         let call = self.call(request, share);
         let call = self.read_timeout.map_or(call.clone(), |read_timeout| call.within(read_timeout));
@@ -294,7 +303,7 @@ impl LedgerClient {
         }
     }
 
-    /// Notes a step of a cancellation. Returns none if the rules in force are older than level 5.
+    /// Records a step of a cancellation. Returns none if the rules in force are older than level 5.
     pub async fn track(
         &self,
         request: RequestId,
@@ -312,7 +321,7 @@ impl LedgerClient {
         let reference = ids::reference(msgid);
         let is_ours = |payment: &Payment| {
             let is_of = |hash| ids::has_hash(&payment.request_id, hash);
-            // Nodes may be older than the gateway, and not tell the request.
+            // Nodes that are older than the gateway may not return the request id.
             payment.reference == reference
                 && (self.patient.is_empty()
                     || payment.request_id.is_empty()
@@ -321,9 +330,9 @@ impl LedgerClient {
         Ok(self.find(&reference).await?.into_iter().filter(is_ours).collect())
     }
 
-    /// Makes the refund of a payment final below rule level 5, so that a reversal of the message that has refunded it takes no
-    /// money. The request cannot be reversed. A message that has refunded the payment itself changes nothing,
-    /// because its id has been used.
+    /// Makes the refund of a payment final, below rule level 5. Otherwise, a reversal of the message that has refunded it would
+    /// take the money again. This request cannot be reversed. If `request` has refunded the payment itself, nothing changes,
+    /// because that id has been used.
     pub async fn make_refund_final(&self, request: RequestId, payment: &Payment) -> Result<(), GatewayError> {
         let result = match payment.request_id.parse() {
             Ok(paid) if !self.has_unique_reference(payment).await? => {
@@ -348,7 +357,7 @@ impl LedgerClient {
     /// Reverses a message, whatever has become of it. If it has not arrived yet, it will be refused. After
     /// the request id of a payment has expired, the payment is found by its reference.
     ///
-    /// A reversal may be done twice. So its own request id is a new one, and does not depend on the clock of
+    /// A reversal is idempotent, so its own request id is a new one, and does not depend on the clock of
     /// the hospital.
     pub async fn reverse(&self, infno: &str, original: &str) -> Result<(), GatewayError> {
         let has_paid = MoneyTransaction::of(infno) == Some(MoneyTransaction::Settle);
@@ -370,6 +379,7 @@ impl LedgerClient {
                 Err(error) => return Err(error),
             }
         }
+
         match too_old {
             _ if has_paid => self.refund_message(original).await,
             Some(error) => Err(error),

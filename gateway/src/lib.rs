@@ -4,11 +4,13 @@
 //! ledger pays the personal share. The gateway stands in front of a platform (`front`), or plays one for
 //! vendors (`sandbox`). A platform that knows the personal share needs no gateway: it calls the ledger.
 //!
-//! `server` takes requests over HTTP and `tls`, and `handler` answers them once `members` has checked their signatures.
-//! `message` and `fields` read and write them. `monitor` and `readiness` tell operators how it goes.
-//! `ledger` pays and undoes payments, with the request ids of `ids`. `patient_locks` puts messages about a patient in order.
+//! * `server` accepts connections and requests over HTTP and `tls`, and refuses them at overload.
+//! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and write messages.
+//! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the platform.
+//! * `patient_locks` serializes the messages about one patient.
+//! * `monitor`, `incidents` and `readiness` have the metrics, the log lines and the health checks.
 //!
-//! Only the gateway sees names and certificate numbers. They never reach a node, a log or an error.
+//! Only the gateway sees names and identity numbers. They never reach a node, a log or an error.
 #![deny(missing_docs)]
 
 mod archive;

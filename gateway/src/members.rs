@@ -13,7 +13,7 @@ use std::time::SystemTime;
 const SANDBOX_SECRETS: [(&str, &str); 3] =
     [("tif", "made-up-token"), ("csb", "made-up-sk"), ("x-ca", "made-up-secret")];
 
-/// The sender of a request that is let in.
+/// The sender of a request that is admitted.
 pub enum Sender<'a> {
     /// An institution of the settings, with the secret that it has used.
     Listed(&'a Member),
@@ -39,7 +39,7 @@ impl Members {
         Ok(Members { listed: settings.members()?, pass_unlisted, is_sandbox })
     }
 
-    /// Checks the signature of a request. One that names no institution gets the only one that has its key.
+    /// Checks the signature of a request. If the request names no institution, and only one has its key, that one is filled in.
     pub fn admit(
         &self,
         request: &mut Request,
@@ -59,6 +59,7 @@ impl Members {
                 request.institution.clone_from(code);
             }
         }
+
         let check = |family: &dyn Family, secret: &str| {
             if family.check(secret, headers, body, now) {
                 Ok(())
@@ -76,11 +77,16 @@ impl Members {
             }
             let family = FAMILIES.into_iter().find(|family| self.is_sandbox && family.key(headers).is_some());
             if let Some(family) = family {
-                let secret = SANDBOX_SECRETS.iter().find(|(name, _)| *name == family.name());
-                check(family, secret.ok_or(Refusal::Signature)?.1)?;
+                let (_, secret) = SANDBOX_SECRETS
+                    .iter()
+                    .find(|(name, _)| *name == family.name())
+                    .ok_or(Refusal::Signature)?;
+                check(family, secret)?;
             }
             return Ok(Sender::Anybody);
         };
+
+        // Any of the institution's secrets will do. A wrong time is the more helpful reason.
         let mut refusal = Refusal::Signature;
         for member in members {
             let checked = match &member.signing {

@@ -8,8 +8,11 @@ use encoding_rs::{GB18030, UTF_8};
 use std::borrow::Cow;
 use std::time::SystemTime;
 
-/// The most characters of a code.
+/// The longest code of a transaction or an institution.
 const MAX_CODE_LENGTH: usize = 12;
+
+/// The number of a reversal (冲正).
+pub const REVERSAL: &str = "2601";
 
 /// The encoding of texts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -33,7 +36,7 @@ impl Charset {
             return Some(text);
         }
         let (text, is_broken) = GB18030.decode_without_bom_handling(bytes);
-        (!is_broken).then_some(text)
+        if is_broken { None } else { Some(text) }
     }
 
     /// Writes a text.
@@ -100,12 +103,12 @@ impl MoneyTransaction {
     }
 }
 
-/// The number of a transaction without the letter behind it.
+/// The number of a transaction without the letter that may follow it.
 pub fn base_infno(infno: &str) -> &str {
     infno.trim_end_matches(|letter: char| letter.is_ascii_alphabetic())
 }
 
-/// Tells where a text is no JSON. Its own words are not shown, because they may be a name.
+/// The refusal of a text that is no JSON object. It gives the position but quotes nothing, because the text may have a name.
 fn not_json(text: &str) -> GatewayError {
     match serde_json::from_str::<serde::de::IgnoredAny>(text) {
         Ok(_) => GatewayError::refused("报文不正确：不是 JSON 对象"),
@@ -120,7 +123,7 @@ fn not_json(text: &str) -> GatewayError {
 /// A request.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// The number of the transaction without a letter behind it: "2207".
+    /// The number of the transaction without the letter that may follow it: "2207".
     pub infno: String,
     /// The sender's id of the message. Empty if it has none.
     pub msgid: String,
@@ -137,7 +140,7 @@ impl Request {
     /// Reads a request. Fields that are not needed may be missing.
     pub fn read(text: &str) -> Result<Request, GatewayError> {
         let head = Fields::parse(text).ok_or_else(|| not_json(text))?;
-        // These two are written to the log, so they cannot be names.
+        // The codes are written to the log, so they must not be able to hold a name.
         let code = |name: &str| {
             let code = head.required(name)?;
             let is_code =
@@ -199,6 +202,12 @@ impl Output {
     }
 }
 
+/// A new id for an answer (`inf_refmsgid`): the area, the time, and ten random digits.
+fn answer_id(area: &str, now: SystemTime) -> String {
+    let number = uuid::Uuid::now_v7().as_u128() % 10_000_000_000;
+    format!("{area:0<6}{}{number:010}", &clock::digits(now)[..clock::TIME_DIGITS])
+}
+
 /// Writes an answer.
 pub fn answer(
     result: Result<Output, &str>,
@@ -207,21 +216,21 @@ pub fn answer(
     received: SystemTime,
     now: SystemTime,
 ) -> Fields {
-    let (code, output, error_message) = match result {
-        Ok(output) => (0, Some(output), "success"),
-        Err(text) => (-1, None, text),
-    };
-    let number = uuid::Uuid::now_v7().as_u128() % 10_000_000_000;
-    let id = output.as_ref().map(|_| format!("{area:0<6}{}{number:010}", &clock::digits(now)[..14]));
-    let output = output.unwrap_or_default();
-    let fields = match output.rows {
-        Some(rows) => Fields::default().with("output", rows),
-        None => Fields::default().with("output", output.output),
-    };
-    let fields = match quirks.infcode_as_text {
-        true => fields.with("infcode", code.to_string()),
-        false => fields.with("infcode", code),
-    };
+    let code = if result.is_ok() { 0 } else { -1 };
+    let error_message = result.as_ref().err().copied().unwrap_or("success");
+    let id = result.is_ok().then(|| answer_id(area, now));
+    let output = result.unwrap_or_default();
+
+    let mut fields = Fields::default();
+    match output.rows {
+        Some(rows) => fields.set("output", rows),
+        None => fields.set("output", output.output),
+    }
+    if quirks.infcode_as_text {
+        fields.set("infcode", code.to_string());
+    } else {
+        fields.set("infcode", code);
+    }
     fields
         .with("warn_msg", output.warning)
         .with("cainfo", None::<()>)

@@ -1,7 +1,7 @@
-//! The metrics, and the log of the door. They name no person, and show no money.
+//! The metrics, and the log lines about refused requests. They name no person, and show no money.
 
 use crate::incidents;
-use crate::message::{MoneyTransaction, Request};
+use crate::message::{MoneyTransaction, REVERSAL, Request};
 use crate::refusal::Refusal;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -16,8 +16,12 @@ use std::time::Duration;
 /// Counters by one label.
 type Counters = Family<[(&'static str, &'static str); 1], Counter>;
 
-/// A gauge: its name, its help and its value.
-pub type GaugeReading = (&'static str, &'static str, f64);
+/// The present value of a gauge.
+pub struct GaugeReading {
+    pub name: &'static str,
+    pub help: &'static str,
+    pub value: f64,
+}
 
 /// The counters of a gateway.
 #[derive(Debug)]
@@ -46,7 +50,7 @@ impl Monitor {
                 "kind",
                 ["forecast", "settle", "cancel", "reverse", "other"].map(|kind| (kind, 0)),
             ),
-            refusals: counters("reason", Refusal::ALL.map(|refusal| (refusal.words().0, 0))),
+            refusals: counters("reason", Refusal::ALL.map(|refusal| (refusal.name(), 0))),
             durations: seconds(),
             platform_errors: counters("cause", ["not_sent", "no_answer", "status"].map(|cause| (cause, 0))),
             platform_durations: seconds(),
@@ -62,25 +66,28 @@ impl Monitor {
         request: Option<&Request>,
         cause: Option<&str>,
     ) {
-        let (reason, text) = refusal.words();
+        let reason = refusal.name();
+        let text = refusal.description();
         self.refusals.get_or_create(&[("reason", reason)]).inc();
-        let (infno, institution) = request.map(codes).unwrap_or_default();
+        let infno = request.and_then(loggable_infno);
+        let institution = request.and_then(loggable_institution);
         let peer = peer.map(tracing::field::display);
         tracing::warn!(reason, peer, infno, institution, cause, "refused at the door: {text}");
     }
 
-    /// Counts a request that was let in.
+    /// Counts a request that was admitted.
     pub fn answered(&self, request: &Request, status: u16, elapsed: Duration) {
         let kind = match MoneyTransaction::of(&request.infno) {
             Some(MoneyTransaction::Forecast) => "forecast",
             Some(MoneyTransaction::Settle) => "settle",
             Some(MoneyTransaction::Cancel) => "cancel",
-            None if request.infno == "2601" => "reverse",
+            None if request.infno == REVERSAL => "reverse",
             None => "other",
         };
         self.requests.get_or_create(&[("kind", kind)]).inc();
         self.durations.observe(elapsed.as_secs_f64());
-        let (infno, institution) = codes(request);
+        let infno = loggable_infno(request);
+        let institution = loggable_institution(request);
         tracing::debug!(infno, institution, status, ms = elapsed.as_millis() as u64, "a request is answered");
     }
 
@@ -99,7 +106,7 @@ impl Monitor {
     pub fn metrics(&self, gauges: impl IntoIterator<Item = GaugeReading>) -> String {
         let mut registry = Registry::with_prefix("gongji_gateway");
         registry.register("build", "The program", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
-        for (name, help, value) in gauges {
+        for GaugeReading { name, help, value } in gauges {
             registry.register(name, help, ConstGauge::new(value));
         }
         registry.register("requests", "Requests that were let in and answered", self.requests.clone());
@@ -121,13 +128,17 @@ impl Monitor {
     }
 }
 
-/// The transaction and the institution of a request, if they have the national form.
-fn codes(request: &Request) -> (Option<&str>, Option<&str>) {
-    let are_digits =
-        |text: &str, count| text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
-    let is_code = |code: &&str| code.strip_prefix(['H', 'P']).is_some_and(|rest| are_digits(rest, 11));
-    (
-        Some(request.infno.as_str()).filter(|infno| are_digits(infno, 4)),
-        Some(request.institution.as_str()).filter(is_code),
-    )
+/// The number of a request's transaction, if it has the national form.
+fn loggable_infno(request: &Request) -> Option<&str> {
+    if are_digits(&request.infno, 4) { Some(&request.infno) } else { None }
+}
+
+/// The code of a request's institution, if it has the national form.
+fn loggable_institution(request: &Request) -> Option<&str> {
+    let digits = request.institution.strip_prefix(['H', 'P'])?;
+    if are_digits(digits, 11) { Some(&request.institution) } else { None }
+}
+
+fn are_digits(text: &str, count: usize) -> bool {
+    text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit())
 }

@@ -1,6 +1,6 @@
-//! Messages about the same patient take turns.
+//! Serializes the messages about one patient, with a lock for each.
 //!
-//! A hospital may send a message again, or reverse it, while the first copy is on its way. The platform may then
+//! A hospital may send a message again, or reverse it, while the first copy is in flight. The platform may then
 //! decide them in another order than the ledger, and one would undo what another has done.
 
 use crate::error::GatewayError;
@@ -11,20 +11,30 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OwnedMutexGuard;
 
-/// The most time for earlier messages. Most programs of hospitals wait for a minute.
+/// The timeout of the wait for earlier messages. Most programs of hospitals wait for a minute.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(55);
 
-/// The patients whose messages are being answered, by the institution and its `psn_no`.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct PatientKey {
+    institution: String,
+    psn_no: String,
+}
+
+/// The locks of the patients whose messages are being answered.
 #[derive(Debug, Default)]
-pub struct PatientLocks(Mutex<BTreeMap<[String; 2], Arc<tokio::sync::Mutex<()>>>>);
+pub struct PatientLocks(Mutex<BTreeMap<PatientKey, Arc<tokio::sync::Mutex<()>>>>);
 
 impl PatientLocks {
-    /// Waits until all earlier messages about the patient are answered. The turn ends when it is dropped.
+    /// Waits until all earlier messages about the patient are answered. Later ones wait until the guard is dropped.
     pub async fn lock(&self, request: &Request) -> Result<OwnedMutexGuard<()>, GatewayError> {
         let data = request.input(&["data", "druginfo"]).unwrap_or_default();
-        let patient = [request.institution.clone(), data.text("psn_no").unwrap_or_default()];
+        let patient = PatientKey {
+            institution: request.institution.clone(),
+            psn_no: data.text("psn_no").unwrap_or_default(),
+        };
         let lock = {
             let mut all = self.0.lock();
+            // Nobody holds or awaits a lock that only this map has.
             all.retain(|_, lock| Arc::strong_count(lock) > 1);
             all.entry(patient).or_default().clone()
         };

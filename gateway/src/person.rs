@@ -1,6 +1,7 @@
-//! Persons: the ledger knows them by opaque ids, which follow from their certificates.
+//! Persons: the ledger knows them by opaque ids, which follow from their identity documents.
 
 use crate::fields::Fields;
+use crate::ids::hex;
 use crate::signature::hmac_sm3;
 use parking_lot::RwLock;
 use std::collections::HashMap;
@@ -8,11 +9,11 @@ use std::fmt;
 use std::sync::atomic::{AtomicU32, Ordering};
 use uuid::Builder;
 
-/// The most persons whose `psn_no` is remembered. Then the table begins again.
+/// The capacity of the cache of `psn_no`. A full cache is cleared.
 const MAX_KNOWN_PERSONS: usize = 2_000_000;
 
 /// The national key from which the ids of persons follow. Everybody who has it can test guesses of
-/// certificate numbers, so it is as secret as these numbers.
+/// identity numbers, so it is as secret as these numbers.
 #[derive(Clone)]
 pub struct PersonKey(Vec<u8>);
 
@@ -25,10 +26,10 @@ impl PersonKey {
     /// A short text that is the same for the same key, and tells nothing else of it. With it, two offices can
     /// compare their keys.
     pub fn fingerprint(&self) -> String {
-        hmac_sm3(&self.0, &[b"fingerprint"])[..4].iter().map(|byte| format!("{byte:02x}")).collect()
+        hex(&hmac_sm3(&self.0, &[b"fingerprint"])[..4])
     }
 
-    /// The id of a person in the ledger: HMAC-SM3 over the type of the certificate, a zero byte and the
+    /// The id of a person in the ledger: HMAC-SM3 over the type of the identity document, a zero byte and the
     /// number, as a UUID of version 8. The number counts without white space, in ASCII and in capitals.
     /// `docs/persons.md` has the definition.
     pub fn person(&self, kind: &str, number: &str) -> String {
@@ -39,7 +40,7 @@ impl PersonKey {
     }
 }
 
-/// A character of a certificate number as it counts. Chinese keyboards type ASCII in full width.
+/// Normalizes a character of an identity number. Chinese keyboards type ASCII in full width.
 fn normalize(letter: char) -> char {
     let narrow = match letter {
         '！'..='～' => char::from_u32(u32::from(letter) - 0xfee0).unwrap_or(letter),
@@ -58,7 +59,7 @@ impl fmt::Debug for PersonKey {
 /// agencies. Most patients take no part in mutual aid.
 const UNKNOWN_PATIENTS_BEFORE_WARNING: u32 = 500;
 
-/// The persons behind `psn_no`. This table can be lost: the platform's answers to 1101 fill it again.
+/// A cache from `psn_no` to the person's id. It may be lost: the platform's answers to 1101 fill it again.
 #[derive(Debug)]
 pub struct Persons {
     /// The key from which the ids follow.
@@ -69,12 +70,12 @@ pub struct Persons {
 }
 
 impl Persons {
-    /// An empty table.
+    /// An empty cache.
     pub fn new(key: PersonKey) -> Persons {
         Persons { key, known: RwLock::default(), unknown_in_a_row: AtomicU32::new(0) }
     }
 
-    /// Remembers the person of an answer that has `psn_no` and the certificate. Returns the id.
+    /// Remembers the person of an answer that has `psn_no` and the identity document. Returns the id.
     pub fn learn(&self, fields: &Fields) -> Option<String> {
         let kind = fields.text("psn_cert_type")?;
         let number = fields.text("certno")?;
@@ -89,7 +90,7 @@ impl Persons {
         Some(person)
     }
 
-    /// Notes if the ledger did not know a patient. Warns if it seems to know nobody.
+    /// Records if the ledger knew a patient. Warns if it seems to know nobody.
     pub fn record_lookup(&self, is_unknown: bool) {
         if !is_unknown {
             self.unknown_in_a_row.store(0, Ordering::Relaxed);
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_person_follows_from_the_certificate() {
+    fn a_person_follows_from_the_identity_document() {
         let key = PersonKey::new("made-up-key");
         let person = key.person("01", "TEST-ID-000x");
         assert_eq!(person, key.person("01", " TEST-ID-000X"));

@@ -1,18 +1,24 @@
-//! Asks the platform and the ledger if they work.
+//! Health checks of the platform and the ledger, for `/readyz` and the metrics.
 
 use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-/// The most time for an answer. A client leaves a silent node in half of it.
+/// The timeout of a check. A client fails over from a silent node in half of it.
 pub const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The time for which a result holds, however many ask.
+/// The time for which a result is cached, so that many requests cause one check.
 const RESULT_LIFETIME: Duration = Duration::from_secs(1);
 
 /// The check of something that the gateway needs.
 pub struct Probe {
     name: &'static str,
-    last: Mutex<Option<(Instant, bool)>>,
+    last: Mutex<Option<ProbeResult>>,
+}
+
+#[derive(Clone, Copy)]
+struct ProbeResult {
+    at: Instant,
+    is_up: bool,
 }
 
 impl Probe {
@@ -23,18 +29,22 @@ impl Probe {
     /// True if `ask` succeeds in time, or has just done so. Logs each change.
     pub async fn is_up(&self, check: impl Future<Output = Result<(), String>>) -> bool {
         let mut last = self.last.lock().await;
-        if let Some((_, is_up)) = last.filter(|(at, _)| at.elapsed() < RESULT_LIFETIME) {
-            return is_up;
+        if let Some(cached) = *last
+            && cached.at.elapsed() < RESULT_LIFETIME
+        {
+            return cached.is_up;
         }
+
         let result = tokio::time::timeout(PROBE_TIMEOUT, check)
             .await
             .unwrap_or_else(|_| Err("no answer in time".into()));
-        match (&result, last.is_none_or(|(_, was_up)| was_up)) {
+        let was_up = last.is_none_or(|previous| previous.is_up);
+        match (&result, was_up) {
             (Err(why), true) => tracing::warn!(%why, "the {} does not answer", self.name),
             (Ok(()), false) => tracing::info!("the {} answers again", self.name),
             _ => {}
         }
-        *last = Some((Instant::now(), result.is_ok()));
+        *last = Some(ProbeResult { at: Instant::now(), is_up: result.is_ok() });
         result.is_ok()
     }
 }

@@ -1,4 +1,4 @@
-//! The reasons for which the door turns a connection or a request away.
+//! The reasons for which the listener refuses a connection or a request: overload, limits, and authentication.
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -34,20 +34,37 @@ impl Refusal {
         Refusal::SignatureTime,
     ];
 
-    /// The name in logs and metrics, and the text in the log.
-    pub fn words(self) -> (&'static str, &'static str) {
+    /// The name in logs and metrics.
+    pub fn name(self) -> &'static str {
         match self {
-            Refusal::Tls => ("tls", "the TLS handshake has failed"),
-            Refusal::NotHttp => ("not_http", "it is not HTTP"),
-            Refusal::Slow => ("slow", "no whole request has come in time"),
-            Refusal::Broken => ("broken", "its body breaks off"),
-            Refusal::TooLarge => ("too_large", "it is larger than max_request_mib"),
-            Refusal::Connections => ("connections", "max_connections are open"),
-            Refusal::Busy => ("busy", "too many requests are in progress"),
-            Refusal::Unreadable => ("unreadable", "it is no message of the national interface"),
-            Refusal::Unlisted => ("unlisted", "the settings do not list its institution"),
-            Refusal::Signature => ("signature", "its signature is missing or wrong"),
-            Refusal::SignatureTime => ("signature_time", "its signature's time is more than 30 minutes off"),
+            Refusal::Tls => "tls",
+            Refusal::NotHttp => "not_http",
+            Refusal::Slow => "slow",
+            Refusal::Broken => "broken",
+            Refusal::TooLarge => "too_large",
+            Refusal::Connections => "connections",
+            Refusal::Busy => "busy",
+            Refusal::Unreadable => "unreadable",
+            Refusal::Unlisted => "unlisted",
+            Refusal::Signature => "signature",
+            Refusal::SignatureTime => "signature_time",
+        }
+    }
+
+    /// The text in the log.
+    pub fn description(self) -> &'static str {
+        match self {
+            Refusal::Tls => "the TLS handshake has failed",
+            Refusal::NotHttp => "it is not HTTP",
+            Refusal::Slow => "no whole request has come in time",
+            Refusal::Broken => "its body breaks off",
+            Refusal::TooLarge => "it is larger than max_request_mib",
+            Refusal::Connections => "max_connections are open",
+            Refusal::Busy => "too many requests are in progress",
+            Refusal::Unreadable => "it is no message of the national interface",
+            Refusal::Unlisted => "the settings do not list its institution",
+            Refusal::Signature => "its signature is missing or wrong",
+            Refusal::SignatureTime => "its signature's time is more than 30 minutes off",
         }
     }
 }

@@ -1,6 +1,7 @@
-//! The ports: connections, their limits, and the pages for monitoring.
+//! The listeners: connections, timeouts, admission at overload, and the pages for monitoring.
 
 use crate::handler::{Gateway, Peer};
+use crate::monitor::GaugeReading;
 use crate::refusal::Refusal;
 use crate::settings::MIB;
 use crate::tls::Stream;
@@ -26,25 +27,26 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// The most time from a connection to the head of its first request.
+/// The timeout from a connection to the head of its first request.
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// The most time in which the body of a request must arrive.
+/// The timeout for the body of a request.
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest time between two requests of a connection. Programs of hospitals keep theirs open, and some cannot
 /// cope with a connection that ends just when they need it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
-/// The pause after a connection could not be accepted.
+/// The backoff after a connection could not be accepted.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
-/// The most bytes of the head of a request.
+/// The limit of the head of a request.
 const MAX_HEAD_BYTES: usize = 400 << 10;
-/// The bytes from which a request is large.
+/// The size above which a request is large.
 const LARGE_REQUEST_BYTES: usize = 1 << 20;
-/// The most large requests in progress. So files neither fill the memory nor keep settlements out.
+/// The limit of large requests in progress, so that files neither fill the memory nor keep settlements out.
 const MAX_LARGE_REQUESTS: usize = 16;
-/// The most connections beyond the limit that are told so. Further ones are closed.
+/// The number of connections beyond `max_connections` that get a refusal. Further ones are closed at once.
 const MAX_OVERFLOW_CONNECTIONS: usize = 100;
+const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// A gateway that listens.
+/// A gateway that listens. Each semaphore has a permit for each unit of one limit.
 struct Server {
     gateway: Arc<Gateway>,
     connections: Arc<Semaphore>,
@@ -73,6 +75,7 @@ impl Gateway {
         let monitoring = monitoring.map(|listener| tokio::spawn(server.clone().monitor(listener)));
         let shutdown = GracefulShutdown::new();
         let stopping = watch::Sender::new(());
+
         let mut stop = pin!(stop);
         loop {
             let accepted = tokio::select! {
@@ -92,11 +95,12 @@ impl Gateway {
                 }
             }
         }
+
         // Load balancers see at once that they must use another gateway.
         drop((listener, stopping));
         monitoring.iter().chain([&warning]).for_each(tokio::task::JoinHandle::abort);
         shutdown.shutdown().await;
-        // Requests go on after their hospitals have hung up.
+        // Requests go on after their hospitals have hung up, so this waits for all their permits.
         drop(server.requests.acquire_many(server.gateway.settings.max_requests).await);
     }
 }
@@ -123,7 +127,7 @@ impl Server {
         _ = axum::serve(listener, pages).await;
     }
 
-    /// Serves a connection. Without a place, it gets only a refusal.
+    /// Serves a connection. Without a permit, it gets only a refusal.
     async fn connection(
         self: Arc<Self>,
         stream: TcpStream,
@@ -141,6 +145,7 @@ impl Server {
         let Some(_permit) = permit.or_else(|| self.overflow.clone().try_acquire_owned().ok()) else { return };
         // Without this, answers are only slower.
         stream.set_nodelay(true).ok();
+
         let has_request = Arc::new(AtomicBool::new(false));
         let server = self.clone();
         let request_seen = has_request.clone();
@@ -162,13 +167,14 @@ impl Server {
                 .max_buf_size(MAX_HEAD_BYTES);
             http.http2().timer(TokioTimer::new()).keep_alive_interval(IDLE_TIMEOUT);
             let connection = http.serve_connection(TokioIo::new(stream), service).into_owned();
-            // A connection that only breaks has nobody who would hear of it.
+            // A connection that merely breaks is no refusal, so only errors of the parser are logged.
             if let Err(error) = watcher.watch(connection).await
                 && error.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_parse)
             {
                 refused(Refusal::NotHttp, Some(&error.to_string()));
             }
         };
+
         let mut served = pin!(served);
         if tokio::time::timeout(FIRST_REQUEST_TIMEOUT, &mut served).await.is_err() && !is_overflow {
             if has_request.load(Ordering::Relaxed) { served.await } else { refused(Refusal::Slow, None) }
@@ -180,7 +186,7 @@ impl Server {
         let Some(certificate) = self.gateway.credentials().certificate.clone() else {
             return Some(Box::new(stream));
         };
-        // Load balancers connect and hang up.
+        // Load balancers connect and hang up without a byte, which is no failed handshake.
         stream.peek(&mut [0]).await.ok().filter(|count| *count > 0)?;
         match certificate.acceptor.accept(stream).await {
             Ok(stream) => Some(Box::new(stream)),
@@ -191,21 +197,24 @@ impl Server {
         }
     }
 
+    /// Answers one HTTP request: a page for monitoring, or the message of a hospital.
     async fn request(self: Arc<Self>, request: Request, peer: IpAddr, is_overflow: bool) -> Response {
         let (mut head, mut body) = request.into_parts();
         if head.method != Method::POST && !is_overflow {
             let page = self.page(&head.uri, !self.has_monitor_port).await;
             return page.unwrap_or_else(|| "POST a message of the national interface\n".into_response());
         }
+
         let deadline = Instant::now() + BODY_TIMEOUT;
-        let read = match is_overflow {
-            true => Err(Refusal::Connections),
-            false => timeout_at(deadline, self.read(&mut body)).await.unwrap_or(Err(Refusal::Slow)),
+        let read = if is_overflow {
+            Err(Refusal::Connections)
+        } else {
+            timeout_at(deadline, self.read(&mut body)).await.unwrap_or(Err(Refusal::Slow))
         };
         let refusal = match read {
             Ok((body, permits)) => {
                 head.extensions.insert(Peer(peer));
-                // It is finished even if the hospital has hung up, so that less is left to reverse.
+                // A task of its own finishes the request even if the hospital hangs up, so that less is left to reverse.
                 let answer = tokio::spawn(async move {
                     let _permits = permits;
                     self.gateway.answer(&head, body).await
@@ -214,10 +223,11 @@ impl Server {
             }
             Err(refusal) => refusal,
         };
+
         if !is_overflow {
             self.gateway.monitor.refused(refusal, Some(peer), None, None);
         }
-        // Most programs lose an answer that comes before they have sent their whole body, unless they wait for one.
+        // The body is drained first. Most programs lose an answer that comes earlier, unless they have sent `Expect`.
         if !head.headers.contains_key(header::EXPECT) {
             _ = timeout_at(deadline, async { while let Some(Ok(_)) = body.frame().await {} }).await;
         }
@@ -233,7 +243,7 @@ impl Server {
         answer
     }
 
-    /// Reads a body. Returns it with its places among the requests in progress.
+    /// Reads a body. Returns it with the permits that the request holds while it is in progress.
     async fn read(&self, body: &mut Body) -> Result<(Bytes, Vec<OwnedSemaphorePermit>), Refusal> {
         let take = |permits: &Arc<Semaphore>| permits.clone().try_acquire_owned().map_err(|_| Refusal::Busy);
         let max_bytes = usize::try_from(self.gateway.settings.max_request_bytes()).unwrap_or(usize::MAX);
@@ -253,31 +263,36 @@ impl Server {
         }
     }
 
-    /// The page for monitoring at an address.
+    /// The page for monitoring at an address, if there is one. `/healthz` is the older name of `/livez`.
     async fn page(&self, address: &Uri, shows_metrics: bool) -> Option<Response> {
-        let gateway = &self.gateway;
         match address.path() {
             "/livez" | "/healthz" => Some("ok\n".into_response()),
-            "/readyz" => {
-                let needs_ledger = address.query() != Some("exclude=ledger");
-                let ledger = async { if needs_ledger { Some(gateway.ledger_is_up().await) } else { None } };
-                let (platform, ledger) = tokio::join!(gateway.platform_is_up(), ledger);
-                let mut status = StatusCode::OK;
-                let mut text = String::new();
-                for (name, is_up) in [("platform", platform), ("ledger", ledger)] {
-                    let Some(is_up) = is_up else { continue };
-                    text += &format!("{name} {}\n", if is_up { "up" } else { "down" });
-                    status = if is_up { status } else { StatusCode::SERVICE_UNAVAILABLE };
-                }
-                Some((status, text).into_response())
-            }
+            "/readyz" => Some(self.readiness(address.query() != Some("exclude=ledger")).await),
             "/metrics" if shows_metrics => {
-                let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-                Some(([(header::CONTENT_TYPE, kind)], self.metrics().await).into_response())
+                Some(([(header::CONTENT_TYPE, OPEN_METRICS)], self.metrics().await).into_response())
             }
             "/metrics" => Some(StatusCode::NOT_FOUND.into_response()),
             _ => None,
         }
+    }
+
+    async fn readiness(&self, needs_ledger: bool) -> Response {
+        let ledger = async { if needs_ledger { Some(self.gateway.ledger_is_up().await) } else { None } };
+        let (platform, ledger) = tokio::join!(self.gateway.platform_is_up(), ledger);
+
+        let mut status = StatusCode::OK;
+        let mut text = String::new();
+        for (name, is_up) in [("platform", platform), ("ledger", ledger)] {
+            match is_up {
+                Some(true) => text += &format!("{name} up\n"),
+                Some(false) => {
+                    text += &format!("{name} down\n");
+                    status = StatusCode::SERVICE_UNAVAILABLE;
+                }
+                None => {}
+            }
+        }
+        (status, text).into_response()
     }
 
     async fn metrics(&self) -> String {
@@ -289,21 +304,27 @@ impl Server {
         let requests = f64::from(settings.max_requests);
         let free = |permits: &Semaphore| permits.available_permits() as f64;
         let is_current = gateway.has_current_settings.load(Ordering::Relaxed);
-        let gauges = [
-            ("ledger_up", "1 while the ledger answers with a quorum", f64::from(ledger)),
-            ("connections", "Open connections of hospitals", connections - free(&self.connections)),
-            ("max_connections", "The limit of connections", connections),
-            ("requests_in_progress", "Requests that have no answer yet", requests - free(&self.requests)),
-            ("max_requests", "The limit of requests in progress", requests),
-            ("institutions", "Institutions in the settings", credentials.members.listed.len() as f64),
-            ("last_reload_successful", "0 while the last reload has been refused", f64::from(is_current)),
-        ];
-        let platform =
-            platform.map(|is_up| ("platform_up", "1 while the platform answers", f64::from(is_up)));
-        let expires = credentials.certificate.as_ref().map(|certificate| {
-            ("certificate_expiry_timestamp_seconds", "The end of tls_cert_file", certificate.expires as f64)
-        });
-        gateway.monitor.metrics(gauges.into_iter().chain(platform).chain(expires))
+
+        let mut gauges = Vec::new();
+        let mut gauge = |name, help, value| gauges.push(GaugeReading { name, help, value });
+        gauge("ledger_up", "1 while the ledger answers with a quorum", f64::from(ledger));
+        gauge("connections", "Open connections of hospitals", connections - free(&self.connections));
+        gauge("max_connections", "The limit of connections", connections);
+        gauge("requests_in_progress", "Requests that have no answer yet", requests - free(&self.requests));
+        gauge("max_requests", "The limit of requests in progress", requests);
+        gauge("institutions", "Institutions in the settings", credentials.members.listed.len() as f64);
+        gauge("last_reload_successful", "0 while the last reload has been refused", f64::from(is_current));
+        if let Some(is_up) = platform {
+            gauge("platform_up", "1 while the platform answers", f64::from(is_up));
+        }
+        if let Some(certificate) = &credentials.certificate {
+            gauge(
+                "certificate_expiry_timestamp_seconds",
+                "The end of tls_cert_file",
+                certificate.expires as f64,
+            );
+        }
+        gateway.monitor.metrics(gauges)
     }
 }
 
@@ -322,8 +343,17 @@ mod tests {
         (Arc::new(Server::new(Arc::new(gateway), false)), port)
     }
 
+    #[tokio::test]
+    async fn a_gateway_without_its_ledger_is_alive() {
+        let (server, _port) = server().await;
+        for path in ["/livez", "/healthz"] {
+            let page = server.page(&Uri::from_static(path), false).await.expect(path);
+            assert_eq!(page.status(), StatusCode::OK);
+        }
+    }
+
     #[tokio::test(start_paused = true)]
-    async fn silent_senders_are_left_and_large_requests_keep_no_small_one_out() {
+    async fn silent_senders_time_out_and_large_requests_keep_no_small_one_out() {
         let (server, port) = server().await;
         let mut hospital =
             TcpStream::connect(port.local_addr().expect("an address")).await.expect("connected");
@@ -345,7 +375,7 @@ mod tests {
         let large_requests = Bytes::from(vec![0; LARGE_REQUEST_BYTES + 1]);
         let mut held = Vec::new();
         for _ in 0..MAX_LARGE_REQUESTS {
-            held.push(server.read(&mut large_requests.clone().into()).await.expect("a place"));
+            held.push(server.read(&mut large_requests.clone().into()).await.expect("a permit"));
         }
         assert_eq!(server.read(&mut large_requests.into()).await.err(), Some(Refusal::Busy));
         assert!(server.read(&mut "{}".into()).await.is_ok());

@@ -21,7 +21,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tonic::codegen::Service;
 
-/// The most time for making a connection to the platform.
+/// The timeout of a connection attempt to the platform.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The cryptography of `ring`, with all its curves, because the other ends are not ours.

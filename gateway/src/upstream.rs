@@ -1,4 +1,4 @@
-//! The platform behind the gateway, and its answers.
+//! Forwards requests to the platform, and reads and edits its answers.
 
 use crate::error::GatewayError;
 use crate::fields::Fields;
@@ -18,15 +18,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio_rustls::TlsConnector;
 
-/// The most time for an answer. Most programs of hospitals wait for a minute.
+/// The timeout of the platform's answer. Most programs of hospitals wait for a minute.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(55);
-/// The most bytes of an answer.
+/// The limit of an answer.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
-/// The longest time for which a connection without a request is kept. Most servers wait longer, so a request is
-/// never sent to one that is just closing the connection.
+/// The time after which an idle connection is closed. Most servers wait longer, so a request is never sent over a
+/// connection that the server is just closing.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Headers that belong to a connection (RFC 9110, 7.6.1), besides those that `Connection` names. Compressed
-/// answers could not be read.
+/// Headers that belong to a connection (RFC 9110, 7.6.1), besides those that `Connection` names. `Accept-Encoding`
+/// is among them, because the gateway cannot read a compressed answer.
 const HOP_BY_HOP_HEADERS: [HeaderName; 11] = [
     header::ACCEPT_ENCODING,
     header::HOST,
@@ -82,7 +82,7 @@ pub struct Answer {
     headers: HeaderMap,
     body: Bytes,
     charset: Charset,
-    /// The message. None if the answer is none, such as a file.
+    /// The body as a message. None if it is something else, such as a file.
     pub message: Option<Fields>,
 }
 
@@ -118,19 +118,21 @@ impl Upstream {
         let mut request = request.body(Full::new(body)).map_err(|_| GatewayError::NotSent)?;
         *request.headers_mut() = parts.headers.clone();
         remove_hop_by_hop_headers(request.headers_mut());
+
         let unknown = |why: &str| {
             self.monitor.platform_failed("no_answer", why);
             GatewayError::Unknown
         };
         let answer = async {
             let started = Instant::now();
-            let answer = self.client.request(request).await.map_err(|error| match error.is_connect() {
-                true => {
+            let answer = match self.client.request(request).await {
+                Ok(answer) => answer,
+                Err(error) if error.is_connect() => {
                     self.monitor.platform_failed("not_sent", &with_causes(&error));
-                    GatewayError::NotSent
+                    return Err(GatewayError::NotSent);
                 }
-                false => unknown(&with_causes(&error)),
-            })?;
+                Err(error) => return Err(unknown(&with_causes(&error))),
+            };
             let (head, body) = answer.into_parts();
             let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await;
             let body = body.map_err(|error| unknown(&error.to_string()))?;
@@ -150,8 +152,8 @@ impl Answer {
     fn new(status: StatusCode, mut headers: HeaderMap, body: Bytes, charset: Charset) -> Answer {
         remove_hop_by_hop_headers(&mut headers);
         let charset = if body.is_ascii() { charset } else { Charset::of(&body) };
-        let message = Some(&body).filter(|_| status.is_success()).and_then(|body| Charset::read(body));
-        let message = message.and_then(|text| Fields::parse(&text));
+        let text = if status.is_success() { Charset::read(&body) } else { None };
+        let message = text.and_then(|text| Fields::parse(&text));
         Answer { status, headers, body, charset, message }
     }
 
@@ -160,8 +162,8 @@ impl Answer {
         self.message.as_ref().and_then(|message| message.text("infcode")).as_deref() == Some("0")
     }
 
-    /// True if the platform has refused the transaction. An answer that is neither done nor refused says
-    /// nothing.
+    /// True if the platform has refused the transaction. After an answer that is neither done nor refused, the
+    /// outcome is unknown.
     pub fn is_refused(&self) -> bool {
         self.message.as_ref().and_then(|message| message.text("infcode")).is_some() && !self.is_done()
     }
@@ -182,7 +184,7 @@ impl Answer {
 
     /// The file, if the answer is one.
     pub fn file(&self) -> Option<&Bytes> {
-        Some(&self.body).filter(|_| self.message.is_none() && self.status.is_success())
+        if self.message.is_none() && self.status.is_success() { Some(&self.body) } else { None }
     }
 
     /// Replaces the file.

@@ -1,7 +1,7 @@
 //! Warns if the ledger keeps accounts that the platform spends from, too.
 //!
 //! The platform takes a patient's own money from its own book. If the ledger has the same balance, relatives spend it
-//! a second time. Treatment never waits for aid, so the gateway goes on, and says it again and again.
+//! a second time. Treatment never waits for aid, so the gateway goes on, and repeats its warning.
 
 use client::Client;
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ pub struct DoubleSpendingCheck {
 }
 
 impl DoubleSpendingCheck {
-    /// Notes an institution. Its code begins with a letter and the two digits of its province.
+    /// Adds an institution's province. The code begins with a letter and the two digits of its province.
     pub fn add_institution(&self, institution: &str) {
         let province = institution.get(1..3).filter(|code| code.bytes().all(|byte| byte.is_ascii_digit()));
         if province.is_some_and(|province| self.provinces.lock().insert(province.to_owned())) {

@@ -21,7 +21,7 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::incidents::{Incident, report};
 use crate::ledger::LedgerClient;
-use crate::message::{Charset, MoneyTransaction, Quirks, Request};
+use crate::message::{Charset, MoneyTransaction, Quirks, REVERSAL, Request};
 use crate::patient_locks::PatientLocks;
 use crate::person::Persons;
 use crate::settings::{Member, Signing};
@@ -36,8 +36,16 @@ use read_timeout::{LEDGER_TIMEOUT, ReadTimeout};
 use std::time::Duration;
 use unaided::UnaidedCache;
 
-/// The time between two attempts of work that waits for the ledger.
+/// The interval of retries in the background while the ledger cannot be reached.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+// The numbers of the transactions that the gateway looks into, apart from those that move money.
+const PERSON_QUERY: &str = "1101";
+const SETTLEMENT_QUERY: &str = "5203";
+const FILE_UPLOAD: &str = "9101";
+const FILE_DOWNLOAD: &str = "9102";
+/// The reconciliation of totals, that of rows, and the application for clearing. All three have sums.
+const SUMS: [&str; 3] = ["3201", "3202", "3203"];
 
 /// A platform with the ledger behind it.
 #[derive(Debug)]
@@ -51,7 +59,7 @@ pub struct Front {
     double_spending: DoubleSpendingCheck,
 }
 
-/// A request on its way to the platform.
+/// A hospital's request, with all that is needed to answer it.
 struct Exchange<'a> {
     request: &'a Request,
     /// The object in `input` about the patient.
@@ -63,7 +71,7 @@ struct Exchange<'a> {
 }
 
 impl Exchange<'_> {
-    /// The request with another object in `input`. None if its signature covers the body, and the gateway has no
+    /// Returns the head and the body of the request, with a changed object in `input`. Returns none if its signature covers the body, and the gateway has no
     /// key for a new one.
     fn rewritten(
         &self,
@@ -78,6 +86,7 @@ impl Exchange<'_> {
         change(&mut data)?;
         input.set(name, data);
         message.set("input", input);
+
         let mut head = self.head.clone();
         let body = charset.write(message.to_string());
         if FAMILIES.iter().any(|family| family.signs_body() && family.key(&head.headers).is_some()) {
@@ -142,19 +151,16 @@ impl Front {
     ) -> Result<Answer, GatewayError> {
         let answer = self.dispatch(request, member, head, body).await;
         if let Err(error) = &answer {
-            let (kind, message) = match error {
-                GatewayError::Unknown | GatewayError::NotSent => {
-                    (Incident::OutcomeUnknown, "the hospital gets no outcome")
-                }
-                _ if *error == undo::ledger_unreachable() => {
-                    (Incident::CancellationWaits, "a cancellation waits for the ledger")
-                }
-                _ if *error == refuse_if_not_sent(GatewayError::NotSent) => {
-                    (Incident::Refused, "the platform cannot be reached")
-                }
-                GatewayError::Refused { .. } => (Incident::Refused, "a message is refused"),
-            };
-            report(kind, request, message, Some(error));
+            let report = |incident, message| report(incident, request, message, Some(error));
+            if error.is_unreachable() {
+                report(Incident::OutcomeUnknown, "the hospital gets no outcome");
+            } else if *error == undo::ledger_unreachable() {
+                report(Incident::CancellationWaits, "a cancellation waits for the ledger");
+            } else if *error == refuse_if_not_sent(GatewayError::NotSent) {
+                report(Incident::Refused, "the platform cannot be reached");
+            } else {
+                report(Incident::Refused, "a message is refused");
+            }
         }
         answer
     }
@@ -173,40 +179,45 @@ impl Front {
         let ledger = LedgerClient::new(&self.client, &request.institution).for_patient(data.text("psn_no"));
         let ledger = ledger.with_read_timeout(self.read_timeout.get());
         let exchange = Exchange { request, data, head, body, member, ledger };
-        let money = MoneyTransaction::of(&request.infno);
-        let is_reversal = request.infno == "2601";
+
+        let infno = request.infno.as_str();
+        let money = MoneyTransaction::of(infno);
         let moves_money =
-            is_reversal || matches!(money, Some(MoneyTransaction::Settle | MoneyTransaction::Cancel));
+            infno == REVERSAL || matches!(money, Some(MoneyTransaction::Settle | MoneyTransaction::Cancel));
         // A settlement that cannot be read gets no aid, because its cancellation could not return it.
-        if !is_read
-            && (moves_money || money.is_some() || matches!(request.infno.as_str(), "3201" | "3202" | "3203"))
-        {
+        if !is_read && (moves_money || money.is_some() || SUMS.contains(&infno)) {
             return self.forward_unexamined(&exchange).await;
         }
         let _patient_guard = if moves_money { Some(self.patient_locks.lock(request).await?) } else { None };
         if money == Some(MoneyTransaction::Settle) {
-            self.unaided.record_new(exchange.ledger.hash(&request.infno, &request.msgid));
+            self.unaided.record_new(exchange.ledger.hash(infno, &request.msgid));
         }
-        match (money, request.infno.as_str()) {
-            (Some(MoneyTransaction::Cancel), _) => self.cancel(&exchange).await,
-            (_, "2601") => self.reverse(&exchange).await,
-            (_, "3201" | "3202" | "3203") => self.sums(&exchange).await,
-            (_, "9101") => self.upload(&exchange).await,
-            _ => {
-                let mut answer = self.forward(&exchange).await?;
-                match (money, request.infno.as_str()) {
-                    (_, "9102") => self.download(&exchange, &mut answer).await?,
-                    _ if !answer.is_done() => {}
-                    (Some(_), _) => self.pay(&exchange, &mut answer).await?,
-                    (_, "1101") => {
-                        answer.output("baseinfo").and_then(|person| self.persons.learn(&person));
-                    }
-                    (_, "5203") => self.show_settlement_aid(&exchange, &mut answer).await,
-                    _ => {}
+
+        match infno {
+            _ if money == Some(MoneyTransaction::Cancel) => self.cancel(&exchange).await,
+            REVERSAL => self.reverse(&exchange).await,
+            _ if SUMS.contains(&infno) => self.sums(&exchange).await,
+            FILE_UPLOAD => self.upload(&exchange).await,
+            _ => self.forward_and_add_aid(&exchange).await,
+        }
+    }
+
+    /// Forwards a request for which the platform goes first, and then adds the aid to its answer.
+    async fn forward_and_add_aid(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
+        let mut answer = self.forward(exchange).await?;
+        match exchange.request.infno.as_str() {
+            FILE_DOWNLOAD => self.download(exchange, &mut answer).await?,
+            _ if !answer.is_done() => {}
+            infno if MoneyTransaction::of(infno).is_some() => self.pay(exchange, &mut answer).await?,
+            PERSON_QUERY => {
+                if let Some(person) = answer.output("baseinfo") {
+                    self.persons.learn(&person);
                 }
-                Ok(answer)
             }
+            SETTLEMENT_QUERY => self.show_settlement_aid(exchange, &mut answer).await,
+            _ => {}
         }
+        Ok(answer)
     }
 
     /// Sends a request about money to the platform, though the gateway cannot read it.
@@ -220,7 +231,7 @@ impl Front {
         self.forward(exchange).await
     }
 
-    /// Sends a request to the platform as it is. Nothing has been done before.
+    /// Sends a request to the platform as it is, when the ledger has done nothing for it yet.
     async fn forward(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         self.send(exchange).await.map_err(refuse_if_not_sent)
     }
@@ -231,7 +242,7 @@ impl Front {
     }
 }
 
-/// The failure of a request that has changed nothing before it was sent to the platform.
+/// Turns an unreachable platform into a refusal. This is only right if the ledger has done nothing for the request.
 fn refuse_if_not_sent(error: GatewayError) -> GatewayError {
     match error {
         GatewayError::NotSent => GatewayError::refused("医保平台无法连接，本次未办理，请稍后重试"),
@@ -239,7 +250,7 @@ fn refuse_if_not_sent(error: GatewayError) -> GatewayError {
     }
 }
 
-/// Repeats some work in the background until it returns true.
+/// Retries some work in the background until it returns true.
 fn retry_in_background<F: Future<Output = bool> + Send>(work: impl Fn() -> F + Send + 'static) {
     tokio::spawn(async move {
         loop {

@@ -4,11 +4,12 @@ use super::read_timeout::LEDGER_TIMEOUT;
 use super::{Exchange, Front, retry_in_background, sums};
 use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
+use crate::ids::{self, MessageHash};
 use crate::incidents::{Incident, report};
 use crate::ledger::{LedgerClient, Parts, Share, is_outstanding};
 use crate::message::{MoneyTransaction, Quirks, Request};
 use crate::upstream::Answer;
-use crate::{book, clock, ids};
+use crate::{book, clock};
 use client::v1::Payment;
 use client::{Outcome, Reason, RequestId, Yuan};
 use std::time::SystemTime;
@@ -29,11 +30,16 @@ impl Front {
             return Ok(());
         };
         let person = self.patient(exchange, &info);
-        let bill = info.text("setl_id").filter(|_| !is_forecast).map(|setl_id| ids::bill(&setl_id));
-        let keys = bill.iter().map(|bill| settlement_key(ledger, bill));
-        let keys: Vec<_> =
-            keys.chain((!is_forecast).then(|| ledger.hash(&request.infno, &request.msgid))).collect();
-        keys.iter().for_each(|id| self.unaided.record_new(*id));
+        let bill = if is_forecast { None } else { info.text("setl_id").map(|setl_id| ids::bill(&setl_id)) };
+
+        // A cancellation finds the settlement in the cache by its bill, and a reversal by its message.
+        let mut cache_keys = Vec::new();
+        if !is_forecast {
+            cache_keys.extend(bill.as_deref().map(|bill| settlement_key(ledger, bill)));
+            cache_keys.push(ledger.hash(&request.infno, &request.msgid));
+        }
+        cache_keys.iter().for_each(|key| self.unaided.record_new(*key));
+
         // Nothing is paid that the answer could not show.
         let cash = match check_readable(&info).and_then(|()| info.amount("psn_cash_pay")) {
             Ok(Yuan::ZERO) => return Ok(()),
@@ -61,7 +67,9 @@ impl Front {
             booked_as: sums::booked_as(&info),
             booked_on: sums::booked_on(&info),
         };
-        keys.iter().for_each(|id| self.unaided.record(*id, false));
+
+        // Until the ledger has answered, the settlement may have aid.
+        cache_keys.iter().for_each(|key| self.unaided.record(*key, false));
         let id = ledger.request(&request.infno, &request.msgid);
         let paid = match person {
             Some(_) if is_forecast => ledger.forecast(id, &share).await,
@@ -69,9 +77,10 @@ impl Front {
             None => aid_of_unknown_patient(ledger, &share).await,
         };
         let is_unaided = !matches!(paid, Ok(Parts { aid: 1.., .. }) | Err(GatewayError::Unknown));
-        keys.iter().for_each(|id| self.unaided.record(*id, is_unaided));
-        self.read_timeout.record(!matches!(paid, Err(GatewayError::NotSent | GatewayError::Unknown)));
+        cache_keys.iter().for_each(|key| self.unaided.record(*key, is_unaided));
+        self.read_timeout.record(!paid.as_ref().is_err_and(GatewayError::is_unreachable));
         self.persons.record_lookup(matches!(&paid, Err(error) if error.is(Reason::PersonUnknown)));
+
         match paid.and_then(|parts| check_within_cash(parts, cash)) {
             Ok(parts) => {
                 answer.set_output("setlinfo", with_aid(info, parts.aid, exchange.quirks())?);
@@ -98,14 +107,14 @@ impl Front {
         Ok(())
     }
 
-    /// The patient of a settlement, by the certificate in the answer, or as an earlier answer has named it.
+    /// The patient of a settlement, by the identity document in the answer, or as an earlier answer has named it.
     fn patient(&self, exchange: &Exchange<'_>, info: &Fields) -> Option<String> {
         let psn_no = info.text("psn_no").or_else(|| exchange.data.text("psn_no"));
         self.persons.learn(info).or_else(|| self.persons.find(&psn_no?))
     }
 }
 
-/// Says why a share stays cash.
+/// Explains in `warn_msg` why a share stays cash.
 fn warn_unaided(answer: &mut Answer, error: &GatewayError) {
     let explanation = match error {
         // The platform has settled, so the hospital must not send it again.
@@ -116,16 +125,23 @@ fn warn_unaided(answer: &mut Answer, error: &GatewayError) {
     answer.append_message("warn_msg", &format!("未使用共济账户：{explanation}"));
 }
 
-/// The id of a settlement among all institutions.
-pub(super) fn settlement_key(ledger: &LedgerClient, bill: &str) -> [u8; 10] {
+/// The key of a settlement in the cache of unaided ones. It has the institution, but not the patient.
+pub(super) fn settlement_key(ledger: &LedgerClient, bill: &str) -> MessageHash {
     ledger.clone().for_patient(None).hash("setl_id", bill)
 }
 
 /// The kind of treatment. Below rule level 5, the ledger has no other place for the platform's class (`clr_type`).
 fn med_type(info: &Fields, data: &Fields) -> Option<String> {
     let kind = info.text("med_type").or_else(|| data.text("med_type"));
-    let class = info.text("clr_type").filter(|class| book::clr_type(class) == class);
-    class.filter(|class| kind.as_deref().map(book::clr_type) != Some(class)).or(kind)
+    match info.text("clr_type") {
+        // The class is kept instead of the kind if the ledger knows it, and would derive another one from the kind.
+        Some(class)
+            if book::clr_type(&class) == class && kind.as_deref().map(book::clr_type) != Some(&class) =>
+        {
+            Some(class)
+        }
+        _ => kind,
+    }
 }
 
 /// An amount for the books. None if it is absent or cannot be read.
@@ -152,7 +168,7 @@ async fn aid(
     // patients have nobody who helps.
     let paid = match ledger.forecast(id, share).await {
         Ok(parts) if parts.aid == 0 => return Ok(parts),
-        Ok(_) => ledger.settle(id, share).await.map(|(_, parts)| parts),
+        Ok(_) => ledger.settle(id, share).await.map(|paid| paid.parts),
         Err(refusal) => Err(refusal),
     };
     match paid {
@@ -170,7 +186,7 @@ async fn aid_of_unknown_patient(ledger: &LedgerClient, share: &Share) -> Result<
     paid.map(Parts::from).ok_or(unknown)
 }
 
-/// Cash never falls below zero.
+/// Refuses aid that exceeds the cash, because cash never falls below zero.
 fn check_within_cash(parts: Parts, cash: Yuan) -> Result<Parts, GatewayError> {
     if parts.aid <= cash.fen().cast_signed() {
         return Ok(parts);
@@ -200,12 +216,11 @@ pub(super) fn with_aid(mut info: Fields, aid: i64, quirks: Quirks) -> Result<Fie
             info.set_fen(name, 0);
         }
     }
-    let cash = CASH_FIELDS.map(|name| (name, -aid));
-    for (name, change) in
-        cash.into_iter().chain([("acct_mulaid_pay", aid), ("acct_pay", quirks.account(0, aid))])
-    {
-        info.add_fen(name, change)?;
+    for name in CASH_FIELDS {
+        info.add_fen(name, -aid)?;
     }
+    info.add_fen("acct_mulaid_pay", aid)?;
+    info.add_fen("acct_pay", quirks.account(0, aid))?;
     Ok(info)
 }
 
@@ -218,10 +233,8 @@ pub(super) fn show_aid(
     is_cancellation: bool,
 ) {
     let aid = Parts::from(payment).aid;
-    let shown = answer
-        .output("setlinfo")
-        .ok_or_else(|| GatewayError::invalid_field("setlinfo", "不能为空"))
-        .and_then(|info| {
+    let shown = match answer.output("setlinfo") {
+        Some(info) => {
             // Most platforms write the amounts of a cancellation below zero.
             let sign = match info.fen("medfee_sumamt").unwrap_or_default().signum() {
                 0 if is_cancellation => -1,
@@ -229,7 +242,9 @@ pub(super) fn show_aid(
                 sign => sign,
             };
             with_aid(info, sign * aid, exchange.quirks())
-        });
+        }
+        None => Err(GatewayError::invalid_field("setlinfo", "不能为空")),
+    };
     match shown {
         Ok(info) => answer.set_output("setlinfo", info),
         Err(_) => {
@@ -247,8 +262,8 @@ pub(super) fn show_aid(
     }
 }
 
-/// Keeps a payment out of the ledger that the hospital takes in cash. An earlier copy of the message may have
-/// been paid. If a later copy was paid, the hospital knows of the aid, and the payment stands.
+/// Reverses the request of a share that the hospital takes in cash, once the ledger can be reached. An earlier copy of the
+/// message may have been paid. If a later copy was paid, the hospital knows of the aid, and the payment stands.
 fn reverse_in_background(ledger: LedgerClient, id: RequestId, request: &Request) {
     // The ledger was asked for this long, so this moment lies between earlier and later copies.
     let between = clock::now() - LEDGER_TIMEOUT / 2;

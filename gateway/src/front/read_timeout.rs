@@ -1,14 +1,16 @@
-//! The time that a patient waits for the ledger.
+//! The timeout of reads from the ledger. Like a circuit breaker, it fails fast while the ledger cannot be reached.
 
 use parking_lot::Mutex;
 use std::time::{Duration, Instant};
 
-/// The most time for the ledger. Hospitals are waiting, and a new leader is elected in less.
+/// The usual timeout. Hospitals are waiting, and the election of a new leader takes less.
 pub const LEDGER_TIMEOUT: Duration = Duration::from_secs(5);
-/// The most time while the ledger cannot be reached. An answer takes a few milliseconds.
+/// The timeout while the ledger cannot be reached. An answer usually takes a few milliseconds.
 const FAIL_FAST_TIMEOUT: Duration = Duration::from_millis(300);
+/// The interval at which one request gets the usual timeout all the same.
+const FULL_WAIT_INTERVAL: Duration = Duration::from_secs(10);
 
-/// While the ledger cannot be reached, one patient in a while waits for it, and all others go on at once.
+/// Chooses between the two timeouts.
 #[derive(Debug, Default)]
 pub struct ReadTimeout {
     /// The time of the last long wait. None while the ledger can be reached.
@@ -16,11 +18,11 @@ pub struct ReadTimeout {
 }
 
 impl ReadTimeout {
-    /// The most time for reading from the ledger.
+    /// The timeout for the next request.
     pub fn get(&self) -> Duration {
         let mut last_full_wait = self.last_full_wait.lock();
         match *last_full_wait {
-            Some(waited) if waited.elapsed() < 2 * LEDGER_TIMEOUT => FAIL_FAST_TIMEOUT,
+            Some(waited) if waited.elapsed() < FULL_WAIT_INTERVAL => FAIL_FAST_TIMEOUT,
             Some(_) => {
                 *last_full_wait = Some(Instant::now());
                 LEDGER_TIMEOUT
@@ -29,7 +31,7 @@ impl ReadTimeout {
         }
     }
 
-    /// Notes if the ledger could be reached.
+    /// Records if the ledger could be reached.
     pub fn record(&self, is_reached: bool) {
         let mut last_full_wait = self.last_full_wait.lock();
         *last_full_wait = if is_reached { None } else { last_full_wait.or_else(|| Some(Instant::now())) };

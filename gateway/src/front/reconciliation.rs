@@ -1,5 +1,5 @@
-//! The books of hospitals contain the aid, and those of the platform do not. So the aid leaves the sums and files
-//! that hospitals send, and comes back into what the platform shows.
+//! Lets a hospital reconcile with the platform. The hospital's books contain the aid, and those of the platform do not.
+//! The aid is therefore subtracted from the sums and files that the hospital sends, and added to those that it receives.
 
 use super::pay::show_aid;
 use super::{Exchange, Front, sums};
@@ -15,11 +15,11 @@ use client::v1::Payment;
 use futures::{StreamExt, TryStreamExt, stream};
 use std::collections::HashMap;
 
-/// The places of columns in a file.
+/// The positions of columns in a file.
 struct Columns {
     setl_id: usize,
-    /// `mdtrt_id` and `psn_no`.
-    visit: [usize; 2],
+    mdtrt_id: usize,
+    psn_no: usize,
     total: usize,
     account: usize,
     is_refund: usize,
@@ -29,10 +29,10 @@ struct Columns {
 
 /// The file that hospitals send (9101).
 const UPLOAD_COLUMNS: Columns =
-    Columns { setl_id: 0, visit: [1, 2], total: 3, account: 5, is_refund: 6, sign: -1 };
+    Columns { setl_id: 0, mdtrt_id: 1, psn_no: 2, total: 3, account: 5, is_refund: 6, sign: -1 };
 /// The file with the platform's amounts where they differ (9102).
 const DIFFERENCE_COLUMNS: Columns =
-    Columns { setl_id: 2, visit: [1, 0], total: 7, account: 9, is_refund: 5, sign: 1 };
+    Columns { setl_id: 2, mdtrt_id: 1, psn_no: 0, total: 7, account: 9, is_refund: 5, sign: 1 };
 
 impl Front {
     /// Passes the sums of a period (3201, 3202, 3203) without the aid.
@@ -99,7 +99,8 @@ impl Front {
         Ok(answer)
     }
 
-    /// Sends a request without the aid to the platform, or says why the aid is still in it.
+    /// Forwards a request after `change` has subtracted the aid from the object `name` of its input. If that is impossible,
+    /// it forwards the request as it is, and `warn_msg` has the reason.
     async fn forward_without_aid(
         &self,
         exchange: &Exchange<'_>,
@@ -188,7 +189,7 @@ impl Front {
 const UNCLEAR_ROWS_MESSAGE: &str =
     "some rows pass as they are, because their amounts or their aid cannot be told";
 
-/// Tells the operator and the hospital that the aid in an answer may be wrong.
+/// Warns the operator and the hospital that the aid in an answer may be wrong.
 fn warn_uncertain(exchange: &Exchange<'_>, answer: &mut Answer, message: &'static str, text: &str) {
     report(Incident::BooksUncertain, exchange.request, message, None);
     answer.append_message("warn_msg", text);
@@ -215,59 +216,96 @@ struct AdjustedFile {
     unclear: usize,
 }
 
-/// Changes the accounts in a file by the aid of each row. A row is known by the platform's id.
+/// The cells of a line of a file.
+type Row = Vec<String>;
+
+/// The fields by which the row of a refund is matched with the row of its settlement, if nothing else connects them.
+#[derive(PartialEq, Eq, Hash)]
+struct VisitKey {
+    mdtrt_id: String,
+    psn_no: String,
+    total: Option<i64>,
+}
+
+/// The ledger's payment for a row.
+#[derive(Clone, Copy)]
+struct RowPayment {
+    aid: i64,
+    /// True if it was refunded below rule level 5. Such a refund has left no id of the platform in the ledger.
+    has_untracked_refund: bool,
+}
+
+impl Columns {
+    fn amount(row: &Row, column: usize) -> Option<i64> {
+        match row.get(column)?.trim() {
+            "" | "null" => Some(0),
+            text => parse_fen(text),
+        }
+    }
+
+    /// False for rows that are too short, and for those that the hospital sends without a payment from an account.
+    fn may_have_aid(&self, row: &Row) -> bool {
+        row.len() > self.account && (self.sign > 0 || Columns::amount(row, self.account) != Some(0))
+    }
+
+    fn is_refund(&self, row: &Row) -> bool {
+        row.get(self.is_refund).is_some_and(|flag| book::is_set(flag))
+    }
+
+    fn visit(&self, row: &Row) -> VisitKey {
+        VisitKey {
+            mdtrt_id: row[self.mdtrt_id].clone(),
+            psn_no: row[self.psn_no].clone(),
+            total: Columns::amount(row, self.total).map(i64::abs),
+        }
+    }
+}
+
+async fn row_payment(ledger: &LedgerClient, setl_id: String) -> Result<Option<RowPayment>, GatewayError> {
+    let Some(payment) = payment_by_setl_id(ledger, &setl_id).await? else { return Ok(None) };
+    let is_untracked = payment.cancellations.iter().all(|cancellation| cancellation.number.is_empty());
+    Ok(Some(RowPayment {
+        aid: Parts::from(&payment).aid,
+        has_untracked_refund: !is_outstanding(&payment) && is_untracked,
+    }))
+}
+
+/// Changes the accounts in a file by the aid of each row. A row is looked up by the platform's id.
 async fn adjust_file(
     ledger: &LedgerClient,
     text: &str,
     columns: &Columns,
 ) -> Result<AdjustedFile, GatewayError> {
-    let mut rows: Vec<Vec<String>> =
-        text.lines().map(|line| line.split('\t').map(str::to_owned).collect()).collect();
-    let amount = |row: &[String], column: usize| match row.get(column)?.trim() {
-        "" | "null" => Some(0),
-        text => parse_fen(text),
-    };
-    // Rows that the hospital sends without a part of the account have no aid.
-    let may_have_aid = |row: &[String]| {
-        row.len() > columns.account && (columns.sign > 0 || amount(row, columns.account) != Some(0))
-    };
-    let lookups = rows.iter().enumerate().filter(|(_, row)| may_have_aid(row));
-    let lookups: Vec<_> =
-        lookups.map(|(index, row)| (index, row[columns.setl_id].trim().to_owned())).collect();
-    let found = stream::iter(lookups).map(async |(index, setl_id)| {
-        let payment = payment_by_setl_id(ledger, &setl_id).await?;
-        // A refund below rule level 5 has left no id of the platform.
-        let is_unnamed = |payment: &Payment| {
-            !is_outstanding(payment)
-                && payment.cancellations.iter().all(|cancellation| cancellation.number.is_empty())
-        };
-        Ok::<_, GatewayError>((
-            index,
-            payment.map(|payment| (Parts::from(&payment).aid, is_unnamed(&payment))),
-        ))
-    });
-    let found: Vec<(usize, Option<(i64, bool)>)> =
-        found.buffered(MAX_CONCURRENT_LOOKUPS).try_collect().await?;
-    let is_refund = |row: &[String]| row.get(columns.is_refund).is_some_and(|flag| book::is_set(flag));
-    let visit = |row: &[String]| {
-        (columns.visit.map(|column| row[column].clone()), amount(row, columns.total).map(i64::abs))
-    };
-    // The settlements of each visit and fee, with their aid if such a refund has returned it.
-    let mut settled: HashMap<_, Vec<Option<i64>>> = HashMap::new();
-    for (index, paid) in found.iter().filter(|(index, _)| !is_refund(&rows[*index])) {
-        let returned = paid.filter(|(_, is_unnamed)| *is_unnamed).map(|(aid, _)| aid);
-        settled.entry(visit(&rows[*index])).or_default().push(returned);
+    let mut rows: Vec<Row> = text.lines().map(|line| line.split('\t').map(str::to_owned).collect()).collect();
+    let candidates: Vec<&mut Row> = rows.iter_mut().filter(|row| columns.may_have_aid(row)).collect();
+    let setl_ids: Vec<String> = candidates.iter().map(|row| row[columns.setl_id].trim().to_owned()).collect();
+    let lookups = stream::iter(setl_ids).map(|setl_id| row_payment(ledger, setl_id));
+    let payments: Vec<Option<RowPayment>> = lookups.buffered(MAX_CONCURRENT_LOOKUPS).try_collect().await?;
+
+    // The ledger cannot find the row of an untracked refund by its id. Its aid is that of the settlements with the same
+    // visit and fee, if they all agree.
+    let mut untracked_aid: HashMap<VisitKey, Vec<Option<i64>>> = HashMap::new();
+    for (row, payment) in candidates.iter().zip(&payments) {
+        if !columns.is_refund(row) {
+            let aid = payment.filter(|payment| payment.has_untracked_refund).map(|payment| payment.aid);
+            untracked_aid.entry(columns.visit(row)).or_default().push(aid);
+        }
     }
+
     let mut adjusted = AdjustedFile::default();
-    for (index, paid) in found {
-        let row = &mut rows[index];
-        let same = settled.get(&visit(row)).filter(|_| is_refund(row)).map_or(&[][..], Vec::as_slice);
-        let aid = match (paid, same) {
-            (Some((aid, _)), _) => Some(aid),
-            (None, [first, others @ ..]) if others.iter().any(|other| other != first) => None,
-            (None, same) => Some(same.first().copied().flatten().unwrap_or(0)),
+    for (row, payment) in candidates.into_iter().zip(payments) {
+        let aid = match payment {
+            Some(payment) => Some(payment.aid),
+            None if !columns.is_refund(row) => Some(0),
+            None => match untracked_aid.get(&columns.visit(row)).map(Vec::as_slice) {
+                Some([first, others @ ..]) if others.iter().all(|other| other == first) => {
+                    Some(first.unwrap_or(0))
+                }
+                Some(_) => None,
+                None => Some(0),
+            },
         };
-        match (aid, amount(row, columns.total), amount(row, columns.account)) {
+        match (aid, Columns::amount(row, columns.total), Columns::amount(row, columns.account)) {
             (Some(0), ..) => {}
             (Some(aid), Some(total), Some(account)) if total != 0 => {
                 row[columns.account] = yuan(account + columns.sign * total.signum() * aid);

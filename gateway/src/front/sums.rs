@@ -6,10 +6,10 @@ use crate::ledger::{LedgerClient, Parts, fen};
 use crate::{book, clock};
 use client::v1::{Payment, ReconcileRow};
 
-/// The fields of a settlement by which sums go, and their names in a request for sums.
+/// The fields of a settlement by which sums are grouped, and their names in a request for sums.
 const CLASSES: [(&str, &str); 3] =
     [("insutype", "insutype"), ("clr_type", "clr_type"), ("clr_optins", "setl_optins")];
-/// The most characters of a class. All three fit into a name of the ledger.
+/// The longest class. All three together fit into a name of the ledger.
 const MAX_CLASS_CHARS: usize = 20;
 
 /// The classes of a settlement as the ledger keeps them: "310/11/410100". One that the answer lacks is empty.
@@ -54,55 +54,82 @@ pub(super) async fn sum_aid(
     Ok(sum)
 }
 
+/// A payment of aid, or its return.
+struct Entry {
+    /// The day by the platform's books, if it is known.
+    platform_day: Option<String>,
+    ledger_day: Option<String>,
+    /// The aid in fen. It is below zero for a return.
+    aid: i64,
+}
+
+/// The result of comparing the classes of a payment with those that a request names.
+struct ClassMatch {
+    /// False if the payment is left out because of the ledger's class.
+    is_included: bool,
+    /// True if the platform's class is unknown for one of them, so that the ledger's has decided.
+    is_assumed: bool,
+}
+
+/// Compares the classes of a payment with those that `data` names. Returns none if one of the platform's differs.
+fn match_classes(payment: &Payment, row: &ReconcileRow, data: &Fields) -> Option<ClassMatch> {
+    let ledger_classes = [Some(row.insurance.to_string()), Some(row.clearing_type.to_string()), None];
+    let mut platform_classes = payment.booked_as.split('/');
+    let mut result = ClassMatch { is_included: true, is_assumed: false };
+    for ((_, name), ledger_class) in CLASSES.into_iter().zip(ledger_classes) {
+        let platform_class = platform_classes.next().unwrap_or_default();
+        let Some(wanted) = data.text(name) else { continue };
+        if platform_class.is_empty() {
+            result.is_included &= ledger_class.is_none_or(|class| class == wanted);
+            result.is_assumed = true;
+        } else if platform_class != wanted {
+            return None;
+        }
+    }
+    Some(result)
+}
+
+fn ledger_day(row: &ReconcileRow) -> Option<String> {
+    Some(clock::date(row.at?.try_into().ok()?))
+}
+
 impl AidSum {
     /// Adds a payment and its cancellation. `rows` are those of the ledger around the days.
     fn add(&mut self, payment: &Payment, rows: &[ReconcileRow], data: &Fields, days: &[String]) {
-        let Some(first) = rows.first() else { return };
-        let ours = [Some(first.insurance.to_string()), Some(first.clearing_type.to_string()), None];
-        let theirs = payment.booked_as.split('/').chain([""; 3]);
-        let mut is_in_class = true;
-        let mut is_assumed = false;
-        for (((_, name), theirs), ours) in CLASSES.into_iter().zip(theirs).zip(ours) {
-            match data.text(name) {
-                None => {}
-                Some(wanted) if theirs.is_empty() => {
-                    is_in_class &= ours.is_none_or(|ours| ours == wanted);
-                    is_assumed = true;
-                }
-                Some(wanted) if wanted == theirs => {}
-                Some(_) => return,
-            }
-        }
-        let day_of = |row: &ReconcileRow| row.at.and_then(|at| at.try_into().ok()).map(clock::date);
+        let Some(classes) = rows.first().and_then(|row| match_classes(payment, row, data)) else { return };
+
         let aid = Parts::from(payment).aid;
-        // Each entry has the platform's day, the ledger's, and the aid.
-        let mut entries =
-            vec![(payment.booked_on.clone(), rows.iter().find(|row| !row.is_refund).and_then(day_of), aid)];
-        let refunds = rows.iter().filter(|row| row.is_refund && fen(&payment.refunded) > 0);
-        match payment.cancellations.iter().rfind(|cancellation| cancellation.confirmed) {
-            Some(cancellation) => entries.push((
-                cancellation.booked_on.clone(),
-                refunds.clone().next_back().and_then(day_of),
-                -aid,
-            )),
-            None if payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0) => {
-                self.unanswered += u32::from(is_in_class)
-            }
-            None => entries.extend(refunds.map(|row| {
+        let paid_on = rows.iter().find(|row| !row.is_refund).and_then(ledger_day);
+        let mut entries = vec![Entry { platform_day: payment.booked_on.clone(), ledger_day: paid_on, aid }];
+        let mut refunds = rows.iter().filter(|row| row.is_refund && fen(&payment.refunded) > 0);
+        if let Some(cancellation) = payment.cancellations.iter().rfind(|cancellation| cancellation.confirmed)
+        {
+            let refunded_on = refunds.next_back().and_then(ledger_day);
+            entries.push(Entry {
+                platform_day: cancellation.booked_on.clone(),
+                ledger_day: refunded_on,
+                aid: -aid,
+            });
+        } else if payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0) {
+            self.unanswered += u32::from(classes.is_included);
+        } else {
+            for row in refunds {
                 let refunded_aid =
                     row.parts.as_ref().map_or(0, |parts| fen(parts.aid.trim_start_matches('-')));
-                (None, day_of(row), -refunded_aid)
-            })),
-        }
-        for (theirs, ours, aid) in entries {
-            let is_wanted = book::wants_refunds(data).is_none_or(|refunds| refunds == (aid < 0));
-            if is_wanted
-                && aid != 0
-                && theirs.as_ref().or(ours.as_ref()).is_some_and(|day| days.contains(day))
-            {
-                self.aid += if is_in_class { aid } else { 0 };
-                self.assumed += u32::from(is_assumed || theirs.is_none());
+                entries.push(Entry { platform_day: None, ledger_day: ledger_day(row), aid: -refunded_aid });
             }
+        }
+
+        for entry in entries {
+            let is_wanted = book::wants_refunds(data).is_none_or(|refunds| refunds == (entry.aid < 0));
+            let day = entry.platform_day.as_ref().or(entry.ledger_day.as_ref());
+            if !is_wanted || entry.aid == 0 || !day.is_some_and(|day| days.contains(day)) {
+                continue;
+            }
+            if classes.is_included {
+                self.aid += entry.aid;
+            }
+            self.assumed += u32::from(classes.is_assumed || entry.platform_day.is_none());
         }
     }
 }

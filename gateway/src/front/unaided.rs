@@ -1,31 +1,39 @@
-//! Settlements to which this gateway has given no aid. While the ledger cannot be reached, they can still be
+//! A cache of the settlements to which this gateway has given no aid. While the ledger cannot be reached, they can still be
 //! cancelled and reversed.
 
+use crate::ids::MessageHash;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 
-/// The number of ids after which the older half is forgotten. A settlement has two.
+/// The capacity of each of the two generations. A settlement has two ids.
 const GENERATION_CAPACITY: usize = 200_000;
 
 /// The hash of a message or of a settlement's id.
-type Id = [u8; 10];
+type Id = MessageHash;
 
-/// The latest ids, and if they are without aid. It can be lost: without it, the ledger is asked.
+/// The latest ids, each with true if it has no aid. The cache may be lost: without it, the ledger is asked.
 #[derive(Debug, Default)]
-pub struct UnaidedCache(Mutex<[HashMap<Id, bool>; 2]>);
+pub struct UnaidedCache(Mutex<Generations>);
+
+/// Once the current generation is full, it replaces the previous one.
+#[derive(Debug, Default)]
+struct Generations {
+    current: HashMap<Id, bool>,
+    previous: HashMap<Id, bool>,
+}
 
 impl UnaidedCache {
-    /// Remembers if an id has no aid.
+    /// Records if an id has no aid.
     pub fn record(&self, id: Id, is_unaided: bool) {
-        let mut generations = self.0.lock();
-        if generations[0].len() >= GENERATION_CAPACITY {
-            generations.swap(0, 1);
-            generations[0].clear();
+        let Generations { current, previous } = &mut *self.0.lock();
+        if current.len() >= GENERATION_CAPACITY {
+            std::mem::swap(current, previous);
+            current.clear();
         }
-        generations[0].insert(id, is_unaided);
+        current.insert(id, is_unaided);
     }
 
-    /// Remembers that a new id has no aid yet.
+    /// Records that an id has no aid yet, unless it is known already.
     pub fn record_new(&self, id: Id) {
         if self.get(id).is_none() {
             self.record(id, true);
@@ -38,7 +46,8 @@ impl UnaidedCache {
     }
 
     fn get(&self, id: Id) -> Option<bool> {
-        self.0.lock().iter().find_map(|generation| generation.get(&id).copied())
+        let generations = self.0.lock();
+        generations.current.get(&id).or_else(|| generations.previous.get(&id)).copied()
     }
 }
 

@@ -1,7 +1,8 @@
-//! Settlements are cancelled, and messages are reversed. The ledger goes first.
+//! Cancels settlements, and reverses messages: first in the ledger, then at the platform.
 //!
-//! The gateway tells the ledger each step of a cancellation, and the ledger decides where the aid is. So copies may
-//! pass several gateways at once. Below rule level 5, the gateway refunds, and takes the refund back.
+//! The gateway records each step of a cancellation in the ledger, and the ledger decides where the aid is. Copies of a
+//! message may therefore pass several gateways at once. Below rule level 5, the ledger cannot track cancellations. There,
+//! the gateway refunds the aid first, and reverses the refund if the platform refuses.
 
 use super::pay::{settlement_key, show_aid};
 use super::read_timeout::LEDGER_TIMEOUT;
@@ -45,7 +46,7 @@ impl TrackedCancellation {
         self
     }
 
-    /// Notes a step with a request id. Returns false if the rules in force are older than level 5.
+    /// Records a step with a request id. Returns false if the rules in force are older than level 5.
     async fn record_as(&self, request: RequestId, step: Step) -> Result<bool, GatewayError> {
         let step = TrackCancellation { step: step.into(), ..self.step.clone() };
         Ok(self.ledger.track(request, step).await?.is_some())
@@ -55,10 +56,11 @@ impl TrackedCancellation {
         self.record_as(RequestId::fresh(), step).await
     }
 
-    /// Notes that a copy is sent. The first one has the message's own request id, so that a reversal can keep it out.
+    /// Records that a copy is sent. The first one has the message's own request id, so that a reversal that overtakes it blocks it.
     async fn send(&self, id: RequestId, payment: &Payment) -> Result<bool, GatewayError> {
         if self.find_in(payment).is_none() {
-            // This step ignores the number. With it, the ledger takes no other copy for a repetition of this one.
+            // The ledger ignores the number in this step. A random one makes each copy a different request, so that a
+            // second copy with the same id is refused, and not taken for a retry of the first.
             let mut first = self.clone();
             first.step.number = RequestId::fresh().to_string();
             match first.record_as(id, Step::Sent).await {
@@ -78,7 +80,7 @@ impl TrackedCancellation {
             .cloned()
     }
 
-    /// Notes that the platform has not reversed the cancellation. `before` is its state before the withdrawal.
+    /// Records that the platform has not reversed the cancellation. `before` is its state before the withdrawal.
     async fn restore(mut self, request: &Request, before: &Cancellation) -> Result<(), GatewayError> {
         let payment = self.ledger.payment(&self.step.payment).await.map_err(|_| GatewayError::Unknown)?;
         let now = payment.and_then(|payment| self.find_in(&payment)).unwrap_or_default();
@@ -107,9 +109,11 @@ impl TrackedCancellation {
 
     /// Follows a cancellation that the platform has done without the ledger.
     async fn catch_up(&self) -> Result<(), GatewayError> {
-        match self.record(Step::Sent).await? {
-            true => self.record(Step::Confirmed).await.map(drop),
-            false => self.ledger.refund(RequestId::fresh(), &self.step.payment).await.map(drop),
+        let is_tracked = self.record(Step::Sent).await?;
+        if is_tracked {
+            self.record(Step::Confirmed).await.map(drop)
+        } else {
+            self.ledger.refund(RequestId::fresh(), &self.step.payment).await.map(drop)
         }
     }
 
@@ -124,14 +128,10 @@ async fn paid(ledger: &LedgerClient, bill: &str) -> Result<Option<Payment>, Gate
     Ok(ledger.find(bill).await?.into_iter().find(|payment| payment.bill == bill && !payment.reversed))
 }
 
-fn is_unreachable(error: &GatewayError) -> bool {
-    matches!(error, GatewayError::NotSent | GatewayError::Unknown)
-}
-
 /// Turns a refusal of the ledger into an incident, because the platform has decided already.
 fn after_platform(request: &Request, result: Result<bool, GatewayError>) -> Result<(), GatewayError> {
     match result {
-        Err(error) if is_unreachable(&error) => return Err(GatewayError::Unknown),
+        Err(error) if error.is_unreachable() => return Err(GatewayError::Unknown),
         Err(error) => {
             report(Incident::AidAstray, request, "the ledger does not follow the platform", Some(&error))
         }
@@ -145,7 +145,7 @@ fn is_certainly_not_done(result: &Result<Answer, GatewayError>) -> bool {
     result.as_ref().map_or_else(|error| *error == GatewayError::NotSent, Answer::is_refused)
 }
 
-/// The refusal of a cancellation whose aid is not known. The till would pay that out in cash.
+/// The refusal of a cancellation whose aid is not known. If it passed, the hospital would pay the aid out in cash.
 pub(super) fn ledger_unreachable() -> GatewayError {
     GatewayError::refused("共济账本暂时无法连接，不能确定该结算的共济支付，本次未办理，请稍后重试")
 }
@@ -160,7 +160,7 @@ impl Front {
         };
         let message = ledger.hash(&request.infno, &request.msgid);
         let found = paid(ledger, &bill).await;
-        self.read_timeout.record(!found.as_ref().is_err_and(is_unreachable));
+        self.read_timeout.record(!found.as_ref().is_err_and(GatewayError::is_unreachable));
         let is_unaided = match &found {
             Ok(payment) => payment.is_none(),
             Err(_) => self.unaided.is_unaided(settlement_key(ledger, &bill)),
@@ -170,14 +170,16 @@ impl Front {
             Ok(Some(payment)) => payment,
             Ok(None) => return self.forward(exchange).await,
             Err(_) if is_unaided => return self.cancel_without_ledger(exchange, bill).await,
-            Err(error) if is_unreachable(&error) => return Err(ledger_unreachable()),
+            Err(error) if error.is_unreachable() => return Err(ledger_unreachable()),
             Err(refusal) => return Err(refusal),
         };
+
         let tracked = TrackedCancellation::new(ledger, &payment, &request.msgid);
         let id = ledger.request(&request.infno, &request.msgid);
         if !tracked.send(id, &payment).await? {
             return self.cancel_untracked(exchange, id, &payment).await;
         }
+
         let result = self.send(exchange).await;
         if is_certainly_not_done(&result) {
             after_platform(request, tracked.record(Step::Failed).await)?;
@@ -203,24 +205,25 @@ impl Front {
         payment: &Payment,
     ) -> Result<Answer, GatewayError> {
         let ledger = &exchange.ledger;
-        let refunds = is_outstanding(payment);
-        if refunds {
+        let needs_refund = is_outstanding(payment);
+        if needs_refund {
             ledger.refund(id, &payment.payment).await?;
         }
+
         let result = self.send(exchange).await;
         if is_certainly_not_done(&result) {
             // An earlier message may have refunded it. The platform may not have received that one.
-            let is_returned = !refunds
+            let is_returned = !needs_refund
                 || match ledger.reverse_request(id).await {
                     Ok(Outcome::Done(_) | Outcome::Reversed { .. }) => false,
                     Ok(Outcome::Refused(_)) => true,
                     Ok(Outcome::Unknown(_)) | Err(_) => return Err(GatewayError::Unknown),
                 };
-            return refused_cancellation(result, Some(payment).filter(|_| is_returned));
+            return refused_cancellation(result, if is_returned { Some(payment) } else { None });
         }
         let mut answer = result?;
         if answer.is_done() {
-            if !refunds {
+            if !needs_refund {
                 // An earlier message has refunded it. If that is reversed, this one has still cancelled it.
                 ledger.make_refund_final(id, payment).await?;
             }
@@ -241,25 +244,12 @@ impl Front {
         let answer = self.forward(exchange).await?;
         if answer.is_done() {
             let ledger = exchange.ledger.clone().with_read_timeout(LEDGER_TIMEOUT);
-            let kept =
-                (ledger, bill, exchange.request.clone(), answer.output("setlinfo").unwrap_or_default());
+            let request = exchange.request.clone();
+            let info = answer.output("setlinfo").unwrap_or_default();
             retry_in_background(move || {
-                let (ledger, bill, request, info) = kept.clone();
-                async move {
-                    let done = async {
-                        let Some(payment) = paid(&ledger, &bill).await?.filter(is_outstanding) else {
-                            return Ok(());
-                        };
-                        TrackedCancellation::new(&ledger, &payment, &request.msgid)
-                            .answered(&info)
-                            .catch_up()
-                            .await?;
-                        let message = "aid has gone back that the hospital saw as cash";
-                        report(Incident::AidAstray, &request, message, None);
-                        Ok(())
-                    };
-                    is_finished(&request, done.await)
-                }
+                let work = return_late_aid(ledger.clone(), request.clone(), bill.clone(), info.clone());
+                let request = request.clone();
+                async move { is_finished(&request, work.await) }
             });
         }
         Ok(answer)
@@ -278,29 +268,21 @@ impl Front {
         else {
             return self.forward(exchange).await;
         };
+
         let reversed = ledger.reverse(infno, &original).await;
         match reversed {
             Err(error)
-                if is_unreachable(&error) && self.unaided.is_unaided(ledger.hash(infno, &original)) =>
+                if error.is_unreachable() && self.unaided.is_unaided(ledger.hash(infno, &original)) =>
             {
                 let message = "a reversal without aid passes while the ledger cannot be reached";
                 report(Incident::Unexamined, request, message, None);
                 if money == MoneyTransaction::Settle {
                     // Another gateway may have given aid to a copy.
-                    let kept = (
-                        ledger.clone().with_read_timeout(LEDGER_TIMEOUT),
-                        request.clone(),
-                        infno.to_owned(),
-                        original,
-                    );
-                    retry_in_background(move || {
-                        let (ledger, request, infno, original) = kept.clone();
-                        async move { is_finished(&request, ledger.reverse(&infno, &original).await) }
-                    });
+                    reverse_later(ledger, request, infno, original);
                 }
                 self.send_reversal(exchange).await
             }
-            Err(error) if is_unreachable(&error) => Err(error),
+            Err(error) if error.is_unreachable() => Err(error),
             reversed if money == MoneyTransaction::Settle => {
                 self.reverse_settlement(exchange, &original, reversed).await
             }
@@ -377,7 +359,9 @@ impl Front {
             }
             return self.send_reversal(exchange).await;
         };
+
         tracked.record(Step::Withdrawn).await?;
+
         let result = self.send(exchange).await;
         if is_certainly_not_done(&result) {
             tracked.restore(request, &before).await?;
@@ -396,6 +380,34 @@ impl Front {
     }
 }
 
+/// Returns the aid that another gateway has given to a settlement, which the platform has cancelled without the ledger.
+/// `info` is the platform's answer to that cancellation.
+async fn return_late_aid(
+    ledger: LedgerClient,
+    request: Request,
+    bill: String,
+    info: Fields,
+) -> Result<(), GatewayError> {
+    let Some(payment) = paid(&ledger, &bill).await?.filter(is_outstanding) else { return Ok(()) };
+    TrackedCancellation::new(&ledger, &payment, &request.msgid).answered(&info).catch_up().await?;
+    report(Incident::AidAstray, &request, "aid has gone back that the hospital saw as cash", None);
+    Ok(())
+}
+
+/// Reverses a message in the ledger, once that can be reached.
+fn reverse_later(ledger: &LedgerClient, request: &Request, infno: &str, original: String) {
+    let ledger = ledger.clone().with_read_timeout(LEDGER_TIMEOUT);
+    let request = request.clone();
+    let infno = infno.to_owned();
+    retry_in_background(move || {
+        let ledger = ledger.clone();
+        let request = request.clone();
+        let infno = infno.clone();
+        let original = original.clone();
+        async move { is_finished(&request, ledger.reverse(&infno, &original).await) }
+    });
+}
+
 /// True if work in the background needs no further attempt.
 fn is_finished(request: &Request, done: Result<(), GatewayError>) -> bool {
     after_platform(request, done.map(|()| true)).is_ok()
@@ -412,7 +424,7 @@ fn refused_cancellation(
     Ok(answer)
 }
 
-/// Says that the aid of a payment has gone back, because its settlement may stand.
+/// Adds to `err_msg` that the aid of a payment has gone back, because its settlement may stand.
 fn append_aid_returned(answer: &mut Answer, payment: Option<&Payment>) {
     if let Some(payment) = payment.filter(|payment| Parts::from(*payment).aid > 0) {
         answer.append_message("err_msg", &returned(payment));

@@ -44,7 +44,7 @@ pub struct Sandbox {
     files: StoredFiles,
 }
 
-/// A request at the sandbox.
+/// A request, with all that the sandbox needs to answer it.
 struct Context<'a> {
     request: &'a Request,
     quirks: Quirks,
@@ -59,7 +59,7 @@ struct Context<'a> {
 #[derive(Debug)]
 pub enum Reply {
     /// A message.
-    Message(Result<Output, GatewayError>, Option<Fault>),
+    Message { result: Result<Output, GatewayError>, fault: Option<Fault> },
     /// The number of the transaction is unknown.
     UnknownInfno,
     /// A file.
@@ -75,7 +75,7 @@ impl Sandbox {
     /// Answers a request.
     pub async fn answer(&self, request: &Request, quirks: Quirks, now: SystemTime) -> Reply {
         if let Err(error) = request.check_head() {
-            return Reply::Message(Err(error), None);
+            return Reply::Message { result: Err(error), fault: None };
         }
         let context = Context {
             request,
@@ -115,6 +115,6 @@ impl Sandbox {
                 None => return Reply::UnknownInfno,
             },
         };
-        Reply::Message(result, fault)
+        Reply::Message { result, fault }
     }
 }

@@ -1,4 +1,4 @@
-//! Made-up persons. Each certificate number that begins with `TEST-` is one, and is enrolled when it is first
+//! Made-up persons. Each identity number that begins with `TEST-` is one, and is enrolled when it is first
 //! seen. So a test can have as many new patients as it wants.
 
 use super::{AREA, Fault};
@@ -12,9 +12,9 @@ use client::{Caller, Client, Error, Insurance, Kinship, Outcome, Reason, Side, Y
 use std::collections::HashSet;
 use tokio::sync::Mutex;
 
-/// The beginning of all certificate numbers. Real ones are refused.
+/// The beginning of all identity numbers. Real ones are refused.
 const TEST_PREFIX: &str = "TEST-";
-/// The longest certificate number, so that `psn_no` has at most 30 characters.
+/// The longest identity number, so that `psn_no` has at most 30 characters.
 const MAX_NUMBER_LENGTH: usize = 24;
 /// The area of the relatives who give quotas: Suzhou.
 const DONOR_AREA: &str = "320500";
@@ -28,14 +28,14 @@ const NAMES: [&str; 10] = ["癸", "甲", "乙", "丙", "丁", "戊", "己", "庚
 /// A made-up person.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Patient {
-    /// The certificate number.
+    /// The identity number.
     pub number: String,
     /// The number of the person in the area, as the request had it.
     pub psn_no: String,
 }
 
 impl Patient {
-    /// The person of a request: that of `psn_no`, or else that of the certificate.
+    /// The person of a request: that of `psn_no`, or else that of the identity document.
     pub fn of(data: &Fields) -> Result<Patient, GatewayError> {
         let psn_no = data.text("psn_no");
         let by_psn_no = psn_no.as_deref().and_then(|psn_no| psn_no.strip_prefix(AREA)).map(str::to_owned);
@@ -111,7 +111,7 @@ impl People {
             Err(Error::Absent { .. }) => None,
             Err(error) => return Err(error.into()),
         };
-        // The quota comes last.
+        // The quota is the last step, so a relation without one shows an unfinished enrolment.
         if existing_relation.as_ref().is_none_or(|relation| fen(&relation.limit) == 0) {
             enrol_with_relative(client, patient, &person, existing_relation).await?;
         }
@@ -144,6 +144,7 @@ async fn enrol_with_relative(
     if patient.is("CASH") {
         return Ok(());
     }
+
     let donor = PersonKey::new("sandbox").person("relative", &patient.number);
     let donor_agency = client.acting_as(Caller::agency(DONOR_AREA));
     let as_donor = client.acting_as(Caller::person(&donor));
@@ -178,7 +179,7 @@ async fn credit(client: &Client, agency: &Client, person: &str, fen: u64) -> Res
     Ok(())
 }
 
-/// Passes over refusals, because another gateway may have been quicker.
+/// Ignores refusals, because another gateway may have been quicker.
 fn ignore_refusal(result: Result<Outcome, Error>) -> Result<(), GatewayError> {
     if matches!(result, Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. })) {
         return Err(GatewayError::refused(

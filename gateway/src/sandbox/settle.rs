@@ -13,11 +13,19 @@ use client::{Reason, Yuan};
 
 /// The fund pays half of what is in its scope, and nothing at a pharmacy.
 const FUND_DIVISOR: u64 = 2;
-/// The most characters of an id in a message.
+/// The longest id in a message.
 const MAX_ID_LENGTH: usize = 30;
 
-/// Reads the patient and the fee.
-async fn share(context: &Context<'_>) -> Result<(Patient, Share, Fields), GatewayError> {
+/// A fee that is to be settled.
+struct Fee {
+    patient: Patient,
+    share: Share,
+    /// The object in `input`.
+    data: Fields,
+}
+
+/// Reads the patient and the fee, and divides the fee between the fund and the patient.
+async fn read_fee(context: &Context<'_>) -> Result<Fee, GatewayError> {
     let data = context.request.input(&["data", "druginfo"])?;
     data.required("psn_no")?;
     let patient = Patient::of(&data)?;
@@ -31,6 +39,7 @@ async fn share(context: &Context<'_>) -> Result<(Patient, Share, Fields), Gatewa
         )));
     }
     context.people.enrol(context.client, &patient).await?;
+
     let total = data.amount("medfee_sumamt")?;
     if total == Yuan::ZERO {
         return Err(GatewayError::invalid_field("medfee_sumamt", "必须大于 0"));
@@ -56,7 +65,7 @@ async fn share(context: &Context<'_>) -> Result<(Patient, Share, Fields), Gatewa
         booked_as: String::new(),
         booked_on: None,
     };
-    Ok((patient, share, data))
+    Ok(Fee { patient, share, data })
 }
 
 /// The number of the bill, which is paid once. Each kind of settlement names it by other fields.
@@ -73,35 +82,36 @@ fn bill(infno: &str, data: &Fields) -> Result<Option<String>, GatewayError> {
     if !infno.starts_with("21") {
         data.required("mdtrt_id")?;
     }
-    let named = names.iter().filter_map(|name| Some((name, data.text(name)?)));
-    let numbers = named.map(|(name, number)| {
-        let is_plain = |letter: u8| letter.is_ascii_alphanumeric() || b"-_.:".contains(&letter);
-        match number.len() <= MAX_ID_LENGTH && number.bytes().all(is_plain) {
-            true => Ok(number),
-            false => Err(GatewayError::invalid_field(name, "最多 30 个字母、数字或 -_.:")),
+
+    let is_plain = |letter: u8| letter.is_ascii_alphanumeric() || b"-_.:".contains(&letter);
+    let mut numbers = Vec::new();
+    for name in names {
+        let Some(number) = data.text(name) else { continue };
+        if number.len() > MAX_ID_LENGTH || !number.bytes().all(is_plain) {
+            return Err(GatewayError::invalid_field(name, "最多 30 个字母、数字或 -_.:"));
         }
-    });
-    let numbers = numbers.collect::<Result<Vec<_>, _>>()?;
-    Ok(Some(numbers.join("/")).filter(|bill| !bill.is_empty()))
+        numbers.push(number);
+    }
+    Ok(if numbers.is_empty() { None } else { Some(numbers.join("/")) })
 }
 
 /// Returns the parts that the settlement would have now.
 pub(super) async fn forecast(context: &Context<'_>) -> Result<Output, GatewayError> {
-    let (patient, share, data) = share(context).await?;
+    let Fee { patient, share, data } = read_fee(context).await?;
     let request = context.ledger.request(&context.request.infno, &context.request.msgid);
     let parts = context.ledger.forecast(request, &share).await.map_err(platform_refusal)?;
-    let [total, fund] =
-        [share.total, share.fund].map(|amount| amount.unwrap_or_default().fen().cast_signed());
+    let total = share.total.unwrap_or_default().fen().cast_signed();
+    let fund = share.fund.unwrap_or_default().fen().cast_signed();
     let info = patient_fields(&data, Some(&patient)).with("med_type", share.med_type);
     Ok(Output::with("setlinfo", with_amounts(info, total, fund, parts, 1, context.quirks)))
 }
 
 /// Settles a fee.
 pub(super) async fn settle(context: &Context<'_>, fault: &mut Option<Fault>) -> Result<Output, GatewayError> {
-    let (patient, share, data) = share(context).await?;
+    let Fee { patient, share, data } = read_fee(context).await?;
     let request = context.ledger.first_request_id(&context.request.infno, &context.request.msgid).await?;
     let payment = match context.ledger.settle(request, &share).await {
-        Ok((payment, _)) => context.ledger.payment(&payment).await?.ok_or(GatewayError::Unknown)?,
+        Ok(paid) => context.ledger.payment(&paid.payment).await?.ok_or(GatewayError::Unknown)?,
         Err(refusal) if refusal.is(Reason::BillPaid) => return Err(platform_refusal(refusal)),
         // A message that is sent again gets the first answer.
         Err(refusal) => context.ledger.earlier_payment(&share, refusal).await.map_err(platform_refusal)?,
@@ -110,24 +120,24 @@ pub(super) async fn settle(context: &Context<'_>, fault: &mut Option<Fault>) -> 
     if payment.beneficiary != share.person || payment.total.as_ref().is_some_and(is_other) {
         return Err(msgid_reused());
     }
+
     *fault = patient.fault();
     let balances = context.client.balances(&share.person).await?.value;
     let info = settlement(context, &data, Some(&patient), &payment, &payment.payment, 1)
         .with_fen("balc", fen(&balances.available))
         .with("exp_content", aid_left(&balances));
     let output = Fields::default().with("setlinfo", info).with("setldetail", [(); 0]);
-    let duplicate_warning =
-        share.bill.is_none().then(|| "没有 invono（发票号），重复提交会再次扣款".to_owned());
-    let msgid_warning = ids::institution(&share.msgid)
-        .is_none()
-        .then(|| "msgid 不是机构编号(12)+时间(14)+顺序号(4)，医保平台可能拒绝".to_owned());
-    let warnings: Vec<String> =
-        duplicate_warning.into_iter().chain(msgid_warning).chain(Parts::from(&payment).notice()).collect();
-    Ok(Output {
-        output: Some(output),
-        rows: None,
-        warning: (!warnings.is_empty()).then(|| warnings.join("；")),
-    })
+
+    let mut warnings = Vec::new();
+    if share.bill.is_none() {
+        warnings.push("没有 invono（发票号），重复提交会再次扣款".to_owned());
+    }
+    if ids::institution(&share.msgid).is_none() {
+        warnings.push("msgid 不是机构编号(12)+时间(14)+顺序号(4)，医保平台可能拒绝".to_owned());
+    }
+    warnings.extend(Parts::from(&payment).notice());
+    let warning = if warnings.is_empty() { None } else { Some(warnings.join("；")) };
+    Ok(Output { output: Some(output), rows: None, warning })
 }
 
 /// The money that is left in the quotas of relatives. The interface has no field of its own for it.

@@ -16,7 +16,7 @@ use crate::message::{Output, Quirks};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
 
-/// The most files that are kept. The oldest one goes first.
+/// The number of files that are kept. The oldest one is evicted first.
 const MAX_FILES: usize = 20;
 
 /// A payment or a refund as the hospital knows it. Amounts of refunds are above zero.
@@ -114,6 +114,11 @@ async fn ours(context: &Context<'_>, data: &Fields) -> Result<Vec<Row>, GatewayE
     Ok(rows.iter().map(|row| Row::of(row, context.quirks)).collect())
 }
 
+/// Sums an amount of rows. Refunds reduce the sum.
+fn net_sum(rows: &[Row], amount: fn(&Row) -> i64) -> i64 {
+    rows.iter().map(|row| if row.is_refund { -amount(row) } else { amount(row) }).sum()
+}
+
 /// The result of a comparison.
 #[derive(Clone, Copy)]
 enum Comparison {
@@ -138,12 +143,9 @@ impl Comparison {
 pub(super) async fn totals(context: &Context<'_>) -> Result<Output, GatewayError> {
     let data = context.request.input(&["data"])?;
     let rows = ours(context, &data).await?;
-    let sum = |of: fn(&Row) -> i64| -> i64 {
-        rows.iter().map(|row| if row.is_refund { -of(row) } else { of(row) }).sum()
-    };
-    let total = sum(|row| row.total);
-    let fund = sum(|row| row.fund);
-    let account = sum(|row| row.account);
+    let total = net_sum(&rows, |row| row.total);
+    let fund = net_sum(&rows, |row| row.fund);
+    let account = net_sum(&rows, |row| row.account);
     let theirs = |name: &str| data.fen(name).map(i64::abs);
     let is_balanced = theirs("medfee_sumamt")? == total.abs()
         && theirs("fund_pay_sumamt")? == fund.abs()
@@ -211,7 +213,7 @@ pub(super) async fn rows(context: &Context<'_>) -> Result<Output, GatewayError> 
     Ok(Output::with("fileinfo", info))
 }
 
-/// Tells why a settlement of the hospital is not among the rows.
+/// Explains why a settlement of the hospital is not among the rows.
 async fn missing_memo(context: &Context<'_>, setl_id: &str) -> Result<&'static str, GatewayError> {
     let payment = match ids::position(setl_id) {
         Some(payment) => context.ledger.payment(&payment).await?,
@@ -228,10 +230,8 @@ pub(super) async fn apply(context: &Context<'_>) -> Result<Output, GatewayError>
     let data = context.request.input(&["data"])?;
     let rows = book::rows(&context.ledger, &data, ["begndate", "enddate"]).await?;
     let rows: Vec<Row> = rows.iter().map(|row| Row::of(row, context.quirks)).collect();
-    let sum = |of: fn(&Row) -> i64| -> i64 {
-        rows.iter().map(|row| if row.is_refund { -of(row) } else { of(row) }).sum()
-    };
-    let sums = [("medfee_sumamt", sum(|row| row.total)), ("acct_pay", sum(|row| row.account))];
+    let sums =
+        [("medfee_sumamt", net_sum(&rows, |row| row.total)), ("acct_pay", net_sum(&rows, |row| row.account))];
     for (name, ours) in sums {
         if data.fen(name)? != ours {
             return Err(GatewayError::refused(format!(
@@ -240,7 +240,7 @@ pub(super) async fn apply(context: &Context<'_>) -> Result<Output, GatewayError>
             )));
         }
     }
-    let id = uuid::Uuid::now_v7().simple().to_string()[..30].to_owned();
+    let id = new_id();
     Ok(Output::with("result", Fields::default().with("clr_appy_evt_id", id)))
 }
 
@@ -262,8 +262,17 @@ pub(super) fn download(context: &Context<'_>) -> Result<Vec<u8>, GatewayError> {
     context.files.get(&context.request.institution, &data.required("file_qury_no")?)
 }
 
-/// A file with its number and its institution.
-type StoredFile = (String, String, Vec<u8>);
+/// A new id of the longest length that the interface allows.
+fn new_id() -> String {
+    uuid::Uuid::now_v7().simple().to_string()[..30].to_owned()
+}
+
+#[derive(Debug)]
+struct StoredFile {
+    number: String,
+    institution: String,
+    bytes: Vec<u8>,
+}
 
 /// The latest files of all institutions.
 #[derive(Debug, Default)]
@@ -271,9 +280,13 @@ pub(super) struct StoredFiles(Mutex<VecDeque<StoredFile>>);
 
 impl StoredFiles {
     fn add(&self, institution: &str, file: Vec<u8>) -> String {
-        let number = uuid::Uuid::now_v7().simple().to_string()[..30].to_owned();
+        let number = new_id();
         let mut files = self.0.lock();
-        files.push_back((number.clone(), institution.to_owned(), file));
+        files.push_back(StoredFile {
+            number: number.clone(),
+            institution: institution.to_owned(),
+            bytes: file,
+        });
         if files.len() > MAX_FILES {
             files.pop_front();
         }
@@ -282,9 +295,9 @@ impl StoredFiles {
 
     fn get(&self, institution: &str, number: &str) -> Result<Vec<u8>, GatewayError> {
         let files = self.0.lock();
-        let found = files.iter().find(|(found, owner, _)| found == number && owner == institution);
+        let found = files.iter().find(|file| file.number == number && file.institution == institution);
         found
-            .map(|(.., file)| file.clone())
+            .map(|file| file.bytes.clone())
             .ok_or_else(|| GatewayError::refused("未找到该文件：file_qury_no 不正确或已过期"))
     }
 }

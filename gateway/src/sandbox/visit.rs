@@ -8,26 +8,34 @@ use crate::fields::Fields;
 use crate::message::Output;
 use ring::digest;
 
-/// The visit's id follows from the hospital's own number, so nothing is kept.
+/// The names of the fields of a registration. Outpatients and inpatients have different ones for the same things.
+struct FieldNames {
+    input: &'static str,
+    /// The hospital's own number of the visit.
+    number: &'static str,
+    output: &'static str,
+}
+
+const OUTPATIENT_NAMES: FieldNames = FieldNames { input: "data", number: "ipt_otp_no", output: "data" };
+const INPATIENT_NAMES: FieldNames = FieldNames { input: "mdtrtinfo", number: "ipt_no", output: "result" };
+
+/// Registers a visit. The visit's id follows from the hospital's own number, so nothing is kept.
 pub(super) fn register(context: &Context<'_>) -> Result<Output, GatewayError> {
-    // The two have other names for the same things.
-    let (input, number, output) = match context.request.infno.as_str() {
-        "2401" => ("mdtrtinfo", "ipt_no", "result"),
-        _ => ("data", "ipt_otp_no", "data"),
-    };
-    let data = context.request.input(&[input])?;
+    let names = if context.request.infno == "2401" { INPATIENT_NAMES } else { OUTPATIENT_NAMES };
+    let data = context.request.input(&[names.input])?;
     let patient = Patient::of(&data)?;
-    let name = number;
-    let number = data.required(number)?;
+    let number = data.required(names.number)?;
+
     let text = [context.request.institution.as_str(), &patient.number, &number].join("\0");
     let hash = digest::digest(&digest::SHA256, text.as_bytes());
     let first: &[u8; 8] = hash.as_ref().first_chunk().expect("a hash is longer");
     let id = format!("{AREA}G9{:012}", u64::from_be_bytes(*first) % 1_000_000_000_000);
-    let registered = Fields::default().with("mdtrt_id", id).with("psn_no", patient.psn_no).with(name, number);
-    Ok(Output::with(output, registered))
+    let registered =
+        Fields::default().with("mdtrt_id", id).with("psn_no", patient.psn_no).with(names.number, number);
+    Ok(Output::with(names.output, registered))
 }
 
-/// All fees are in the catalogue.
+/// Accepts fees. All of them count as covered by the insurance.
 pub(super) fn fees(context: &Context<'_>) -> Result<Output, GatewayError> {
     let fees = context.request.inputs("feedetail");
     if fees.is_empty() {

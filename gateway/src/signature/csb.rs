@@ -1,4 +1,4 @@
-//! CSB: HMAC-SHA1 over the other headers, sorted. It does not cover the body, so it needs a private line
+//! CSB: HMAC-SHA1 over the other headers, sorted. It does not cover the body, so it needs a private network
 //! or TLS in front of the gateway.
 
 use super::{Family, Headers, Key, constant_time_eq, parse_seconds, text};
@@ -14,7 +14,8 @@ const TIME: &str = "_api_timestamp";
 const VERSION: &str = "_api_version";
 const SIGNATURE: &str = "_api_signature";
 /// The API in the requests that [`Family::sign`] signs.
-const API: [&str; 2] = ["made-up-api", "1.0.0"];
+const TEST_API_NAME: &str = "made-up-api";
+const TEST_API_VERSION: &str = "1.0.0";
 
 /// The family CSB.
 #[derive(Clone, Copy, Debug)]
@@ -42,14 +43,13 @@ impl Family for Csb {
     }
 
     fn sign(&self, key: &Key, _body: &[u8], now: SystemTime, _nonce: &str) -> Headers {
-        let [name, version] = API;
         let time = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis().to_string();
-        let signature = signature(&key.secret, [&key.id, name, &time, version]);
+        let signature = signature(&key.secret, [&key.id, TEST_API_NAME, &time, TEST_API_VERSION]);
         vec![
             (KEY, key.id.clone()),
-            (NAME, name.to_owned()),
+            (NAME, TEST_API_NAME.to_owned()),
             (TIME, time),
-            (VERSION, version.to_owned()),
+            (VERSION, TEST_API_VERSION.to_owned()),
             (SIGNATURE, signature),
         ]
     }

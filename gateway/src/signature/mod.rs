@@ -10,6 +10,7 @@ pub use csb::Csb;
 pub use tif::Tif;
 pub use x_ca::XCa;
 
+use crate::ids::hex;
 use axum::http::HeaderMap;
 use hmac::{Hmac, KeyInit, Mac};
 use ring::digest;
@@ -18,7 +19,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// All families.
 pub const FAMILIES: [&dyn Family; 3] = [&Tif, &Csb, &XCa];
-/// The most that the time of a signature may differ from that of the gateway.
+/// The largest accepted difference between the time of a signature and the gateway's clock.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(30 * 60);
 
 /// Headers of a request.
@@ -80,10 +81,6 @@ fn parse_seconds(text: &str) -> Option<SystemTime> {
 fn constant_time_eq(ours: &[u8], theirs: &[u8]) -> bool {
     let hash = |bytes| digest::digest(&digest::SHA256, bytes);
     hash(ours).as_ref() == hash(theirs).as_ref()
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// HMAC-SM3.

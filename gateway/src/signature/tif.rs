@@ -1,4 +1,4 @@
-//! TIF: a hash over the time, a token and a nonce. It does not cover the body, so it needs a private line
+//! TIF: a hash over the time, a token and a nonce. It does not cover the body, so it needs a private network
 //! or TLS in front of the gateway.
 
 use super::{Family, Headers, Key, constant_time_eq, hex, parse_seconds, text};
