@@ -39,3 +39,21 @@ pub fn run(command: ConfigCommand) -> Result<Exit> {
     }
     Ok(Exit::Done)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_check_refuses_the_log_levels_that_a_start_refuses() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        for (level, is_valid) in
+            [("warn", true), ("info,node=debug", true), ("warning", false), ("node=loud", false)]
+        {
+            std::fs::write(&file, format!("province = 32\ndata_dir = '/d'\nlog.level = '{level}'"))
+                .expect("written");
+            assert_eq!(run(ConfigCommand::Check { file: file.path().into() }).is_ok(), is_valid, "{level}");
+            assert_eq!(crate::log_filter::parse(level).is_ok(), is_valid, "{level}");
+        }
+    }
+}

@@ -3,24 +3,27 @@
 use std::fs::read_to_string;
 use std::path::Path;
 
-/// Checkpoints, messages and an audit need 1 GiB, and get half of the setting.
-const LEAST: u64 = 2 << 30;
+/// The smallest setting that works well. Checkpoints, messages and an audit get half of it, and need 1 GiB.
+const MIN_MEMORY_BYTES: u64 = 2 << 30;
 
 /// Warns of a setting that cannot work well. The node starts all the same.
 pub fn check(setting: u64) {
     let limit = limit(Path::new("/"));
-    if let Some(problem) = problem(setting, limit) {
-        tracing::warn!(setting_mib = setting >> 20, limit_mib = limit.map(|limit| limit >> 20), "{problem}");
+    if let Some(warning) = warning(setting, limit) {
+        tracing::warn!(setting_mib = setting >> 20, limit_mib = limit.map(|limit| limit >> 20), "{warning}");
     }
 }
 
-fn problem(setting: u64, limit: Option<u64>) -> Option<&'static str> {
+fn warning(setting: u64, limit: Option<u64>) -> Option<&'static str> {
     if limit.is_some_and(|limit| setting > limit) {
         return Some(
             "state.memory is more than the machine or the cgroup allows: the system may kill the node",
         );
     }
-    (setting < LEAST).then_some("state.memory is less than 2GiB: the node may need more than that")
+    if setting < MIN_MEMORY_BYTES {
+        return Some("state.memory is less than 2GiB: the node may need more than that");
+    }
+    None
 }
 
 /// The smallest of the machine's memory and the limits of the cgroup and its parents, in bytes.
@@ -29,6 +32,7 @@ fn limit(root: &Path) -> Option<u64> {
     let machine = read(Path::new("proc/meminfo")).lines().find_map(|line| {
         line.strip_prefix("MemTotal:")?.strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
     });
+
     let mut limits = Vec::from_iter(machine);
     for line in read(Path::new("proc/self/cgroup")).lines() {
         let Some((controllers, group)) = line.split_once(':').and_then(|(_, rest)| rest.split_once(":/"))
@@ -41,8 +45,9 @@ fn limit(root: &Path) -> Option<u64> {
             "memory" => ("sys/fs/cgroup/memory", "memory.limit_in_bytes"),
             _ => continue,
         };
-        let of = |group: &Path| read(&Path::new(mount).join(group).join(file)).trim().parse::<u64>().ok();
-        limits.extend(Path::new(group).ancestors().filter_map(of));
+        let limit_of =
+            |group: &Path| read(&Path::new(mount).join(group).join(file)).trim().parse::<u64>().ok();
+        limits.extend(Path::new(group).ancestors().filter_map(limit_of));
     }
     limits.into_iter().min()
 }
@@ -55,7 +60,7 @@ mod tests {
     fn the_smallest_limit_counts() {
         let root = tempfile::tempdir().expect("a folder");
         assert_eq!(limit(root.path()), None);
-        for (path, text, then) in [
+        for (path, text, expected) in [
             ("proc/meminfo", "MemTotal:       8 kB\nMemFree: 1 kB\n", 8_192),
             ("proc/self/cgroup", "4:memory:/old\n3:cpu:/\n0::/system.slice/gongji.service\n", 8_192),
             ("sys/fs/cgroup/system.slice/gongji.service/memory.max", "max\n", 8_192),
@@ -66,15 +71,18 @@ mod tests {
             let path = root.path().join(path);
             std::fs::create_dir_all(path.parent().expect("a folder")).expect("created");
             std::fs::write(&path, text).expect("written");
-            assert_eq!(limit(root.path()), Some(then), "{}", path.display());
+            assert_eq!(limit(root.path()), Some(expected), "{}", path.display());
         }
     }
 
     #[test]
     fn too_much_and_too_little_are_named() {
-        let said = |setting, limit| problem(setting, limit).unwrap_or_default();
-        assert!(said(8 << 40, Some(16 << 30)).contains("more than the machine"));
-        assert!(said(64 << 20, None).contains("less than 2GiB"));
-        assert_eq!([said(LEAST, Some(LEAST)), said(8 << 40, None)], [""; 2]);
+        let warning_text = |setting, limit| warning(setting, limit).unwrap_or_default();
+        assert!(warning_text(8 << 40, Some(16 << 30)).contains("more than the machine"));
+        assert!(warning_text(64 << 20, None).contains("less than 2GiB"));
+        assert_eq!(
+            [warning_text(MIN_MEMORY_BYTES, Some(MIN_MEMORY_BYTES)), warning_text(8 << 40, None)],
+            [""; 2]
+        );
     }
 }
