@@ -318,9 +318,10 @@ impl Plan {
         for (line, posting) in event.postings.iter().enumerate() {
             if posting.area.starts_with(context.province) {
                 let reference = format!("gongji:P:{}:{line}", event.id);
-                match index <= context.taken_index {
-                    true => self.post_earlier(posting, &reference)?,
-                    false => self.post(event, posting, &reference, &mut context.phase)?,
+                if index <= context.taken_index {
+                    self.post_earlier(posting, &reference)?;
+                } else {
+                    self.post(event, posting, &reference, &mut context.phase)?;
                 }
             }
         }

@@ -198,9 +198,10 @@ pub(super) async fn rows(context: &Context<'_>) -> Result<Output, GatewayError> 
         }
     }
     for row in ours.values() {
-        let memo = match row.is_refund {
-            true => "中心端多，医药机构无此撤销：请补记。本行的 msgid 是原结算的",
-            false => "中心端多，医药机构无此结算：请用 msgid 冲正（2601）或补记",
+        let memo = if row.is_refund {
+            "中心端多，医药机构无此撤销：请补记。本行的 msgid 是原结算的"
+        } else {
+            "中心端多，医药机构无此结算：请用 msgid 冲正（2601）或补记"
         };
         differs(row, Comparison::CentreMore, memo);
     }

@@ -139,7 +139,7 @@ fn templates() -> BTreeSet<String> {
 fn headings() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for text in translated_sources() {
-        for mark in ["show::table(&[", "heads = [", "AMOUNTS: [&str; 4] = ["] {
+        for mark in ["show::table(&[", "headings = [", "pub const AMOUNT_COLUMNS: [&str; 4] = ["] {
             for list in text.split(mark).skip(1).filter_map(|rest| rest.split(']').next()) {
                 found.extend(
                     list.split(',')
@@ -311,7 +311,7 @@ fn one_thing_has_one_word() {
     // The answers of the gateway have the words of the national interface.
     let sources =
         sources_of_crates(|manifest| uses_language(manifest) && !manifest.contains("name = \"gateway\""));
-    texts.extend(sources.iter().map(|text| match text.split_once("pub const HEADINGS") {
+    texts.extend(sources.iter().map(|text| match text.split_once("pub const ALIASES") {
         Some((before, rest)) => format!("{before}{}", rest.split_once("\n];").expect("their end").1),
         None => text.clone(),
     }));
