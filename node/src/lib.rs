@@ -16,14 +16,14 @@
 //! * [`server`] starts and stops a node.
 //! * [`console`] serves a page for browsers at a port of its own, and metrics.
 //! * [`service`] has the gRPC services, and the same by HTTP.
-//! * [`tasks`] run beside the way of a payment.
+//! * [`tasks`] are the background tasks.
 //! * `shared` has the parts that all services and tasks use.
 //! * `notary` keeps a tree of hashes over all decisions, and signs its root. So a decision can be
 //!   proved without trusting a node.
 //! * [`offline`] opens, audits and restores data directories.
 //! * [`listener`] accepts connections, checks certificates and limits what each client may use.
-//! * [`propose`] makes log entries, and [`read`] makes sure that queries see the newest data.
-//! * [`raft`] is the consensus.
+//! * [`propose`] makes log entries under admission control, and [`read`] makes queries linearizable.
+//! * [`raft`] is the consensus. `docs/consensus.md` explains it.
 //! * [`trust`] has certificates and rights, and [`health`] the node's records about itself.
 //!
 //! The crates [`state`], [`wire`] and [`platform`] lie below all of them.

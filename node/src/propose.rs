@@ -1,8 +1,9 @@
-//! Gets transactions decided: by this node's log if it leads, otherwise by the leader.
+//! Proposals: gets transactions decided, by this node's log if it leads, and otherwise by forwarding them.
 //!
 //! A transaction passes these steps:
 //!
-//! 1. [`Proposer::submit`] puts it into the queue of its lane, unless too much is waiting there already (`lanes`).
+//! 1. [`Proposer::submit`] puts it into the queue of its lane (`lanes`), unless admission control refuses it
+//!    because that lane is overloaded (`admission`).
 //! 2. The `Batcher` takes it out, together with everything else that waits there. All of that becomes
 //!    one log entry (`queue`).
 //! 3. `Forwarder::decide` appends the entry to the log and waits until it is applied. If this
@@ -10,20 +11,22 @@
 //! 4. `answer_waiters` hands each caller the answers to its own transactions.
 //!
 //! Each lane has at most two entries in flight. Transactions that arrive meanwhile go into the next entry.
-//! So a lone caller is served at once, and many callers share an entry, its sync and its messages. One
-//! refused transaction never affects the others.
+//! So a lone caller is served at once, and many callers share an entry, its sync and its messages (group
+//! commit). One refused transaction never affects the others.
 
+mod admission;
 mod lanes;
 mod queue;
 
-pub(crate) use lanes::Admission;
-pub use lanes::RETRY_AFTER;
+pub(crate) use admission::Admission;
+pub use admission::RETRY_AFTER;
 
 use crate::health::durations::CommitTimes;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
+use admission::AdmissionControl;
 use bytes::Bytes;
-use lanes::{AdmissionControl, Lane};
+use lanes::Lane;
 use ledger::{Answer, codec};
 use platform::fatal::FatalSignal;
 use proto::counted::SHORT_MAX;
@@ -41,18 +44,18 @@ use tonic::Status;
 pub const BATCH_MAX: usize = proto::counted::BATCH_MAX;
 /// The most bytes of one log entry. Followers cannot decode a larger one.
 const MAX_ENTRY_BYTES: usize = codec::MAX_VALUE_BYTES;
-/// The time for finding a leader. Clients wait a little longer, so they hear that there is none.
+/// The timeout for finding a leader. Clients wait a little longer, so they hear that there is none.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(3_500);
-/// The time for one leader's answer. It is also the time for finding a second leader after the
+/// The timeout for one leader's response. It is also the timeout for finding a second leader after the
 /// first one has failed.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause between two attempts to find a leader.
+/// The interval between two attempts to find a leader.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The reason why transactions were not decided.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// The lane is full. Nothing was proposed. Ask again after [`RETRY_AFTER`].
+    /// The lane is full. Nothing was proposed. Retry after [`RETRY_AFTER`].
     #[error("too many transactions are waiting here")]
     Overloaded,
     /// Their senders must sign them. Nothing was proposed.
@@ -64,7 +67,7 @@ pub enum ProposeError {
     /// Another node forwarded the transactions to this node, which does not lead. Nothing was proposed.
     #[error("this node does not lead")]
     NotLeader(Option<NodeId>),
-    /// The transactions may have been decided or not. Ask again with the same request ids.
+    /// The transactions may have been decided or not. Retry with the same request ids.
     #[error("the outcome is unknown")]
     Unknown,
 }
@@ -80,7 +83,7 @@ impl ProposeError {
         }
     }
 
-    /// The error in a leader's answer to forwarded transactions.
+    /// The error in a leader's response to forwarded transactions.
     fn from_leader_status(status: &Status) -> ProposeError {
         match status::reason_of(status) {
             Some(Reason::Overloaded) => ProposeError::Overloaded,
@@ -100,9 +103,9 @@ type Decision = Result<Answers, ProposeError>;
 /// Accepts transactions and returns their answers.
 #[derive(Clone)]
 pub struct Proposer {
-    lanes: AdmissionControl,
+    admission: AdmissionControl,
     /// The queue of each lane.
-    queues: [Queue; 3],
+    queues: [Queue; Lane::COUNT],
     forwarder: Arc<Forwarder>,
 }
 
@@ -110,13 +113,13 @@ impl Proposer {
     /// Starts the tasks that propose.
     pub fn start(consensus: Consensus, pool: Arc<ConnectionPool>, fatal: &FatalSignal) -> Proposer {
         let forwarder = Arc::new(Forwarder { consensus, pool, commit_times: CommitTimes::default() });
-        let lanes = AdmissionControl::new();
+        let admission = AdmissionControl::new();
         let queues = Lane::ALL.map(|lane| {
             let (queue, batcher) = Queue::new(lane);
-            fatal.spawn_critical("the proposer", batcher.run(forwarder.clone(), lanes.clone()));
+            fatal.spawn_critical("the proposer", batcher.run(forwarder.clone(), admission.clone()));
             queue
         });
-        Proposer { lanes, queues, forwarder }
+        Proposer { admission, queues, forwarder }
     }
 
     /// The size of all transactions that wait, rounded up for each caller.
@@ -124,7 +127,7 @@ impl Proposer {
         self.queues.iter().map(Queue::waiting_bytes).sum()
     }
 
-    /// The times of the entries that this node has proposed.
+    /// The commit latencies of the entries that this node has proposed.
     pub(crate) fn commit_times(&self) -> &CommitTimes {
         &self.forwarder.commit_times
     }
@@ -134,10 +137,14 @@ impl Proposer {
         self.submit_admitted(transactions.into(), None).await
     }
 
-    /// Admits a long message before it is decoded, so that a refusal costs little. The lane of a short one is not known yet.
+    /// Admits a long message before it is decoded, so that shedding it costs little. Returns none for a short
+    /// message, whose lane is not known yet.
     pub(crate) fn admit_early(&self, count: usize) -> Result<Option<Admission>, ProposeError> {
-        let admit = || self.lanes.admit(Lane::Bulk, count).ok_or(ProposeError::Overloaded);
-        (count > SHORT_MAX).then(admit).transpose()
+        if count <= SHORT_MAX {
+            return Ok(None);
+        }
+        let admission = self.admission.admit(Lane::Bulk, count).ok_or(ProposeError::Overloaded)?;
+        Ok(Some(admission))
     }
 
     /// Decides transactions like [`submit`](Self::submit), with the result of [`admit_early`](Self::admit_early).
@@ -146,27 +153,30 @@ impl Proposer {
         content: SealedTransactions,
         admission: Option<Admission>,
     ) -> Decision {
-        let admission = admission.map_or_else(|| self.admit(&content, false), Ok)?;
+        let admission = match admission {
+            Some(admission) => admission,
+            None => self.admit(&content, false)?,
+        };
         self.decide(content, admission, false).await
     }
 
-    /// Decides transactions that another node forwarded, if this node leads. `were_short` says that they came there in
-    /// short messages.
+    /// Decides transactions that another node has forwarded, if this node leads. `were_short` says that the other
+    /// node received them in short messages.
     pub async fn submit_forwarded(&self, content: SealedTransactions, were_short: bool) -> Decision {
         let admission = self.admit(&content, were_short)?;
         self.decide(content, admission, true).await
     }
 
     fn admit(&self, content: &SealedTransactions, were_short: bool) -> Result<Admission, ProposeError> {
-        // A message may have nothing but malformed transactions. It is no sign of a patient.
+        // A message may have had nothing but malformed transactions. It must not count as a payment.
         let is_empty = content.transactions.is_empty();
         let lane = if is_empty { Lane::Short } else { Lane::of(&content.transactions, were_short) };
-        self.lanes.admit(lane, content.transactions.len()).ok_or(ProposeError::Overloaded)
+        self.admission.admit(lane, content.transactions.len()).ok_or(ProposeError::Overloaded)
     }
 
-    /// Decides a message in one log entry, or in several if it is too long. A seal covers its message in one entry.
+    /// Decides a message in one log entry, or in several if it is too long.
     async fn decide(&self, content: SealedTransactions, admission: Admission, forwarded: bool) -> Decision {
-        // A follower keeps the lanes apart, because the leader tells them by the transactions.
+        // A follower keeps the lanes apart, because the leader infers a group's lane from its transactions.
         let leads = self.forwarder.consensus.leads();
         let lane = if leads { admission.queue() } else { admission.lane };
         let count = content.transactions.len();
@@ -177,26 +187,29 @@ impl Proposer {
             // The services check this for clients. A peer of another version might not.
             return Err(ProposeError::Overloaded);
         }
-        let is_whole = !content.seals.is_empty() || !leads;
-        let answers = match is_whole || count <= self.lanes.max_entry_len(lane) {
-            true => self.queues[lane as usize].decide(content, forwarded).await?,
-            false => self.decide_in_parts(content, lane, forwarded).await?,
+
+        // Only the leader splits a message. A seal covers its whole message, which must stay in one entry.
+        let may_split = leads && content.seals.is_empty();
+        let answers = if may_split && count > self.admission.max_entry_len(lane) {
+            self.decide_in_parts(content, lane, forwarded).await?
+        } else {
+            self.queues[lane as usize].decide(content, forwarded).await?
         };
         admission.record_decided();
         Ok(answers)
     }
 
-    /// Proposes each part only after the one before it is decided. Otherwise, a change of the leader could lose the
+    /// Proposes each part only after the previous one is decided. Otherwise, a change of the leader could lose the
     /// enrolment in one part, and the credit in the next one would be refused for good.
     async fn decide_in_parts(&self, content: SealedTransactions, lane: Lane, forwarded: bool) -> Decision {
         let mut answers = Vec::with_capacity(content.transactions.len());
         let mut rest = content.transactions.into_iter();
         while rest.len() > 0 {
-            let part: Vec<_> = rest.by_ref().take(self.lanes.max_entry_len(lane)).collect();
+            let part: Vec<_> = rest.by_ref().take(self.admission.max_entry_len(lane)).collect();
             match self.queues[lane as usize].decide(part.into(), forwarded).await {
                 Ok(more) => answers.extend_from_slice(&more),
                 Err(error) if answers.is_empty() => return Err(error),
-                // The other errors say that nothing was proposed.
+                // Earlier parts are decided, so an error that says "nothing was proposed" would be false.
                 Err(_) => return Err(ProposeError::Unknown),
             }
         }
@@ -208,7 +221,7 @@ impl Proposer {
 struct Forwarder {
     consensus: Consensus,
     pool: Arc<ConnectionPool>,
-    /// The times of the entries that this node has proposed.
+    /// The commit latencies of the entries that this node has proposed.
     commit_times: CommitTimes,
 }
 
@@ -227,13 +240,15 @@ impl Forwarder {
             });
             return;
         };
+
         let batch = Batch::new(stamp, content);
         if batch.bytes().len() > MAX_ENTRY_BYTES {
-            // The limits of the services keep submissions far below.
+            // The limits of the services keep submissions far below this size.
             tracing::error!(bytes = batch.bytes().len(), "an entry would be too large and was not proposed");
             answer_waiters(waiters, Err(ProposeError::Overloaded));
             return;
         }
+
         let proposed_at = Instant::now();
         let proposal = match self.consensus.propose(batch.clone()).await {
             Ok(proposal) => proposal,
@@ -243,6 +258,7 @@ impl Forwarder {
                 return;
             }
         };
+
         platform::spawn(async move {
             let decision = match proposal.await {
                 Ok(Ok(answers)) => {
@@ -263,7 +279,7 @@ impl Forwarder {
 
     /// Gets transactions decided by the leader, which may be this node by now.
     ///
-    /// Transactions that another node forwarded go back to it. `proposed` says that they were in
+    /// Transactions that another node has forwarded go back to it. `was_in_log` says that they were in
     /// this node's log for a while. Then another leader may have kept them, and their outcome is
     /// unknown until a leader has answered.
     async fn forward(
@@ -278,6 +294,7 @@ impl Forwarder {
             let other = leader.filter(|node| *node != self.pool.node());
             return Err(if was_in_log { ProposeError::Unknown } else { ProposeError::NotLeader(other) });
         }
+
         let started = Instant::now();
         let encoded = Bytes::from(codec::encode(content));
         let mut is_outcome_unknown = was_in_log;
@@ -292,20 +309,23 @@ impl Forwarder {
                 };
                 match attempt {
                     Err(ProposeError::Unknown) => is_outcome_unknown = true,
-                    Err(error @ (ProposeError::Overloaded | ProposeError::NotSealed))
-                        if !is_outcome_unknown =>
-                    {
-                        return Err(error);
+                    Err(error @ (ProposeError::Overloaded | ProposeError::NotSealed)) => {
+                        // After an unknown outcome, the caller must not hear that nothing was proposed.
+                        if !is_outcome_unknown {
+                            return Err(error);
+                        }
                     }
-                    Err(_) => {}
+                    Err(ProposeError::NoLeader | ProposeError::NotLeader(_)) => {}
                     decided => return decided,
                 }
             }
+
             // A new leader gets more time, because it has not been asked yet.
-            let leader = self.consensus.leader().map(|(node, _)| node);
-            let is_new =
-                leader.is_some_and(|leader| tried_leader.is_some_and(|tried_leader| tried_leader != leader));
-            if started.elapsed() >= if is_new { FORWARD_TIMEOUT } else { LEADER_TIMEOUT } {
+            let timeout = match (tried_leader, self.consensus.leader()) {
+                (Some(tried), Some((leader, _))) if tried != leader => FORWARD_TIMEOUT,
+                _ => LEADER_TIMEOUT,
+            };
+            if started.elapsed() >= timeout {
                 return Err(if is_outcome_unknown { ProposeError::Unknown } else { ProposeError::NoLeader });
             }
             tokio::time::sleep(LEADER_POLL_INTERVAL).await;
@@ -317,7 +337,10 @@ impl Forwarder {
         let Some(stamp) = self.consensus.stamp().await else { return Err(ProposeError::NoLeader) };
         let batch = Batch::new(stamp, content.clone());
         let proposal = self.consensus.propose(batch).await.map_err(|_| ProposeError::Unknown)?;
-        proposal.await.map_err(|_| ProposeError::Unknown)?.map_err(|_| ProposeError::Unknown)
+        match proposal.await {
+            Ok(Ok(answers)) => Ok(answers),
+            Ok(Err(_)) | Err(_) => Err(ProposeError::Unknown),
+        }
     }
 
     /// Sends transactions to the leader, and waits for the answers.
@@ -338,12 +361,14 @@ impl Forwarder {
             transactions: encoded.clone(),
             were_short: lane != Lane::Bulk,
         };
+
         let reply = tokio::select! {
             biased;
             reply = tokio::time::timeout(FORWARD_TIMEOUT, client.propose(request)) => reply,
             // The old leader may hang. The new one knows what was decided.
             _ = self.consensus.wait_for_other_leader(leader) => return Err(ProposeError::Unknown),
         };
+
         let reply = reply.map_err(|_| ProposeError::Unknown)?;
         let reply = reply.map_err(|status| ProposeError::from_leader_status(&status))?.into_inner();
         if reply.unknown {

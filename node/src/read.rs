@@ -1,10 +1,10 @@
-//! Makes sure that a query sees data that is new enough.
+//! Linearizable and weaker reads: makes sure that a query sees data that is new enough.
 //!
-//! A node may be behind the leader. So before a linearizable read, it asks the leader for the
-//! newest committed index, and waits until it has applied that entry.
+//! A node may lag behind the leader. Before a linearizable read, it therefore asks the leader for a *read index*, and
+//! waits until it has applied that entry. `node/src/raft/consensus/read_index.rs` has the leader's part.
 
-use crate::raft::Consensus;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
+use crate::raft::{Consensus, Member, NodeId};
 use platform::fatal::FatalSignal;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 pub enum Freshness {
     /// Sees everything that was acknowledged before the read.
     Linearizable,
-    /// Sees at least this log index. With the index of a receipt, clients read their own writes.
+    /// Sees at least this log index. With the index of a result, clients read their own writes.
     AtLeast(u64),
     /// Sees whatever this node has applied.
     Local,
@@ -37,11 +37,11 @@ pub enum ReadError {
     },
 }
 
-/// The longest time for a read to become fresh.
+/// The timeout for getting a read index, and again for applying up to it.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest time for the leader's answer.
+/// The timeout for one request to the leader.
 const READ_INDEX_TIMEOUT: Duration = Duration::from_secs(2);
-/// The pause between two attempts to find a leader.
+/// The interval between two attempts to find a leader.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The most reads that may wait for the leader.
 const MAX_WAITING_READS: usize = 65_536;
@@ -68,7 +68,7 @@ impl Reads {
         Reads { requests, applied }
     }
 
-    /// Asks the leader for the newest committed index.
+    /// Asks the leader for the read index, which covers every entry that was committed before this call.
     pub async fn read_index(&self) -> Result<u64, ReadError> {
         let (reply, index) = oneshot::channel();
         self.requests.send(reply).await.map_err(|_| ReadError::NoLeader)?;
@@ -91,7 +91,7 @@ impl Reads {
     }
 }
 
-/// Asks the leader once for all reads that are waiting.
+/// Asks the leader for one read index for all reads that are waiting.
 struct ReadIndexBatcher {
     consensus: Consensus,
     pool: Arc<ConnectionPool>,
@@ -111,19 +111,11 @@ impl ReadIndexBatcher {
         }
     }
 
+    /// Asks the leader, and retries until one answers.
     async fn fetch_read_index(&self) -> Result<u64, ReadError> {
         loop {
             if let Some((leader, member)) = self.consensus.leader() {
-                let attempt = async {
-                    if leader == self.pool.node() {
-                        return self.consensus.read_index().await.ok();
-                    }
-                    let mut client = self.pool.client(leader, &member, TrafficClass::Control).ok()?;
-                    let header = Some(self.pool.header(leader, &member));
-                    let request = proto::v1::ReadIndexRequest { header };
-                    let reply = client.read_index(request).await.ok()?.into_inner();
-                    Some(reply.index).filter(|index| *index > 0)
-                };
+                let attempt = self.request_read_index(leader, &member);
                 let result = tokio::select! {
                     biased;
                     result = tokio::time::timeout(READ_INDEX_TIMEOUT, attempt) => result.ok().flatten(),
@@ -135,5 +127,17 @@ impl ReadIndexBatcher {
             }
             tokio::time::sleep(LEADER_POLL_INTERVAL).await;
         }
+    }
+
+    async fn request_read_index(&self, leader: NodeId, member: &Member) -> Option<u64> {
+        if leader == self.pool.node() {
+            return self.consensus.read_index().await.ok();
+        }
+        let mut client = self.pool.client(leader, member, TrafficClass::Control).ok()?;
+        let header = Some(self.pool.header(leader, member));
+        let request = proto::v1::ReadIndexRequest { header };
+        let reply = client.read_index(request).await.ok()?.into_inner();
+        // A node that does not lead responds with the index 0.
+        (reply.index > 0).then_some(reply.index)
     }
 }

@@ -41,13 +41,14 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use tokio::net::TcpListener;
 use tokio::sync::{Notify, Semaphore, watch};
 
-/// The longest time for handing over leadership when the leader stops.
+/// The timeout for the leadership transfer of a leader that stops.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The longest time for finishing open calls when a node stops.
+/// The timeout for finishing open calls when a node stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause between two checks if the node has caught up.
+/// The interval at which a starting node checks if it has caught up.
 const READY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The most undecided transactions of all clients. One connection may have a quarter of them.
 const MAX_UNDECIDED_TRANSACTIONS: usize = 256 << 10;
@@ -101,6 +102,13 @@ pub struct Settings {
 /// The usual interval at which a leader checks if something has expired.
 pub const TICK_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The three ports of a node, once they accept connections.
+struct Listeners {
+    peers: TcpListener,
+    clients: TcpListener,
+    browsers: TcpListener,
+}
+
 /// A running node.
 ///
 /// Its async methods return boxed futures. Otherwise, the program would compile the whole server a
@@ -128,36 +136,32 @@ impl Node {
             Some(keyring) => Some(Arc::new(Certificate::open(keyring, settings.node, &settings.data_dir)?)),
             None => None,
         };
-        let open = [peer_address, api_address, console_address].into_iter().find(|at| !at.ip().is_loopback());
-        let is_open = certificate.is_none() || settings.console.drill.is_some();
-        if let (true, Some(open)) = (is_open, open) {
-            let what = format!("without certificates, anybody who can reach {open} controls the ledger");
-            let hint = "listen at 127.0.0.1 only, or give the node its certificate: gongji cert --help";
-            return Err(Fault::config(what, hint));
-        }
-        if certificate.is_none() && settings.seals_from.is_some() {
-            let hint = "leave out seals.from, or give the node its certificate: gongji cert --help";
-            return Err(Fault::config("signatures of senders cannot be checked without certificates", hint));
-        }
+        check_security(&settings, addresses)?;
+
         let (storage, pool) =
             open_storage(&settings, |pool| pool.with_certificate(certificate.clone())).await?;
-        let peers = peers.listen()?;
-        let clients = clients.listen()?;
-        let browsers = browsers.listen()?;
+        let listeners =
+            Listeners { peers: peers.listen()?, clients: clients.listen()?, browsers: browsers.listen()? };
+
         let repair_pool = pool.clone();
-        storage
-            .state
-            .set_part_fetcher(move |membership, part| repair_pool.fetch_part_blocking(membership, part));
+        let state = &storage.state;
+        state.set_part_fetcher(move |membership, part| repair_pool.fetch_part_blocking(membership, part));
+
         let admin_log = Arc::new(AdminLog::open(&settings.data_dir));
         admin_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
+
         let console = settings.console.clone();
         let mut node = Node::assemble(settings, storage, pool, addresses).await?;
-        let admin_log = node.shared.admin_log.get_or_init(|| admin_log);
-        let shared = &node.shared;
-        let fatal = &node.fatal;
-        let limits = ConnectionLimits::of_this_process();
+        node.serve(listeners, console, admin_log);
+        Ok(node)
+    }
+
+    /// Starts the servers for peers, clients and browsers.
+    fn serve(&mut self, listeners: Listeners, console: ConsoleSettings, admin_log: Arc<AdminLog>) {
+        let shared = &self.shared;
+        let admin_log = shared.admin_log.get_or_init(|| admin_log);
         let id = shared.pool.node();
-        let keyring = certificate.as_ref().map(|certificate| certificate.keyring());
+        let keyring = shared.pool.certificate().map(|certificate| certificate.keyring());
         let tls = |audience| match audience {
             Audience::Browsers if console.drill.is_some() => None,
             audience => Some(TlsIdentity::new(id, keyring?.clone(), audience)),
@@ -165,20 +169,21 @@ impl Node {
         let accept = |listener, audience_name, max_connections, audience| {
             listener::connections(listener, audience_name, max_connections, tls(audience), admin_log.clone())
         };
-        let peers = accept(peers, "peers", limits.peers, Audience::Nodes);
-        let clients = accept(clients, "clients", limits.clients, Audience::Clients);
-        let browsers = accept(browsers, "browsers", limits.browsers, Audience::Browsers);
+
+        let limits = ConnectionLimits::of_this_process();
+        let peers = accept(listeners.peers, "peers", limits.peers, Audience::Nodes);
+        let clients = accept(listeners.clients, "clients", limits.clients, Audience::Clients);
+        let browsers = accept(listeners.browsers, "browsers", limits.browsers, Audience::Browsers);
+
         let services = serve::client_services(shared.clone());
-        let console = console::serve(shared.clone(), services.clone(), console, browsers);
-        node.servers = vec![
-            fatal.spawn_critical("the server for peers", serve::serve_peers(shared.clone(), peers)),
-            fatal.spawn_critical(
-                "the server for clients",
-                serve::serve_clients(shared.clone(), services, clients),
-            ),
-            fatal.spawn_critical("the server for browsers", console),
+        let browser_server = console::serve(shared.clone(), services.clone(), console, browsers);
+        let peer_server = serve::serve_peers(shared.clone(), peers);
+        let client_server = serve::serve_clients(shared.clone(), services, clients);
+        self.servers = vec![
+            self.fatal.spawn_critical("the server for peers", peer_server),
+            self.fatal.spawn_critical("the server for clients", client_server),
+            self.fatal.spawn_critical("the server for browsers", browser_server),
         ];
-        Ok(node)
     }
 
     /// Starts a node in a simulation, which delivers its messages. It does not listen. Fails with the step
@@ -204,21 +209,24 @@ impl Node {
     ) -> Result<Node, Fault> {
         let Storage { data_dir, state, log } = storage;
         let node = settings.node;
+        let last_log_index = log.last_index();
+
         let (applied_sender, applied) = watch::channel(0);
         let clock = settings.clock.clone();
-        let last_log_index = log.last_index();
-        let has_sessions = settings.keyring.is_some() && settings.console.drill.is_none();
-        let raft = &settings.raft;
-        let ours = state.clone();
-        let consensus = Consensus::start(node, raft, log, ours, pool.clone(), clock, applied_sender).await?;
+        let consensus =
+            Consensus::start(node, &settings.raft, log, state.clone(), pool.clone(), clock, applied_sender)
+                .await?;
         consensus.removed.send_replace(data_dir.is_removed());
         if data_dir.is_copy() {
             consensus.require_vote_floor();
         }
+
         let seals =
             settings.keyring.as_ref().map(|keyring| SealCheck::new(keyring, node, settings.seals_from));
         let seals = seals.map(Arc::new);
         let notary = Arc::new(Notary::start(node, state.clone(), seals.clone())?);
+
+        let has_sessions = settings.keyring.is_some() && settings.console.drill.is_none();
         let (stop, stopping) = watch::channel(false);
         let fatal = FatalSignal::default();
         let (promises_sender, promises_checked) = watch::channel(false);
@@ -259,6 +267,7 @@ impl Node {
             admin_log: OnceLock::new(),
             addresses,
         });
+
         fatal.spawn_critical("the ticks", tick::run(shared.clone()));
         fatal.spawn_critical("the progress", progress::run(shared.clone()));
         fatal.spawn_critical("the replay", record_replay(shared.clone(), last_log_index));
@@ -266,10 +275,8 @@ impl Node {
         fatal.spawn_critical("the scrubber", scrub::run(shared.clone(), settings.state.scrub_interval));
         let keep_entries = settings.raft.keep_entries;
         fatal.spawn_critical("the watchdog", watch_for_faults(shared.clone(), promises_sender, keep_entries));
-        fatal.spawn_critical(
-            "the succession",
-            shared.consensus.clone().maintain_leadership(until_stop(shared.stopping.clone())),
-        );
+        let leadership = shared.consensus.clone().maintain_leadership(until_stop(shared.stopping.clone()));
+        fatal.spawn_critical("the succession", leadership);
         Ok(Node { shared, stop, servers: Vec::new(), fatal })
     }
 
@@ -358,14 +365,16 @@ impl Node {
     pub fn failed(&self) -> BoxFuture<'_, Fault> {
         Box::pin(async {
             match self.fatal.reported().await {
-                // A task that meets damage ends at once, and may report that before the damage is.
-                ended @ Fault::Stopped { .. } => self.shared.state.fault().borrow().clone().unwrap_or(ended),
+                // A task that meets damage ends at once, and its end may be reported before the damage is.
+                stopped @ Fault::Stopped { .. } => {
+                    self.shared.state.fault().borrow().clone().unwrap_or(stopped)
+                }
                 fault => fault,
             }
         })
     }
 
-    /// Stops the node in good order: hands over leadership, finishes open calls, leaves consensus,
+    /// Stops the node gracefully: transfers leadership, finishes open calls, leaves consensus,
     /// and writes a last checkpoint.
     ///
     /// Everything acknowledged is on disk already. The checkpoint only saves the next start from
@@ -381,19 +390,21 @@ impl Node {
         if let Some(admin_log) = self.shared.admin_log.get() {
             admin_log.record(&format!("node/{}", self.id()), "stop", "in good order");
         }
+
         self.stop.send_replace(true);
         let drained = futures::future::join_all(&mut self.servers);
         if tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_err() {
             self.servers.iter().for_each(Task::abort);
         }
+
         self.shared.consensus.shutdown().await;
         let state = self.shared.state.clone();
-        let last = platform::blocking(move || {
-            let done = state.checkpoint();
+        let checkpoint = platform::blocking(move || {
+            let result = state.checkpoint();
             state.close();
-            done
+            result
         });
-        if let Err(fault) = last.await.unwrap_or_else(|ended| Err(ended.into())) {
+        if let Err(fault) = checkpoint.await.unwrap_or_else(|error| Err(error.into())) {
             tracing::warn!(%fault, "no last checkpoint: the next start replays the log");
         }
         self.shared.data_dir.lock().take();
@@ -414,7 +425,7 @@ impl Node {
             if let Err(error) = closed {
                 tracing::warn!(%error, "the state was not closed");
             }
-            // The next start may be meant to mend other files.
+            // The next start may be meant to repair other files, and needs an intact `VERSION` for that.
             if let Some(Err(fault)) = self.shared.data_dir.lock().take().map(|data_dir| data_dir.repair()) {
                 tracing::warn!(%fault, "the data directory is not marked");
             }
@@ -422,7 +433,24 @@ impl Node {
     }
 }
 
-/// Opens the data directory. `connect` says how other nodes are reached, which may have to mend it.
+/// Refuses settings that need certificates if there are none, and an unprotected node that other machines can reach.
+fn check_security(settings: &Settings, addresses: Addresses) -> Result<(), Fault> {
+    let has_certificate = settings.keyring.is_some();
+    let is_unprotected = !has_certificate || settings.console.drill.is_some();
+    let all = [addresses.peer, addresses.api, addresses.console];
+    if is_unprotected && let Some(open) = all.into_iter().find(|address| !address.ip().is_loopback()) {
+        let what = format!("without certificates, anybody who can reach {open} controls the ledger");
+        let hint = "listen at 127.0.0.1 only, or give the node its certificate: gongji cert --help";
+        return Err(Fault::config(what, hint));
+    }
+    if !has_certificate && settings.seals_from.is_some() {
+        let hint = "leave out seals.from, or give the node its certificate: gongji cert --help";
+        return Err(Fault::config("signatures of senders cannot be checked without certificates", hint));
+    }
+    Ok(())
+}
+
+/// Opens the data directory. `connect` configures the connections to the peers, which a repair may need.
 async fn open_storage(
     settings: &Settings,
     connect: impl FnOnce(ConnectionPool) -> ConnectionPool,
@@ -438,7 +466,7 @@ async fn open_storage(
     Ok((Storage::open(data_dir, &settings.state, settings.log, &pool).await?, Arc::new(pool)))
 }
 
-/// Notes the decisions that were counted again because the log is applied again after a start.
+/// Records the count of decisions once the log has been replayed after a start, so that they are not counted twice.
 async fn record_replay(shared: Arc<Shared>, last_log_index: u64) {
     let mut applied = shared.applied.clone();
     if applied.wait_for(|applied| *applied >= last_log_index).await.is_ok() {
@@ -446,7 +474,8 @@ async fn record_replay(shared: Arc<Shared>, last_log_index: u64) {
     }
 }
 
-/// Reports a fault when consensus has stopped, the state is damaged, or this node differs from the others.
+/// Reports a fault when consensus has stopped, the state is damaged, or this node differs from the others. The
+/// comparison of clocks and log compaction run in the same task.
 async fn watch_for_faults(shared: Arc<Shared>, promises_checked: watch::Sender<bool>, keep_entries: u64) {
     let mut state = shared.state.fault();
     let damaged = async {

@@ -7,14 +7,12 @@ use crate::health::fitness::Progress;
 use crate::health::last_backup::LastBackup;
 use crate::health::last_survey::Surveys;
 use crate::health::scrub_status::ScrubStatus;
-use crate::listener::Sessions;
-use crate::listener::{Budget, RateLimiter};
+use crate::listener::{Budget, RateLimiter, Sessions};
 use crate::notary::Notary;
 use crate::offline::data_dir::DataDir;
 use crate::propose::Proposer;
-use crate::raft::SnapshotProgress;
 use crate::raft::transport::ConnectionPool;
-use crate::raft::{Consensus, NodeId};
+use crate::raft::{Consensus, NodeId, SnapshotProgress};
 use crate::read::Reads;
 use crate::trust::seal::SealCheck;
 use parking_lot::Mutex;
@@ -74,13 +72,13 @@ pub(crate) struct NodeParts {
     /// The decisions in the entries that were applied again after the start. Set once they are.
     pub replayed: OnceLock<Decisions>,
     pub last_backup: LastBackup,
-    /// The snapshot that arrives from the leader.
+    /// The progress of an incoming snapshot.
     pub snapshot_progress: SnapshotProgress,
-    /// The signs from which the node judges its own fitness.
+    /// The samples from which the node judges its own fitness.
     pub progress: Progress,
-    /// The looks at the disk and the ledger, for the status.
+    /// The surveys of the disk and the ledger, for the status.
     pub surveys: Surveys,
-    /// The progress of the search for damaged files.
+    /// The progress of the scrubber.
     pub scrub_status: Mutex<ScrubStatus>,
     /// The signed history of the ledger.
     pub notary: Arc<Notary>,
@@ -111,16 +109,19 @@ impl Shared {
         Arc::new(Shared(Opaque::new(parts)))
     }
 
-    /// True until a node whose disk came back from a copy has caught up.
+    /// True until a node whose data directory is a copy has caught up.
     pub fn is_copy(&self) -> bool {
         self.data_dir.lock().as_ref().is_some_and(DataDir::is_copy)
     }
 
     /// True if another node was removed from the cluster, as far as this node knows.
     pub fn was_removed(&self, node: NodeId) -> bool {
-        let removed = || crate::raft::removed_nodes(&self.state.applied().membership);
-        // Members ask all the time, and were not removed.
-        self.pool.member(node).is_none() && removed().is_ok_and(|removed| removed.contains(&node))
+        // This is the usual case, and needs no decoding.
+        if self.pool.member(node).is_some() {
+            return false;
+        }
+        let removed = crate::raft::removed_nodes(&self.state.applied().membership);
+        removed.is_ok_and(|removed| removed.contains(&node))
     }
 }
 

@@ -16,7 +16,7 @@ pub(crate) const ACTIVITY_SECONDS: u64 = 120;
 const PROVINCE_SECONDS: u64 = 30;
 /// The number of seconds in which mutual aid counts.
 const FLOW_SECONDS: u64 = 60;
-/// Payments that are counted while no entry can be applied.
+/// The most payments that are counted under one lock of the ledger, which keeps entries from being applied.
 const PAYMENTS_PER_LOCK: usize = 10_000;
 
 /// The payments of the last two minutes, as far as they were counted.
@@ -31,7 +31,7 @@ struct Counters {
     seconds: BTreeMap<u64, Second>,
 }
 
-/// The payments of one second or more.
+/// The payments of one second.
 #[derive(Debug, Default)]
 struct Second {
     payments: u32,
@@ -61,7 +61,7 @@ impl Second {
         for leg in payment.legs.iter().filter(|leg| leg.area.province() != payee) {
             let (sum, payments) = self.flows.entry((leg.area.province(), payee)).or_default();
             *sum = sum.plus(leg.amount);
-            *payments = *payments + 1;
+            *payments += 1;
         }
     }
 }
@@ -107,7 +107,7 @@ impl Activity {
             for (pair, (amount, payments)) in &second.flows {
                 let (sum, count) = flows.entry(*pair).or_default();
                 *sum = sum.plus_sum(*amount);
-                *count = *count + payments;
+                *count += payments;
             }
         }
         Ok(RecentPayments { by_second: by_second.collect(), provinces, flows })

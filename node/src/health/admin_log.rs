@@ -1,12 +1,12 @@
-//! The administration log: a record of everything that operators did with this node, and of the results. It also
-//! says who looked at whose records.
+//! The audit trail of a node: everything that operators did with it, and the results. It also records which reader
+//! has accessed whose records.
 //!
 //! The data directory has a file for each day, `trail/2026-12-21.jsonl`, with one JSON object per
 //! line. Each line has the hash of the line before it, even across days. So a line that was
 //! changed, removed or inserted breaks the chain, and `gongji trail` finds the place.
 //!
 //! Lines at the end can be cut off unnoticed. To exclude that, collect the log of the process,
-//! which has the same lines, except for the looks.
+//! which has the same lines, except for the accesses.
 
 use client::proof::tree::sha256;
 use parking_lot::Mutex;
@@ -23,9 +23,10 @@ use time::OffsetDateTime;
 const RETENTION_DAYS: usize = 200;
 /// The hash before the very first line.
 const FIRST_HASH: &str = "";
-/// The period in which a reader's looks at the same records count as one, in milliseconds.
+/// The period in which a reader's accesses to the same records count as one, in milliseconds.
 const ACCESS_PERIOD_MS: u64 = 10 * 60_000;
-/// The most looks of one reader that are named in such a period. So a program that reads all persons fills no disk.
+/// The most accesses of one reader that are named in such a period, so that a program that reads all persons does not
+/// fill the disk.
 const MAX_NAMED_ACCESSES: usize = 1_000;
 
 /// The administration log of a node.
@@ -36,17 +37,23 @@ pub struct AdminLog {
     accesses: Mutex<Accesses>,
 }
 
-/// The records that each reader has looked at in one period.
+/// The records that each reader has accessed in one period.
 #[derive(Debug, Default)]
 struct Accesses {
     period: u64,
     by_reader: HashMap<String, HashSet<String>>,
-    /// The readers and the words of the lines that are still to be written.
-    unwritten: Vec<(String, String)>,
+    unwritten: Vec<PendingAccess>,
+}
+
+/// An access whose line is still to be written.
+#[derive(Debug)]
+struct PendingAccess {
+    who: String,
+    what: String,
 }
 
 impl Accesses {
-    /// Counts a look. Returns the words for it, if it needs a line.
+    /// Counts an access. Returns its description, if it needs a line.
     fn count(&mut self, period: u64, who: &str, subject: &str) -> Option<String> {
         if self.period != period {
             self.period = period;
@@ -56,12 +63,12 @@ impl Accesses {
         if seen.len() > MAX_NAMED_ACCESSES || !seen.insert(subject.to_owned()) {
             return None;
         }
-        Some(match seen.len() > MAX_NAMED_ACCESSES {
-            true => format!(
+        if seen.len() > MAX_NAMED_ACCESSES {
+            return Some(format!(
                 "look at more than {MAX_NAMED_ACCESSES} records; the others of these ten minutes are not named"
-            ),
-            false => format!("look at {subject}"),
-        })
+            ));
+        }
+        Some(format!("look at {subject}"))
     }
 }
 
@@ -69,8 +76,14 @@ impl Accesses {
 struct ChainEnd {
     /// The hash of the last line.
     hash: String,
-    /// The day of the current file, and the file.
-    file: Option<(String, File)>,
+    current: Option<DayFile>,
+}
+
+/// The open file of one day.
+#[derive(Debug)]
+struct DayFile {
+    day: String,
+    file: File,
 }
 
 impl AdminLog {
@@ -83,7 +96,7 @@ impl AdminLog {
                 tracing::error!(%error, folder = %folder.display(), "the admin log cannot be read");
                 FIRST_HASH.into()
             });
-        AdminLog { folder, end: Mutex::new(ChainEnd { hash, file: None }), accesses: Mutex::default() }
+        AdminLog { folder, end: Mutex::new(ChainEnd { hash, current: None }), accesses: Mutex::default() }
     }
 
     /// Records an action and its outcome. If that fails, the action is only in the log of the process.
@@ -96,14 +109,16 @@ impl AdminLog {
     /// locked meanwhile. [`AdminLog::write_accesses`] must follow.
     pub fn note_access(&self, who: &str, subject: &str) {
         let mut accesses = self.accesses.lock();
-        let what = accesses.count(clock::now().0 / ACCESS_PERIOD_MS, who, subject);
-        accesses.unwritten.extend(what.map(|what| (who.to_owned(), what)));
+        let period = clock::now().0 / ACCESS_PERIOD_MS;
+        if let Some(what) = accesses.count(period, who, subject) {
+            accesses.unwritten.push(PendingAccess { who: who.to_owned(), what });
+        }
     }
 
-    /// Writes the looks that were noted.
+    /// Writes the accesses that were noted. The lines are not synced.
     pub fn write_accesses(&self) {
         let unwritten = std::mem::take(&mut self.accesses.lock().unwritten);
-        for (who, what) in unwritten {
+        for PendingAccess { who, what } in unwritten {
             self.write_or_log_error(&who, &what, "shown");
         }
     }
@@ -118,24 +133,38 @@ impl AdminLog {
         let now = OffsetDateTime::from(clock::time_of_day());
         let day = format!("{:04}-{:02}-{:02}", now.year(), u8::from(now.month()), now.day());
         let at = format!("{day}T{:02}:{:02}:{:02}Z", now.hour(), now.minute(), now.second());
+
         let mut end = self.end.lock();
-        // If the clock went back, the newest file is still the current one.
-        if end.file.as_ref().is_none_or(|(open, _)| *open < day) {
-            let newest =
-                day_files(&self.folder)?.pop().and_then(|path| Some(path.file_stem()?.to_str()?.to_owned()));
-            let day = newest.filter(|newest| *newest > day).unwrap_or(day);
-            let path = self.folder.join(format!("{day}.jsonl"));
-            end.file = Some((day, OpenOptions::new().append(true).create(true).open(path)?));
-            let days = day_files(&self.folder)?;
-            days.iter().take(days.len().saturating_sub(RETENTION_DAYS)).try_for_each(fs::remove_file)?;
+        if end.current.as_ref().is_none_or(|current| current.day < day) {
+            end.current = Some(self.open_day(day)?);
+            self.remove_expired_days()?;
         }
+
         let line =
             json!({ "at": at, "who": who, "what": what, "outcome": outcome, "before": end.hash }).to_string();
-        if let Some((_, file)) = &mut end.file {
-            file.write_all(format!("{line}\n").as_bytes())?;
+        if let Some(current) = &mut end.current {
+            current.file.write_all(format!("{line}\n").as_bytes())?;
         }
         end.hash = hash_of(line.as_bytes());
         Ok(())
+    }
+
+    /// Opens the file of a day. If the clock has gone back, the newest file is still the current one.
+    fn open_day(&self, day: String) -> std::io::Result<DayFile> {
+        let newest = day_files(&self.folder)?.pop();
+        let day = match newest.as_ref().and_then(|path| path.file_stem()?.to_str()) {
+            Some(newest) if newest > day.as_str() => newest.to_owned(),
+            _ => day,
+        };
+        let path = self.folder.join(format!("{day}.jsonl"));
+        let file = OpenOptions::new().append(true).create(true).open(path)?;
+        Ok(DayFile { day, file })
+    }
+
+    fn remove_expired_days(&self) -> std::io::Result<()> {
+        let days = day_files(&self.folder)?;
+        let expired = days.len().saturating_sub(RETENTION_DAYS);
+        days[..expired].iter().try_for_each(fs::remove_file)
     }
 }
 
@@ -179,8 +208,8 @@ pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
         let text = fs::read(&day).map_err(failed)?;
         for (number, line) in String::from_utf8_lossy(&text).lines().enumerate() {
             // A line that is not JSON breaks the chain.
-            let claimed_hash = serde_json::from_str::<Value>(line).ok();
-            let claimed_hash = claimed_hash.as_ref().and_then(|line| line.get("before")?.as_str());
+            let parsed = serde_json::from_str::<Value>(line).ok();
+            let claimed_hash = parsed.as_ref().and_then(|line| line.get("before")?.as_str());
             // Older days may have been deleted, so the hash in the first line cannot be checked.
             let is_chained = claimed_hash.is_some()
                 && (previous_hash.is_none() || claimed_hash == previous_hash.as_deref());
@@ -229,7 +258,8 @@ mod tests {
         let day = day_files(&dir.path().join("trail")).expect("days").pop().expect("today");
         let rewritten = |lines: &[String]| {
             fs::write(&day, lines.join("\n") + "\n").expect("written");
-            read(dir.path()).expect("it is read").1
+            let (_, broken) = read(dir.path()).expect("it is read");
+            broken
         };
         let mut changed = lines.clone();
         changed[4] = changed[4].replace("41000001", "11000001");

@@ -1,4 +1,4 @@
-//! The durations of calls and log entries, for consoles and monitoring.
+//! The latencies of calls and of commits, for consoles and monitoring.
 
 use parking_lot::Mutex;
 use platform::clock::duration_histogram;
@@ -53,14 +53,20 @@ impl CallTimes {
 
 /// The age after which an entry does not count in the median.
 const MAX_SAMPLE_AGE: Duration = Duration::from_secs(60);
-/// The most entries that count there. Under load, these are the last seconds.
+/// The most entries that count in the median. Under load, these are the last seconds.
 const MAX_SAMPLES: usize = 1_000;
+
+#[derive(Debug)]
+struct CommitSample {
+    proposed_at: Instant,
+    latency: Duration,
+}
 
 /// The times that log entries take to be committed and applied, on the node that proposes them.
 #[derive(Debug)]
 pub(crate) struct CommitTimes {
-    /// The moments at which the last entries were proposed, and their times.
-    recent: Mutex<VecDeque<(Instant, Duration)>>,
+    /// The samples of the last entries.
+    recent: Mutex<VecDeque<CommitSample>>,
     /// All times, for monitoring.
     histogram: Histogram,
 }
@@ -73,24 +79,28 @@ impl Default for CommitTimes {
 
 impl CommitTimes {
     /// Adds an entry that was proposed at this moment and is applied now.
-    pub(crate) fn add(&self, proposed: Instant) {
-        let latency = proposed.elapsed();
+    pub(crate) fn add(&self, proposed_at: Instant) {
+        let latency = proposed_at.elapsed();
         self.histogram.observe(latency.as_secs_f64());
         let mut times = self.recent.lock();
         if times.len() == MAX_SAMPLES {
             times.pop_front();
         }
-        times.push_back((proposed, latency));
+        times.push_back(CommitSample { proposed_at, latency });
     }
 
     /// The median of the last minute. None if nothing was committed.
     pub(crate) fn median(&self) -> Option<Duration> {
         let times = self.recent.lock();
-        let recent = times.iter().filter(|(proposed, _)| proposed.elapsed() < MAX_SAMPLE_AGE);
-        let mut recent: Vec<Duration> = recent.map(|(_, latency)| *latency).collect();
+        let recent = times.iter().filter(|sample| sample.proposed_at.elapsed() < MAX_SAMPLE_AGE);
+        let mut latencies: Vec<Duration> = recent.map(|sample| sample.latency).collect();
         drop(times);
-        let middle = recent.len() / 2;
-        (!recent.is_empty()).then(|| *recent.select_nth_unstable(middle).1)
+        if latencies.is_empty() {
+            return None;
+        }
+        let middle = latencies.len() / 2;
+        let (_, median, _) = latencies.select_nth_unstable(middle);
+        Some(*median)
     }
 
     /// The times of all entries since the start.

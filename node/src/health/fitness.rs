@@ -1,8 +1,8 @@
-//! The verdict of a node on itself, and the count of the voters that may fail.
+//! The health check: a node's verdict on its own fitness, and the number of voters that may still fail.
 //!
-//! `gongji status`, `/readyz`, the console and the metrics all follow from this file. The verdict goes by progress: work
-//! that waits, and does not move for five seconds. `tasks::progress` takes the samples. Nothing here waits for the state or
-//! for a disk.
+//! `gongji status`, `/readyz`, the console and the metrics all follow from this file. The verdict goes by stalls: work
+//! that is pending and makes no progress for five seconds. `tasks::progress` takes the samples. Nothing here waits for
+//! the state or for a disk.
 
 use parking_lot::Mutex;
 use platform::NodeId;
@@ -14,27 +14,39 @@ use tokio::time::Instant;
 
 /// The interval of the samples.
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
-/// The samples without progress after which work stands still. Samples are counted, because a process that was paused
-/// has seen nothing.
+/// The number of samples without progress after which work is stalled. Samples are counted instead of time, because a
+/// process that was paused has observed nothing.
 const STALL_SAMPLES: u32 = 10;
 /// The election timeouts without a leader after which a node is cut off.
 pub(crate) const CUT_OFF_ELECTION_TIMEOUTS: u32 = 5;
 
-/// Work that may wait.
+/// The progress of some repeated work, such as syncs.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct WorkProgress {
+    /// True while a piece of the work is in progress.
+    pub is_pending: bool,
+    /// The number of pieces that have finished.
+    pub finished: u64,
+}
+
+/// Detects work that is pending and makes no progress.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct StallDetector {
     /// A number that changes with each step of the work.
     progress: u64,
-    /// The samples in a row in which work has waited, and `progress` was the same.
+    /// The number of consecutive samples in which work was pending, and `progress` was the same.
     stalled_samples: u32,
 }
 
 impl StallDetector {
     /// Takes a sample.
     pub fn sample(&mut self, is_pending: bool, progress: u64) {
-        let stalled_samples =
-            if is_pending && progress == self.progress { self.stalled_samples.saturating_add(1) } else { 0 };
-        *self = StallDetector { progress, stalled_samples };
+        if is_pending && progress == self.progress {
+            self.stalled_samples = self.stalled_samples.saturating_add(1);
+        } else {
+            self.stalled_samples = 0;
+        }
+        self.progress = progress;
     }
 
     fn is_stalled(self) -> bool {
@@ -42,33 +54,32 @@ impl StallDetector {
     }
 }
 
-/// Everything that a node waits for.
+/// A stall detector for everything that a node may wait for.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Stalls {
-    /// The leader's answer to a question.
+    /// Stalled while the leader does not answer a request for a read index.
     pub read_index: StallDetector,
-    /// A leader that does not say that it is stuck.
+    /// Stalled while the leader itself reports that it applies or commits nothing.
     pub leader: StallDetector,
-    /// Calls of so many voters that they are a majority with this one.
+    /// Stalled while this node and the voters that call it are no majority.
     pub inbound_calls: StallDetector,
-    /// Committed entries that are not applied.
+    /// Stalled while committed entries are not applied.
     pub apply: StallDetector,
-    /// On the leader: entries that are not committed, or a right clock.
+    /// On the leader: stalled while entries are not committed, or its clock is skewed.
     pub commit: StallDetector,
-    /// Syncs of the log.
+    /// Stalled while a sync of the log does not finish.
     pub sync: StallDetector,
-    /// A look at the disk and the ledger.
+    /// Stalled while a survey of the disk and the ledger does not finish.
     pub survey: StallDetector,
-    /// On the leader: the first answers of the members.
+    /// On the leader: counts the samples since its election. That is no fault.
     pub tenure: StallDetector,
 }
 
 impl Stalls {
     /// True if no leader has answered for longer than an election takes on sound disks.
     pub fn is_cut_off(&self, election_timeout: Duration) -> bool {
-        self.read_index.is_stalled()
-            && SAMPLE_INTERVAL * self.read_index.stalled_samples
-                >= election_timeout * CUT_OFF_ELECTION_TIMEOUTS
+        let stalled_for = SAMPLE_INTERVAL * self.read_index.stalled_samples;
+        self.read_index.is_stalled() && stalled_for >= election_timeout * CUT_OFF_ELECTION_TIMEOUTS
     }
 
     /// True if this node has led for so long that all members could have answered it.
@@ -81,53 +92,59 @@ impl Stalls {
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
     pub stalls: Mutex<Stalls>,
-    /// True while a question to the leader is open.
+    /// True while a request for a read index is open.
     pub is_read_index_pending: AtomicBool,
-    /// The committed index in the leader's last answer.
+    /// The last read index that the leader has sent.
     pub committed: AtomicU64,
     /// The verdicts of the other nodes.
     pub peer_verdicts: PeerVerdicts,
 }
 
-/// The facts that count at once.
+/// The facts that decide the verdict at once, without a stall.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Facts {
     pub election_timeout: Duration,
     pub is_removed: bool,
-    /// It may not vote, because its log may lack what it has acknowledged.
+    /// The node may not vote, because its log may lack what it has acknowledged.
     pub is_barred: bool,
-    /// A snapshot is being read. Votes wait meanwhile.
+    /// A snapshot is being verified or installed. Votes wait meanwhile.
     pub is_installing: bool,
     /// A snapshot arrives, or did so lately.
     pub is_receiving: bool,
-    /// It takes itself for the leader, but no majority hears it.
+    /// The node regards itself as the leader, but its lease has expired.
     pub has_lost_quorum: bool,
 }
 
 /// The verdict. Of several reasons, it names the one that explains the others.
 pub(crate) fn verdict(facts: Facts, stalls: &Stalls) -> Fitness {
-    // A node whose peers are gone gets no calls either.
     let has_leader = stalls.read_index.stalled_samples < STALL_SAMPLES / 2;
-    match facts {
-        Facts { is_removed: true, .. } => Fitness::Removed,
-        Facts { is_barred: true, .. } => Fitness::Barred,
-        Facts { is_installing: true, .. } => Fitness::Installing,
-        Facts { is_receiving: true, .. } if stalls.apply.is_stalled() || !has_leader => Fitness::Installing,
-        _ if stalls.inbound_calls.is_stalled() && has_leader => Fitness::Uncalled,
-        _ if stalls.apply.is_stalled() => Fitness::NotApplying,
-        _ if stalls.commit.is_stalled() && !facts.has_lost_quorum => Fitness::NotDeciding,
-        _ if stalls.sync.is_stalled() || stalls.survey.is_stalled() => Fitness::DiskHangs,
-        _ if facts.has_lost_quorum
-            || stalls.is_cut_off(facts.election_timeout)
-            || stalls.leader.is_stalled() =>
-        {
-            Fitness::CutOff
-        }
-        _ => Fitness::Fit,
+    let waits_for_snapshot = facts.is_receiving && (stalls.apply.is_stalled() || !has_leader);
+    let is_cut_off =
+        facts.has_lost_quorum || stalls.is_cut_off(facts.election_timeout) || stalls.leader.is_stalled();
+
+    if facts.is_removed {
+        Fitness::Removed
+    } else if facts.is_barred {
+        Fitness::Barred
+    } else if facts.is_installing || waits_for_snapshot {
+        Fitness::Installing
+    } else if stalls.inbound_calls.is_stalled() && has_leader {
+        // Without a leader, the peers may be down, which would explain the missing calls.
+        Fitness::Uncalled
+    } else if stalls.apply.is_stalled() {
+        Fitness::NotApplying
+    } else if stalls.commit.is_stalled() && !facts.has_lost_quorum {
+        Fitness::NotDeciding
+    } else if stalls.sync.is_stalled() || stalls.survey.is_stalled() {
+        Fitness::DiskHangs
+    } else if is_cut_off {
+        Fitness::CutOff
+    } else {
+        Fitness::Fit
     }
 }
 
-/// The reason for people, with the next step. None for a node that is fit, or does not tell.
+/// The reason for people, with the next step. None for a node that is fit, or reports no verdict.
 pub(crate) fn reason(fitness: Fitness) -> Option<&'static str> {
     Some(match fitness {
         Fitness::Unspecified | Fitness::Fit => return None,
@@ -149,18 +166,18 @@ pub(crate) fn reason(fitness: Fitness) -> Option<&'static str> {
     })
 }
 
-/// True unless a node is known to be unfit. Nodes before version 0.3.0 do not tell.
+/// True unless a node is known to be unfit. Nodes before version 0.3.0 report no verdict.
 pub(crate) fn counts_as_fit(fitness: Fitness) -> bool {
     matches!(fitness, Fitness::Unspecified | Fitness::Fit)
 }
 
-/// The verdict on a node, with that of its leader.
+/// A node's own verdict, completed by what its leader knows about its lag.
 pub(crate) fn with_leader_view(own: Fitness, is_left_behind: bool) -> Fitness {
     if counts_as_fit(own) && is_left_behind { Fitness::LeftBehind } else { own }
 }
 
-/// Counts the voters that may fail. `answers` has the verdicts on the nodes that answer. The count is negative if, and only
-/// if, payments have stopped.
+/// Counts the voters that may still fail. `responses` has the verdicts on the nodes that respond. The count is negative
+/// if, and only if, payments have stopped.
 pub(crate) fn margin(
     voters: &BTreeSet<NodeId>,
     responses: &BTreeMap<NodeId, Fitness>,
@@ -174,7 +191,7 @@ pub(crate) fn margin(
     let spare = match leader.and_then(|leader| responses.get(&leader)) {
         _ if reachable < needed => reachable - needed,
         None => spare,
-        // Voters that are unfit may still store its entries, and it needs no disk of its own for a majority.
+        // Such a leader still commits: unfit voters may store its entries, and a majority need not include its own disk.
         Some(Fitness::Unspecified | Fitness::Fit | Fitness::DiskHangs) => spare.max(0),
         Some(_) => spare.min(-1),
     };
@@ -182,29 +199,38 @@ pub(crate) fn margin(
     Margin { voters, needed: needed as u32, reachable: reachable as u32, spare, unfit: unfit as u32 }
 }
 
-/// The last verdicts that the other nodes have told.
+/// The last verdicts that the peers have reported on themselves.
 #[derive(Debug, Default)]
-pub(crate) struct PeerVerdicts(Mutex<BTreeMap<NodeId, (Fitness, Option<Instant>)>>);
+pub(crate) struct PeerVerdicts(Mutex<BTreeMap<NodeId, PeerVerdict>>);
+
+#[derive(Debug, Default)]
+struct PeerVerdict {
+    fitness: Fitness,
+    /// The time since which all calls to the peer have failed.
+    failing_since: Option<Instant>,
+}
 
 impl PeerVerdicts {
-    /// Notes the answer of a node, or that it gave none.
+    /// Records the response of a peer, or that it gave none.
     pub fn record(&self, node: NodeId, response: Option<Fitness>) {
         let mut verdicts = self.0.lock();
-        let known = verdicts.entry(node).or_default();
-        *known = match response {
-            Some(fitness) => (fitness, None),
-            None => (known.0, known.1.or_else(|| Some(Instant::now()))),
-        };
+        let verdict = verdicts.entry(node).or_default();
+        match response {
+            Some(fitness) => *verdict = PeerVerdict { fitness, failing_since: None },
+            None => {
+                verdict.failing_since.get_or_insert_with(Instant::now);
+            }
+        }
     }
 
-    /// The last verdict of a node on itself.
+    /// The last verdict of a peer on itself.
     pub fn fitness(&self, node: NodeId) -> Fitness {
-        self.0.lock().get(&node).map(|known| known.0).unwrap_or_default()
+        self.0.lock().get(&node).map(|verdict| verdict.fitness).unwrap_or_default()
     }
 
-    /// The moment from which all calls to a node have failed.
+    /// The time since which all calls to a peer have failed.
     pub fn failing_since(&self, node: NodeId) -> Option<Instant> {
-        self.0.lock().get(&node)?.1
+        self.0.lock().get(&node)?.failing_since
     }
 }
 
@@ -216,7 +242,7 @@ mod tests {
     const STALLED: StallDetector = StallDetector { progress: 0, stalled_samples: STALL_SAMPLES };
 
     #[test]
-    fn only_work_that_waits_without_a_step_stands_still() {
+    fn only_pending_work_without_progress_is_stalled() {
         let is_stalled = |sample: fn(u64) -> (bool, u64)| {
             let mut detector = StallDetector::default();
             (0..100).map(sample).for_each(|(is_pending, progress)| detector.sample(is_pending, progress));

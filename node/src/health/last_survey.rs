@@ -1,18 +1,19 @@
-//! The last look at the node's disk and ledger. `tasks::survey` takes it.
+//! The last survey of the node's disk and ledger, for its status. `tasks::survey` takes it.
 
+use super::fitness::WorkProgress;
 use ledger::Province;
 use parking_lot::Mutex;
 use proto::v1::Warning;
 use state::Sizes;
 use std::sync::Arc;
 
-/// The result of one look at the disk and the ledger.
+/// The result of one survey of the disk and the ledger.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
     /// The number of surveys so far.
     pub number: u64,
     pub sizes: Sizes,
-    /// The free part of the disk.
+    /// The free fraction of the disk.
     pub disk_free: Option<f64>,
     pub warnings: Vec<(Warning, String)>,
     /// The ledger's id. Empty before the ledger has begun.
@@ -31,8 +32,8 @@ pub(crate) struct Surveys {
 }
 
 impl Surveys {
-    /// True while a survey is under way, and the number of those that have ended.
-    pub fn progress(&self) -> (bool, u64) {
-        (self.lock.try_lock().is_err(), self.last.lock().number)
+    /// The progress of the surveys, for detecting a disk that hangs.
+    pub fn progress(&self) -> WorkProgress {
+        WorkProgress { is_pending: self.lock.try_lock().is_err(), finished: self.last.lock().number }
     }
 }

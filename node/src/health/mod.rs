@@ -1,11 +1,11 @@
 //! The records that a node keeps about itself, for operators and monitoring.
 //!
 //! * `activity` counts the payments of the last minutes, and `durations` times calls and log entries.
-//! * `fitness` is the verdict of the node on itself, and counts the voters that may fail.
-//! * `last_backup` has the time of the ledger's last backup, and `last_survey` the last look at the disk and the ledger.
+//! * `fitness` is the node's health check, and counts the voters that may fail.
+//! * `last_backup` has the time of the ledger's last backup, and `last_survey` the last survey of the disk and the ledger.
 //! * [`process`] has the settings of the process, and the last lines of its log.
-//! * `scrub_status` has the progress of the search for damaged files.
-//! * [`admin_log`] records who administered the node, and who looked at whose records.
+//! * `scrub_status` has the progress of the scrubber.
+//! * [`admin_log`] is the audit trail: it records who administered the node, and who read whose records.
 
 pub(crate) mod activity;
 pub mod admin_log;

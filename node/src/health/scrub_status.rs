@@ -1,4 +1,4 @@
-//! The progress of the scrubber, and the damage that it could not mend yet.
+//! The progress of the scrubber, and the damage that it could not repair yet.
 
 use ledger::Stamp;
 use std::collections::BTreeMap;
@@ -7,21 +7,23 @@ use std::path::PathBuf;
 /// Files of a node that are scrubbed together.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ScrubTarget {
-    /// Some of the state.
+    /// Files of the state.
     State(state::ScrubTarget),
-    /// One of the Raft log.
+    /// One file of the Raft log.
     Log(PathBuf),
     /// The tree of hashes, with the node's key and its last signed head.
     Tree,
-    /// `VERSION`, `VOTE` and `MEMBERS_FILE`.
+    /// `VERSION`, `VOTE` and `MEMBERS`.
     Identity,
 }
 
 /// The state of the scrubber.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ScrubStatus {
-    /// The bytes of this round that were read, and all of them.
-    pub round: (u64, u64),
+    /// The bytes of this round that have been read.
+    pub round_bytes_read: u64,
+    /// All bytes of this round.
+    pub round_bytes: u64,
     /// The end of the last whole round.
     pub finished: Option<Stamp>,
     /// The bytes that were read since the start.
@@ -31,8 +33,14 @@ pub(crate) struct ScrubStatus {
 }
 
 impl ScrubStatus {
-    /// The part of this round that is done, or of the last one.
+    /// Records how much of a round has been read.
+    pub fn set_round_progress(&mut self, bytes_read: u64, bytes: u64) {
+        self.round_bytes_read = bytes_read;
+        self.round_bytes = bytes;
+    }
+
+    /// The percentage of this round that is done, or of the last one.
     pub fn percent(&self) -> u32 {
-        (self.round.0.saturating_mul(100) / self.round.1.max(1)).min(100) as u32
+        (self.round_bytes_read.saturating_mul(100) / self.round_bytes.max(1)).min(100) as u32
     }
 }

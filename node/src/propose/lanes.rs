@@ -1,34 +1,11 @@
-//! Lets a patient go before a bulk load, and refuses work that cannot be decided in time.
+//! Priority lanes, which let a payment pass a bulk load.
 //!
-//! Each message belongs to one of three [`Lane`]s. A lane admits as many transactions as it has lately decided in
-//! [`TARGET_QUEUE_DELAY`], so nothing that is admitted waits until its caller gives up. The log has only one order, so a payment still
-//! waits for the bulk entries that are in flight. They are short for that reason: see [`AdmissionControl::max_entry_len`].
+//! Each message belongs to one of three [`Lane`]s, and each lane has its own queue, admission limit and log entries.
 
-use super::BATCH_MAX;
 use ledger::{Call, Transaction};
-use parking_lot::Mutex;
 use proto::counted::SHORT_MAX;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::time::Instant;
 
-/// The longest time that admitted transactions should wait, apart from round trips.
-const TARGET_QUEUE_DELAY: Duration = Duration::from_millis(500);
-/// The time after which a refused caller should come back. The lane still has work then.
-pub const RETRY_AFTER: Duration = TARGET_QUEUE_DELAY.checked_div(2).expect("two is not zero");
-/// The number of transactions that a lane admits at first, and the least and the most that it ever does.
-const ROOM: (usize, usize, usize) = (16 << 10, 4 << 10, 128 << 10);
-/// The most transactions of a bulk entry while patients pay, and at other times.
-const BULK_ENTRY_MAX: (usize, usize) = (256, 2_048);
-/// A bulk entry may have this many transactions for each millisecond that a lone transaction takes. So the round trips
-/// of a full message add up to an eighth of a second at most, however slow the lines are.
-const BULK_TRANSACTIONS_PER_MS: u128 = 64;
-/// The most transactions of other short messages that share the queue of payments.
-const MAX_SHORT_IN_PAYMENT_QUEUE: usize = BULK_ENTRY_MAX.0;
-/// The time for which bulk entries stay short after a payment.
-const PAYMENT_ACTIVITY_WINDOW: Duration = Duration::from_secs(60);
-
-/// A kind of message. Each kind has a queue and log entries of its own. [`Admission::queue`] makes one exception.
+/// A kind of message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lane {
     /// Short messages with nothing but payments, holds, refunds and reversals.
@@ -40,11 +17,12 @@ pub(crate) enum Lane {
 }
 
 impl Lane {
-    pub(super) const ALL: [Lane; 3] = [Lane::Payment, Lane::Short, Lane::Bulk];
+    pub(super) const COUNT: usize = 3;
+    pub(super) const ALL: [Lane; Lane::COUNT] = [Lane::Payment, Lane::Short, Lane::Bulk];
 
     /// The lane of transactions. `were_short` says that another node has gathered them from short messages.
     ///
-    /// The certificate cannot tell, because that of a province speaks for its counters and for its loads.
+    /// The sender's certificate cannot decide this, because a province's speaks for its counters and for its loads.
     pub(super) fn of(transactions: &[Transaction], were_short: bool) -> Lane {
         if transactions.len() > SHORT_MAX && !were_short {
             return Lane::Bulk;
@@ -70,208 +48,4 @@ fn is_payment(call: &Call) -> bool {
             | Call::ReversePayment(_)
             | Call::TrackCancellation(_)
     )
-}
-
-/// The loads of the lanes. Clones share them.
-#[derive(Clone)]
-pub(super) struct AdmissionControl(Arc<Mutex<Loads>>);
-
-struct Loads {
-    /// For each lane, the admitted transactions that have no answer yet.
-    in_flight: [usize; 3],
-    /// For each lane, the number of those from which it refuses more.
-    limit: [usize; 3],
-    /// The time of a short message in an idle node: round trips and syncs.
-    base_latency: Option<Duration>,
-    /// The arrival of the last message of a counter.
-    last_payment: Option<Instant>,
-}
-
-impl AdmissionControl {
-    pub(super) fn new() -> AdmissionControl {
-        AdmissionControl(Arc::new(Mutex::new(Loads {
-            in_flight: [0; 3],
-            limit: [ROOM.0; 3],
-            base_latency: None,
-            last_payment: None,
-        })))
-    }
-
-    /// Admits a message unless its lane is full. A lane that has any room takes a message of any length.
-    pub(super) fn admit(&self, lane: Lane, count: usize) -> Option<Admission> {
-        let mut loads = self.0.lock();
-        let admitted_at = Instant::now();
-        if loads.in_flight[lane as usize] >= loads.limit[lane as usize] {
-            return None;
-        }
-        let was_idle = lane != Lane::Bulk && loads.in_flight == [0; 3];
-        loads.in_flight[lane as usize] += count;
-        if lane == Lane::Payment {
-            loads.last_payment = Some(admitted_at);
-        }
-        Some(Admission {
-            control: self.clone(),
-            lane,
-            count,
-            in_flight: loads.in_flight[lane as usize],
-            was_idle,
-            admitted_at,
-        })
-    }
-
-    /// The most transactions that a leader puts into one log entry of a lane.
-    pub(super) fn max_entry_len(&self, lane: Lane) -> usize {
-        if lane != Lane::Bulk {
-            return BATCH_MAX;
-        }
-        let loads = self.0.lock();
-        let has_recent_payments = loads.last_payment.is_some_and(|at| at.elapsed() < PAYMENT_ACTIVITY_WINDOW);
-        let for_latency = loads.base_latency.unwrap_or_default().as_millis() * BULK_TRANSACTIONS_PER_MS;
-        let usual = if has_recent_payments { BULK_ENTRY_MAX.0 } else { BULK_ENTRY_MAX.1 };
-        usize::try_from(for_latency).unwrap_or(BATCH_MAX).clamp(usual, BATCH_MAX)
-    }
-}
-
-/// The place of a message in its lane. Dropping it frees the place.
-pub(crate) struct Admission {
-    control: AdmissionControl,
-    pub(super) lane: Lane,
-    count: usize,
-    /// The transactions in the lane when the message came, with its own.
-    in_flight: usize,
-    was_idle: bool,
-    admitted_at: Instant,
-}
-
-impl Admission {
-    /// The lane in whose queue a leader puts the message. A few short messages go with the payments, because entries of
-    /// their own would each cost a sync and a round of messages between nodes.
-    pub(super) fn queue(&self) -> Lane {
-        if self.lane == Lane::Short && self.in_flight <= MAX_SHORT_IN_PAYMENT_QUEUE {
-            Lane::Payment
-        } else {
-            self.lane
-        }
-    }
-
-    /// Learns from the time that the message has taken to be decided.
-    pub(super) fn record_decided(&self) {
-        let mut loads = self.control.0.lock();
-        let latency = self.admitted_at.elapsed();
-        // No message is faster than a lone one. One slow lone message may be chance.
-        let base_latency = match loads.base_latency {
-            Some(base_latency) if latency > base_latency && self.was_idle => {
-                base_latency + (latency - base_latency) / 8
-            }
-            Some(base_latency) => base_latency.min(latency),
-            None => latency,
-        };
-        loads.base_latency = Some(base_latency);
-        let estimated_capacity = self.estimated_capacity(base_latency, latency);
-        let limit = &mut loads.limit[self.lane as usize];
-        *limit = (*limit).max(estimated_capacity.min(2 * self.in_flight)).min(ROOM.2);
-    }
-
-    /// The number of transactions that the lane decides in its time, judged by this message.
-    fn estimated_capacity(&self, base_latency: Duration, latency: Duration) -> usize {
-        let allowed = TARGET_QUEUE_DELAY + 2 * base_latency.min(TARGET_QUEUE_DELAY);
-        (self.in_flight as f64 * allowed.as_secs_f64() / latency.as_secs_f64().max(1e-6)) as usize
-    }
-}
-
-impl Drop for Admission {
-    /// A message that was too slow lessens the room, also if its caller has given up.
-    fn drop(&mut self) {
-        let mut loads = self.control.0.lock();
-        loads.in_flight[self.lane as usize] -= self.count;
-        let estimated_capacity =
-            self.estimated_capacity(loads.base_latency.unwrap_or_default(), self.admitted_at.elapsed());
-        if estimated_capacity < self.in_flight {
-            let limit = &mut loads.limit[self.lane as usize];
-            *limit = (*limit).min(estimated_capacity).max(ROOM.1);
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::collections::VecDeque;
-    use tokio::time::advance;
-
-    const MS: Duration = Duration::from_millis(1);
-
-    async fn single_message(control: &AdmissionControl, lane: Lane, takes: Duration) {
-        let admission = control.admit(lane, 1).expect("the lane is empty");
-        advance(takes).await;
-        admission.record_decided();
-    }
-
-    /// Offers messages of 1000 without end to a node that needs this long for each. Returns the last one's wait.
-    async fn wait_under_overload(control: &AdmissionControl, each: Duration) -> Duration {
-        let mut queue = VecDeque::new();
-        let mut waited = Duration::ZERO;
-        for _ in 0..500 {
-            queue.extend(std::iter::from_fn(|| control.admit(Lane::Bulk, 1_000)));
-            advance(each).await;
-            let oldest = queue.pop_front().expect("the node never runs out of work");
-            oldest.record_decided();
-            waited = oldest.admitted_at.elapsed();
-        }
-        waited
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_lane_holds_half_a_second_of_work_whatever_the_speed_becomes() {
-        let control = AdmissionControl::new();
-        single_message(&control, Lane::Short, MS).await;
-        for each in [10, 80, 5, 40] {
-            let waited = wait_under_overload(&control, each * MS).await;
-            assert!((400..=600).contains(&waited.as_millis()), "{waited:?} at {each} ms a message");
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_full_lane_leaves_the_others_open_and_opens_again() {
-        let control = AdmissionControl::new();
-        let full: Vec<_> = std::iter::from_fn(|| control.admit(Lane::Bulk, BATCH_MAX)).collect();
-        assert!(control.admit(Lane::Payment, 1).is_some() && control.admit(Lane::Short, 1).is_some());
-        // All callers give up during an outage.
-        advance(60_000 * MS).await;
-        drop(full);
-        assert!(control.admit(Lane::Bulk, BATCH_MAX).is_some());
-    }
-
-    #[test]
-    fn a_few_short_messages_go_with_the_payments_and_a_flood_does_not() {
-        let control = AdmissionControl::new();
-        let admit = |lane| control.admit(lane, SHORT_MAX).expect("the lane has room");
-        let flood: Vec<_> = (0..100).map(|_| admit(Lane::Short)).collect();
-        let beside = flood.iter().filter(|admission| admission.queue() == Lane::Payment);
-        assert_eq!(beside.count() * SHORT_MAX, 256);
-        assert_eq!([Lane::Payment, Lane::Bulk].map(|lane| admit(lane).queue()), [Lane::Payment, Lane::Bulk]);
-        drop(flood);
-        assert_eq!(admit(Lane::Short).queue(), Lane::Payment);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn bulk_entries_are_short_while_patients_pay_unless_the_link_is_slow() {
-        let control = AdmissionControl::new();
-        single_message(&control, Lane::Short, MS).await;
-        assert_eq!(control.max_entry_len(Lane::Bulk), 2_048);
-        single_message(&control, Lane::Payment, MS).await;
-        assert_eq!([Lane::Bulk, Lane::Payment].map(|lane| control.max_entry_len(lane)), [256, BATCH_MAX]);
-        // A payment that has waited for bulk work says nothing about the line.
-        let bulk = control.admit(Lane::Bulk, 1_000);
-        single_message(&control, Lane::Payment, 900 * MS).await;
-        assert_eq!(control.max_entry_len(Lane::Bulk), 256);
-        drop(bulk);
-        for _ in 0..50 {
-            single_message(&control, Lane::Payment, 140 * MS).await;
-        }
-        assert_eq!(control.max_entry_len(Lane::Bulk), BATCH_MAX);
-        single_message(&control, Lane::Payment, MS).await;
-        advance(PAYMENT_ACTIVITY_WINDOW).await;
-        assert_eq!(control.max_entry_len(Lane::Bulk), 2_048);
-    }
 }

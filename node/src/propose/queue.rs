@@ -1,6 +1,7 @@
-//! The queue of a lane, whose messages are gathered into log entries.
+//! The queue of a lane, and the batcher that gathers its messages into log entries (group commit).
 
-use super::lanes::{AdmissionControl, Lane};
+use super::admission::AdmissionControl;
+use super::lanes::Lane;
 use super::{BATCH_MAX, Decision, Forwarder, LEADER_TIMEOUT, MAX_ENTRY_BYTES, ProposeError};
 use ledger::rules::SetPriority;
 use ledger::{Call, Transaction};
@@ -18,16 +19,21 @@ const MAX_ENTRIES_IN_FLIGHT: usize = 2;
 const MAX_QUEUED_SUBMISSIONS: usize = 16_384;
 /// The most KiB of transactions that may wait.
 const MAX_QUEUED_KIB: usize = 64 << 10;
+/// The approximate size of an encoded transaction without its signature and lists.
+const TRANSACTION_BYTES: usize = 192;
+/// The size of one relation's id in the order of a `SetPriority`.
+const RELATION_ID_BYTES: usize = 10;
 
-/// The end of a queue at which transactions are put in.
+/// The sending end of a lane's queue.
 #[derive(Clone)]
 pub(super) struct Queue {
     submissions: mpsc::Sender<Submission>,
+    /// One permit for each KiB that may still be queued.
     capacity: Arc<Semaphore>,
 }
 
 impl Queue {
-    /// Creates a queue, and its other end.
+    /// Creates a queue, and the batcher at its receiving end.
     pub(super) fn new(lane: Lane) -> (Queue, Batcher) {
         let (submissions, receiver) = mpsc::channel(MAX_QUEUED_SUBMISSIONS);
         let batcher = Batcher { lane, submissions: receiver, deferred: VecDeque::new() };
@@ -55,6 +61,7 @@ impl Queue {
             // The services check this for clients. A peer of another version might not.
             return Err(ProposeError::Overloaded);
         }
+
         let kib = (bytes / 1_024 + 1) as u32;
         let permit =
             self.capacity.clone().try_acquire_many_owned(kib).map_err(|_| ProposeError::Overloaded)?;
@@ -70,11 +77,11 @@ impl Queue {
 
 /// The size of a transaction in a log entry. It is a rough lower bound.
 fn estimated_size(transaction: &Transaction) -> usize {
-    let order = match &transaction.call {
-        Call::SetPriority(SetPriority { order, .. }) => order.len() * 10,
+    let order_bytes = match &transaction.call {
+        Call::SetPriority(SetPriority { order, .. }) => order.len() * RELATION_ID_BYTES,
         _ => 0,
     };
-    192 + transaction.signature.len() + order
+    TRANSACTION_BYTES + transaction.signature.len() + order_bytes
 }
 
 /// The transactions of one caller, in the queue.
@@ -102,7 +109,7 @@ pub(super) fn answer_waiters(waiters: Vec<Waiter>, mut decision: Decision) {
             Ok(answers) => Ok(answers.split_to(waiter.count)),
             Err(error) => Err(error.clone()),
         };
-        // A caller that no longer waits will ask again with the same request ids.
+        // A caller that no longer waits will retry with the same request ids.
         waiter.reply.send(own).ok();
     }
 }
@@ -129,7 +136,7 @@ impl Batcher {
     pub(super) async fn run(mut self, forwarder: Arc<Forwarder>, control: AdmissionControl) {
         let lane = self.lane;
         let in_flight = Arc::new(Semaphore::new(MAX_ENTRIES_IN_FLIGHT));
-        // The leader shortens what other nodes forward.
+        // A follower forwards the longest groups, because the leader splits them.
         let max_len = || if forwarder.consensus.leads() { control.max_entry_len(lane) } else { BATCH_MAX };
         loop {
             let permit = in_flight.clone().acquire_owned();
@@ -140,11 +147,9 @@ impl Batcher {
                     // Nothing has been decided for a while, as under a leader that has lost its
                     // quorum. The transactions in the queue have not been proposed, so their
                     // callers may be told that there is no leader.
-                    let all = std::iter::from_fn(|| self.take_waiting());
-                    answer_waiters(
-                        all.map(|submission| submission.waiter).collect(),
-                        Err(ProposeError::NoLeader),
-                    );
+                    let queued = std::iter::from_fn(|| self.take_waiting());
+                    let waiters = queued.map(|submission| submission.waiter).collect();
+                    answer_waiters(waiters, Err(ProposeError::NoLeader));
                     continue;
                 }
             };
@@ -153,19 +158,25 @@ impl Batcher {
         }
     }
 
-    /// Takes the oldest submission whose caller still waits. The others ask again, and an overloaded cluster would never
-    /// catch up if it decided both.
+    /// Takes the oldest submission whose caller still waits, and drops older ones. Their callers retry, and an
+    /// overloaded cluster would never catch up if it decided both copies.
     fn take_waiting(&mut self) -> Option<Submission> {
-        let mut all =
-            std::iter::from_fn(|| self.deferred.pop_front().or_else(|| self.submissions.try_recv().ok()));
-        all.find(|submission| !submission.waiter.reply.is_closed())
+        loop {
+            let submission = match self.deferred.pop_front() {
+                Some(deferred) => deferred,
+                None => self.submissions.try_recv().ok()?,
+            };
+            if !submission.waiter.reply.is_closed() {
+                return Some(submission);
+            }
+        }
     }
 
-    /// Waits for a submission, and adds what else is in the queue, up to `most` transactions.
+    /// Waits for a submission, and adds what else is in the queue, up to `max_len` transactions.
     /// Returns none when the node stops.
     ///
     /// Forwarded submissions share no group with those of this node's clients. A leader gets the two kinds mixed, so a
-    /// group passes over the other kind, which makes the next group. Otherwise each change would cost a round trip.
+    /// group skips the other kind, which makes the next group. Otherwise, each change of kind would cost a round trip.
     async fn next_group(&mut self, max_len: impl Fn() -> usize) -> Option<Group> {
         let first = match self.take_waiting() {
             Some(submission) => submission,
@@ -173,6 +184,7 @@ impl Batcher {
         };
         // Callers that were just answered get a chance to submit again.
         tokio::task::yield_now().await;
+
         let Submission { content, mut bytes, forwarded, waiter } = first;
         let mut group = Group { lane: self.lane, content, forwarded, waiters: vec![waiter] };
         let max_len = max_len();
@@ -193,7 +205,10 @@ impl Batcher {
             group.content.append(next.content);
             group.waiters.push(next.waiter);
         }
-        skipped.into_iter().rev().for_each(|submission| self.deferred.push_front(submission));
+
+        for submission in skipped.into_iter().rev() {
+            self.deferred.push_front(submission);
+        }
         Some(group)
     }
 }
@@ -205,8 +220,8 @@ mod tests {
     use ledger::{Caller, Stamp};
     use platform::clock;
 
-    /// The groups that a queue gives. Submissions and groups are written as their kind and their transactions. The
-    /// callers with these numbers of transactions have given up.
+    /// Queues submissions, each given as `(forwarded, number of transactions)`, and returns the resulting groups. The
+    /// callers whose numbers are in `abandoned` have given up.
     async fn groups(waiting: &[(bool, usize)], abandoned: &[usize]) -> Vec<(bool, Vec<usize>)> {
         let mut callers = Vec::new();
         let (queue, mut batcher) = Queue::new(Lane::Bulk);
@@ -214,7 +229,9 @@ mod tests {
             let content =
                 vec![clock::unsigned_transaction(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
             let caller = queue.push(content, forwarded).expect("room");
-            callers.extend((!abandoned.contains(&count)).then_some(caller));
+            if !abandoned.contains(&count) {
+                callers.push(caller);
+            }
         }
         drop(queue);
         let mut groups = Vec::new();

@@ -1,4 +1,4 @@
-//! Logs the events of the cluster: new leaders, changes of the members, and nodes that do not answer.
+//! Logs the events of the cluster: new leaders, membership changes, and unresponsive nodes.
 
 use super::types::{NodeId, TypeConfig};
 use openraft::RaftMetrics;
@@ -10,12 +10,19 @@ use tokio::time::Instant;
 /// The interval for checking the members.
 const MEMBER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+/// A term, and its leader if one is known.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Leadership {
+    term: u64,
+    leader: Option<NodeId>,
+}
+
 /// The state of the cluster when it was last logged.
 pub(super) struct ClusterEvents {
     node: NodeId,
-    /// The silence after which a node counts as not answering.
+    /// The time without an acknowledgement after which a node counts as unresponsive.
     unresponsive_after: Duration,
-    leader: Option<(u64, Option<NodeId>)>,
+    leadership: Option<Leadership>,
     /// The members. The value is true for voters.
     members: Option<BTreeMap<NodeId, bool>>,
     unresponsive: BTreeSet<NodeId>,
@@ -26,16 +33,14 @@ pub(super) struct ClusterEvents {
 
 impl ClusterEvents {
     pub fn new(node: NodeId, unresponsive_after: Duration) -> ClusterEvents {
-        let unresponsive = BTreeSet::new();
-        let last_member_check = Instant::now();
         ClusterEvents {
             node,
             unresponsive_after,
-            leader: None,
+            leadership: None,
             members: None,
-            unresponsive,
+            unresponsive: BTreeSet::new(),
             leader_since: None,
-            last_member_check,
+            last_member_check: Instant::now(),
         }
     }
 
@@ -43,7 +48,9 @@ impl ClusterEvents {
     pub fn log_changes(&mut self, metrics: &RaftMetrics<TypeConfig>) {
         let term = metrics.current_term;
         let leader = metrics.current_leader;
-        if self.leader.replace((term, leader)) != Some((term, leader)) {
+        let leadership = Some(Leadership { term, leader });
+        if self.leadership != leadership {
+            self.leadership = leadership;
             self.unresponsive.clear();
             self.leader_since = (leader == Some(self.node)).then(Instant::now);
             match leader {
@@ -52,6 +59,7 @@ impl ClusterEvents {
                 None => tracing::info!(term, "nobody leads"),
             }
         }
+
         // Metrics change with every entry, so the members are not checked each time.
         if self.last_member_check.elapsed() >= MEMBER_CHECK_INTERVAL {
             self.last_member_check = Instant::now();
@@ -65,9 +73,8 @@ impl ClusterEvents {
         let voters: BTreeSet<NodeId> = membership.voter_ids().collect();
         let members: BTreeMap<NodeId, bool> =
             membership.nodes().map(|(node, _)| (*node, voters.contains(node))).collect();
-        let previous = self.members.replace(members.clone());
-        // The first known state is not a change.
-        let Some(previous) = previous.filter(|previous| *previous != members) else { return };
+        // The first known membership is not a change.
+        let Some(previous) = self.members.replace(members.clone()) else { return };
         for (&node, is_voter) in &members {
             match (previous.get(&node), is_voter) {
                 (Some(was_voter), is_voter) if was_voter == is_voter => {}
@@ -81,7 +88,7 @@ impl ClusterEvents {
         }
     }
 
-    /// Logs on the leader which nodes have stopped answering, and which answer again.
+    /// On the leader: logs which nodes have stopped responding, and which respond again.
     fn log_unresponsive(&mut self, metrics: &RaftMetrics<TypeConfig>) {
         let (Some(since), Some(last_acks)) = (self.leader_since, &metrics.heartbeat) else { return };
         for (&node, at) in last_acks.iter().filter(|(node, _)| **node != self.node) {

@@ -1,34 +1,50 @@
 //! The interface of consensus: everything that the rest of the node may ask of openraft.
 //!
-//! [`Consensus`] is a handle that all tasks share. It proposes entries, confirms that this node leads,
-//! and tells the [`RaftStatus`]. The files next to this one add more to it: `members` changes the
-//! membership, `peer_requests` answers other nodes, and [`clocks`] keeps the time of the cluster.
+//! [`Consensus`] is a handle that all tasks share. This file starts openraft, proposes entries, checks
+//! the leader lease and reports the [`RaftStatus`]. Each submodule adds the methods for one job:
+//!
+//! * `election`: the election timer and pre-votes.
+//! * `read_index`: confirms leadership for linearizable reads.
+//! * `step_down`: makes a stalled or unreachable leader step down.
+//! * `membership`: membership changes and leadership transfer.
+//! * `peer_requests`: handles the Raft messages of other nodes, after `validation` has checked them.
+//! * `compaction`: purges the log behind a snapshot. `scrub` purges a damaged log file.
+//! * `vote_floor`: restricts the vote of a node whose data directory is a copy.
+//! * [`clocks`]: detects clock skew, and stamps entries.
 
 pub mod clocks;
 mod compaction;
 mod election;
+mod membership;
+mod peer_requests;
+mod read_index;
 mod scrub;
 mod step_down;
+mod validation;
 mod vote_floor;
+
+pub use membership::removed_nodes;
+pub use proto::v1::Role;
 
 use super::cluster_events::ClusterEvents;
 use super::log::LogStore;
+use super::network::NetworkFactory;
 use super::promises::Promise;
 use super::state_machine::{Raft, StateMachine};
 use super::transport::{ConnectionPool, TrafficClass};
 use super::types::{self, Member, NodeId, TypeConfig, VoteBytes};
+use crate::health::fitness::WorkProgress;
 use clocks::Clocks;
 use compaction::ApplyRate;
 use openraft::async_runtime::WatchReceiver;
-use openraft::errors::{ClientWriteError, Fatal, LinearizableReadError, RaftError};
+use openraft::errors::{ClientWriteError, Fatal};
 use openraft::impls::OneshotResponder;
-use openraft::{ReadPolicy, ServerState, SnapshotPolicy};
+use openraft::{ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
 use platform::Opaque;
 use platform::clock::Clock;
 use platform::fault::Fault;
 use prometheus_client::metrics::histogram::Histogram;
-pub use proto::v1::Role;
 use state::State;
 use state::batch::{Answers, Batch};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,19 +52,60 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
 use vote_floor::VoteFloor;
+
+/// The most entries that openraft puts into one append request, or one write to the log.
+const MAX_ENTRIES_PER_APPEND: u64 = 64;
+/// The lag in entries above which openraft regards a follower as lagging.
+const REPLICATION_LAG_THRESHOLD: u64 = 100;
+/// The number of election timeouts without an acknowledgement after which a node is logged as unresponsive.
+const UNRESPONSIVE_ELECTION_TIMEOUTS: u32 = 3;
 
 /// The settings of consensus.
 #[derive(Clone, Debug)]
 pub struct RaftSettings {
     /// The interval of the leader's heartbeats.
     pub heartbeat: Duration,
-    /// The election timeout. A voter stands for election after twice as long a silence of its leader.
+    /// The election timeout. The leader lease is twice as long, and a voter campaigns when it ends.
     pub election: Duration,
     /// A snapshot is taken after this many entries.
     pub snapshot_entries: u64,
-    /// This many entries are kept behind a snapshot, for followers that are a little late.
+    /// This many entries of a snapshot stay in the log, for followers that lag a little.
     pub keep_entries: u64,
+}
+
+impl RaftSettings {
+    fn to_openraft(&self) -> Result<openraft::Config, Fault> {
+        let election_ms = self.election.as_millis() as u64;
+        let config = openraft::Config {
+            cluster_name: "gongji".into(),
+            heartbeat_interval: self.heartbeat.as_millis() as u64,
+            election_timeout_min: election_ms,
+            // This is also the length of the leader lease.
+            election_timeout_max: election_ms * 2,
+            max_payload_entries: MAX_ENTRIES_PER_APPEND,
+            max_append_entries: Some(MAX_ENTRIES_PER_APPEND),
+            replication_lag_threshold: REPLICATION_LAG_THRESHOLD,
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_entries),
+            // `compaction` purges the log, because openraft would not wait for nodes that need it.
+            max_in_snapshot_log_to_keep: u64::MAX,
+            enable_pre_vote: Some(true),
+            // Only `election` starts elections. openraft's timer would interrupt one that waits for slow disks.
+            enable_elect: false,
+            // CheckQuorum: a leader without a quorum pauses its heartbeats, so that its followers can elect
+            // another. The pause must cover the lease and the longest election timeout.
+            quorum_loss_probe_interval: Some(election_ms * 4),
+            // A restarted leader that resumed its term could serve reads from before its crash
+            // (openraft 1511). It campaigns like any other node instead.
+            enable_leader_restore: Some(false),
+            ..Default::default()
+        };
+        config.validate().map_err(|error| Fault::Config {
+            what: format!("the timeouts of consensus are invalid: {error}"),
+            hint: "set raft.election to at least three times raft.heartbeat".into(),
+        })
+    }
 }
 
 /// The error of a node that does not lead.
@@ -83,9 +140,9 @@ pub struct RaftStatus {
     pub snapshot: u64,
     /// The last entry that was purged from this node's log.
     pub purged: u64,
-    /// The voters. During a change of the membership, those of the newer one.
+    /// The voters. During a membership change, these are the new ones.
     pub voters: BTreeSet<NodeId>,
-    /// True during a change of the membership. Then majorities of the old and the new voters decide.
+    /// True during joint consensus, when decisions need majorities of the old and of the new voters.
     pub joint: bool,
     /// The log id of the current membership.
     pub membership: Option<types::RaftLogId>,
@@ -93,30 +150,32 @@ pub struct RaftStatus {
     pub members: BTreeMap<NodeId, Member>,
     /// On the leader: the last entry that each member is known to have.
     pub matched: BTreeMap<NodeId, u64>,
-    /// On the leader: the members that have answered within the lease.
+    /// On the leader: the members that have acknowledged it within the lease.
     pub responsive: BTreeSet<NodeId>,
 }
 
 /// A handle to this node's part in consensus.
 #[derive(Clone)]
 pub struct Consensus {
-    pub(super) node: NodeId,
-    pub(super) raft: Opaque<Raft>,
-    pub(super) log: LogStore,
-    pub(super) pool: Arc<ConnectionPool>,
-    pub(super) state: State,
-    pub(super) clocks: Arc<Clocks>,
-    pub(super) election_timeout: Duration,
+    node: NodeId,
+    raft: Opaque<Raft>,
+    log: LogStore,
+    pool: Arc<ConnectionPool>,
+    state: State,
+    clocks: Arc<Clocks>,
+    election_timeout: Duration,
     vote_floor: Arc<Mutex<VoteFloor>>,
     apply_rate: Arc<Mutex<ApplyRate>>,
-    /// The entries up to this index are not kept behind a snapshot, because their file is damaged.
+    /// Entries up to this index are purged as soon as a snapshot has them, because their file is damaged.
     forced_purge_index: Arc<AtomicU64>,
-    /// True while this node may stand for election.
+    /// True while this node may campaign.
     elections_allowed: watch::Sender<bool>,
     /// Notified when a leader's stream of entries has ended.
-    pub(super) stream_ended: Arc<Notify>,
-    /// The last call of each other node.
-    last_calls: Arc<Mutex<BTreeMap<NodeId, tokio::time::Instant>>>,
+    stream_ended: Arc<Notify>,
+    /// The time of the last call from each peer.
+    last_calls: Arc<Mutex<BTreeMap<NodeId, Instant>>>,
+    /// The time of the last log line about a refused message.
+    last_refusal_logged: Arc<Mutex<Option<Instant>>>,
     /// True once this node knows that it was removed from the cluster.
     pub removed: watch::Sender<bool>,
 }
@@ -132,70 +191,43 @@ impl Consensus {
         clock: Clock,
         applied: watch::Sender<u64>,
     ) -> Result<Consensus, Fault> {
-        let millis = |time: Duration| time.as_millis() as u64;
-        let config = openraft::Config {
-            cluster_name: "gongji".into(),
-            heartbeat_interval: millis(settings.heartbeat),
-            election_timeout_min: millis(settings.election),
-            election_timeout_max: millis(settings.election) * 2,
-            max_payload_entries: 64,
-            max_append_entries: Some(64),
-            replication_lag_threshold: 100,
-            snapshot_policy: SnapshotPolicy::LogsSinceLast(settings.snapshot_entries),
-            // `compaction` purges the log, because openraft would not wait for nodes that need it.
-            max_in_snapshot_log_to_keep: u64::MAX,
-            enable_pre_vote: Some(true),
-            // Only `election` starts elections. openraft's timer would interrupt one that waits for slow disks.
-            enable_elect: false,
-            // At least the lease and the longest election timeout, which are twice the shortest one each.
-            quorum_loss_probe_interval: Some(millis(settings.election) * 4),
-            // A restarted leader that resumed its term could serve reads from before its crash
-            // (openraft 1511). So it stands for election like everyone else.
-            enable_leader_restore: Some(false),
-            ..Default::default()
-        };
-        let config = config.validate().map_err(|error| Fault::Config {
-            what: format!("the timeouts of consensus are invalid: {error}"),
-            hint: "set raft.election to at least three times raft.heartbeat".into(),
-        })?;
+        let config = settings.to_openraft()?;
         let machine = StateMachine::new(state.clone(), applied, pool.clone());
-        let network = super::network::NetworkFactory::new(pool.clone(), log.clone());
+        let network = NetworkFactory::new(pool.clone(), log.clone());
         let raft = Raft::new(node, Arc::new(config), network, log.clone(), machine)
             .await
             .map_err(|fatal| root_cause(&log, &state, &fatal))?;
+
         // openraft publishes no members before its core has run once.
         let running = raft.with_raft_state(|_| ()).await;
         running.map_err(|fatal| root_cause(&log, &state, &fatal))?;
         pool.watch_membership(raft.server_metrics());
-        let clocks = Arc::new(Clocks::new(clock));
-        let election_timeout = settings.election;
-        let removed = watch::Sender::new(false);
-        let (vote_floor, apply_rate, forced_purge_index, elections_allowed, stream_ended, last_calls) =
-            Default::default();
+
         Ok(Consensus {
             node,
             raft: Opaque::new(raft),
             log,
             pool,
             state,
-            clocks,
-            election_timeout,
-            vote_floor,
-            apply_rate,
-            forced_purge_index,
-            elections_allowed,
-            stream_ended,
-            last_calls,
-            removed,
+            clocks: Arc::new(Clocks::new(clock)),
+            election_timeout: settings.election,
+            vote_floor: Arc::default(),
+            apply_rate: Arc::default(),
+            forced_purge_index: Arc::default(),
+            elections_allowed: watch::Sender::new(false),
+            stream_ended: Arc::default(),
+            last_calls: Arc::default(),
+            last_refusal_logged: Arc::default(),
+            removed: watch::Sender::new(false),
         })
     }
 
-    /// The time after a leader's message in which a voter elects no other.
+    /// The length of the leader lease. For this long after a leader's message, a voter elects no other.
     fn lease(&self) -> Duration {
         self.election_timeout * 2
     }
 
-    /// Asks another node for its term and its last applied entry. Returns none if the call fails.
+    /// Asks a peer for its short status, with its term, clock and last applied entry. Returns none if the call fails.
     async fn peer_status(&self, node: NodeId, member: &Member) -> Option<proto::v1::NodeStatusResponse> {
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
         let header = Some(self.pool.header(node, member));
@@ -217,7 +249,6 @@ impl Consensus {
             metrics.heartbeat.iter().flatten().filter(|(_, at)| at.as_ref().is_some_and(is_within_lease));
         let matched = metrics.replication.iter().flatten();
         RaftStatus {
-            responsive: responsive.map(|(id, _)| *id).collect(),
             node: self.node,
             role: match metrics.state {
                 ServerState::Learner => Role::Learner,
@@ -238,6 +269,7 @@ impl Consensus {
             membership: *membership.log_id(),
             members: membership.nodes().map(|(id, member)| (*id, member.clone())).collect(),
             matched: matched.map(|(id, matched)| (*id, index(matched))).collect(),
+            responsive: responsive.map(|(id, _)| *id).collect(),
         }
     }
 
@@ -246,13 +278,13 @@ impl Consensus {
         self.log.promise().last.map_or(0, |last| last.index)
     }
 
-    /// True if this node's log holds everything that the node is said to have promised.
+    /// True if this node's vote and log are at least what a peer says that it has promised.
     pub fn keeps_promise(&self, promise: &proto::v1::Promise) -> bool {
         self.log.promise() >= Promise::from(promise)
     }
 
-    /// The promise that this node makes by what is durable on its disk: its vote, and the last entry of the
-    /// leader that it voted for. Entries of other leaders may still be truncated under this vote.
+    /// The promise that follows from this node's durable state: its vote, and the last entry of the leader
+    /// that it voted for. Entries of other leaders may still be truncated under this vote.
     pub fn durable_promise(&self) -> Option<proto::v1::Promise> {
         let flushed = self.raft.watch_log_progress().get()?;
         let vote = VoteBytes::from(&flushed.vote);
@@ -261,45 +293,47 @@ impl Consensus {
         Some(Promise::new(vote, last).into())
     }
 
-    /// The times until new log entries were durable on this node, for monitoring.
+    /// The latencies of the log's syncs on this node, for monitoring.
     pub(crate) fn sync_times(&self) -> Histogram {
         self.log.sync_times.clone()
     }
 
-    /// True while a sync of the log is under way, and the number of those that have ended.
-    pub(crate) fn sync_progress(&self) -> (bool, u64) {
+    /// The progress of the log's syncs, for detecting a disk that hangs.
+    pub(crate) fn sync_progress(&self) -> WorkProgress {
         self.log.progress.sync_progress()
     }
 
-    /// Sets if this node may stand for election. A node below its floor never does.
+    /// Allows or forbids this node to campaign. A node below its vote floor never campaigns.
     pub fn allow_elections(&self, allowed: bool) {
         self.elections_allowed.send_replace(allowed && !self.is_below_vote_floor());
     }
 
-    /// True if this node leads, and a quorum has heard it lately. A leader without a quorum would put
+    /// True if this node is the leader and holds its lease. A leader without a quorum would put
     /// transactions into its log whose outcome nobody can tell.
     pub fn leads(&self) -> bool {
         self.raft.is_leader() && self.is_lease_valid()
     }
 
-    /// True if this node takes itself for the leader, but no quorum has heard it lately.
+    /// True if this node regards itself as the leader, but its lease has expired.
     pub(crate) fn has_lost_quorum(&self) -> bool {
         self.raft.is_leader() && !self.is_lease_valid()
     }
 
-    /// On the leader: true if a quorum has heard it lately. It also holds until the first answers
-    /// after an election.
+    /// On the leader: true if a quorum has acknowledged it within the lease. It is also true from an
+    /// election until the first acknowledgements.
     fn is_lease_valid(&self) -> bool {
         let receiver = self.raft.metrics();
         let metrics = receiver.borrow_watched();
         let configs = metrics.membership_config.membership().get_joint_config();
-        let is_alone = configs.iter().all(|voters| voters.iter().all(|voter| *voter == self.node));
+        let is_only_voter = configs.iter().flatten().all(|voter| *voter == self.node);
+        if is_only_voter {
+            return true;
+        }
         let last_quorum_ack = metrics.last_quorum_acked.as_deref();
-        is_alone
-            || last_quorum_ack.is_none_or(|at| openraft::async_runtime::Instant::elapsed(at) < self.lease())
+        last_quorum_ack.is_none_or(|at| openraft::async_runtime::Instant::elapsed(at) < self.lease())
     }
 
-    /// The shortest silence after which a voter stands for election.
+    /// The election timeout, which is half of the lease.
     pub fn election_timeout(&self) -> Duration {
         self.election_timeout
     }
@@ -311,11 +345,14 @@ impl Consensus {
         vote.leader_id.term
     }
 
-    /// The leader, as far as this node knows. None if it is this node, and has lost its quorum.
+    /// The leader, as far as this node knows. None if that is this node, and its lease has expired.
     pub fn leader(&self) -> Option<(NodeId, Member)> {
         let receiver = self.raft.server_metrics();
         let metrics = receiver.borrow_watched();
-        let leader = metrics.current_leader.filter(|leader| *leader != self.node || self.is_lease_valid())?;
+        let leader = metrics.current_leader?;
+        if leader == self.node && !self.is_lease_valid() {
+            return None;
+        }
         let member = metrics.membership_config.get_node(&leader)?.clone();
         Some((leader, member))
     }
@@ -332,34 +369,8 @@ impl Consensus {
         self.raft.client_write_ff(batch, Some(responder)).await.map_err(|fatal| stopped(&fatal))?;
         Ok(async move {
             let written = written.await.map_err(|_| stopped(&Fatal::Stopped))?;
-            Ok(written.map(|written| written.data).map_err(|error| match error {
-                ClientWriteError::ForwardToLeader(forward) => {
-                    NotLeader { leader: forward.leader_id.zip(forward.leader_node), discarded: false }
-                }
-                ClientWriteError::LogEntryDiscarded(forward) => {
-                    NotLeader { leader: forward.leader_id.zip(forward.leader_node), discarded: true }
-                }
-                // These errors are for changes of the membership. A batch that got one could be in the log.
-                ClientWriteError::ChangeMembershipError(_) | ClientWriteError::PreconditionFailed(_) => {
-                    NotLeader { leader: None, discarded: true }
-                }
-            }))
+            Ok(written.map(|written| written.data).map_err(not_leader))
         })
-    }
-
-    /// On the leader: returns the index that a read must have applied to see everything acknowledged so far.
-    pub async fn read_index(&self) -> Result<u64, NotLeader> {
-        // The index must be read before leadership is confirmed: see `read_index`.
-        match self.raft.get_read_linearizer(ReadPolicy::LeaseRead).await {
-            Ok(linearizer) if super::read_index::confirm_leadership(&self.raft, &self.pool).await => {
-                Ok(linearizer.read_log_id().index())
-            }
-            Ok(_) => Err(NotLeader::default()),
-            Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {
-                Err(NotLeader { leader: forward.leader_id.zip(forward.leader_node), discarded: false })
-            }
-            Err(_) => Err(NotLeader::default()),
-        }
     }
 
     /// Starts a snapshot.
@@ -367,10 +378,11 @@ impl Consensus {
         self.raft.trigger().snapshot().await.map_err(|fatal| stopped(&fatal))
     }
 
-    /// Returns the reason when consensus has stopped by itself. Logs the events of the cluster meanwhile.
+    /// Waits until consensus stops by itself, and returns the reason. Logs the events of the cluster meanwhile.
     pub async fn failed(&self) -> Fault {
         let mut receiver = self.raft.metrics();
-        let mut events = ClusterEvents::new(self.node, self.election_timeout * 3);
+        let unresponsive_after = self.election_timeout * UNRESPONSIVE_ELECTION_TIMEOUTS;
+        let mut events = ClusterEvents::new(self.node, unresponsive_after);
         loop {
             {
                 let metrics = receiver.borrow_watched();
@@ -385,7 +397,8 @@ impl Consensus {
         }
     }
 
-    /// Sees to it that a useful leader leads, until `stop`. It needs a task of its own, which never waits for the state.
+    /// Runs the election timer and the step-down check until `stop`. They need a task of their own, which
+    /// never waits for the state.
     pub(crate) async fn maintain_leadership(self, stop: impl Future<Output = ()>) {
         tokio::select! {
             biased;
@@ -399,6 +412,22 @@ impl Consensus {
     pub async fn shutdown(&self) {
         if let Err(error) = self.raft.shutdown().await {
             tracing::warn!(%error, "the Raft task did not end well");
+        }
+    }
+}
+
+/// Converts openraft's error for a proposal that this node could not commit.
+fn not_leader(error: ClientWriteError<TypeConfig>) -> NotLeader {
+    match error {
+        ClientWriteError::ForwardToLeader(forward) => {
+            NotLeader { leader: forward.leader_id.zip(forward.leader_node), discarded: false }
+        }
+        ClientWriteError::LogEntryDiscarded(forward) => {
+            NotLeader { leader: forward.leader_id.zip(forward.leader_node), discarded: true }
+        }
+        // These errors are for changes of the membership. A batch that got one could be in the log.
+        ClientWriteError::ChangeMembershipError(_) | ClientWriteError::PreconditionFailed(_) => {
+            NotLeader { leader: None, discarded: true }
         }
     }
 }

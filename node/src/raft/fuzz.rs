@@ -1,10 +1,10 @@
 //! Fuzzes everything of Raft that is read from disk or from another node.
 
-use super::log::{OwnerId, StoredLogId, StoredVote};
+use super::entry_format;
+use super::log::{OwnerId, StoredLogId, StoredVote, vote_copy};
 use super::message::{AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody};
 use super::message::{decode_append, encode_append};
 use super::types::{self, Entry, Member, MembershipBytes, MembershipRecord, VoteBytes};
-use super::vote_copy;
 use bytes::Bytes;
 use fuzz::{Decoded, Format, INPUTS};
 use ledger::{Stamp, codec};
@@ -53,12 +53,12 @@ fn entries() -> Vec<Entry> {
 
 fn encoded(entry: &Entry) -> Vec<u8> {
     let mut bytes = Vec::new();
-    types::write_entry(entry, &mut bytes);
+    entry_format::write_entry(entry, &mut bytes);
     bytes
 }
 
 /// Corrects the length and the checksums of an entry's head.
-fn seal(bytes: &mut [u8]) {
+fn fix_checksums(bytes: &mut [u8]) {
     let Some(length) = bytes.first_chunk::<4>().map(|word| u32::from_le_bytes(*word)) else { return };
     let Some(end) = 12usize.checked_add(length as usize).filter(|end| *end <= bytes.len()) else { return };
     // The head has a version (1 byte), a log id (24) and a kind (4). A batch's length and checksum follow.
@@ -75,14 +75,15 @@ fn seal(bytes: &mut [u8]) {
 fn fuzz_entries() {
     let samples: Vec<Vec<u8>> = entries().iter().map(encoded).collect();
     for sample in &samples {
-        let mut sealed = sample.clone();
-        seal(&mut sealed);
-        assert_eq!(sealed, *sample, "the seal is the format's");
+        let mut fixed = sample.clone();
+        fix_checksums(&mut fixed);
+        assert_eq!(fixed, *sample, "the checksums are those of the format");
     }
-    let format = Format { fix_checksums: Some(&seal), ..format("log-entry", "--lib fuzz_entries", samples) };
+    let format =
+        Format { fix_checksums: Some(&fix_checksums), ..format("log-entry", "--lib fuzz_entries", samples) };
     fuzz::run(&format, |bytes| {
         let mut rest = bytes;
-        match types::read_entry(&mut rest) {
+        match entry_format::read_entry(&mut rest) {
             Ok(_) if !rest.is_empty() => Decoded::Refused("bytes behind it".into()),
             Ok(entry) => Decoded::Canonical(encoded(&entry)),
             Err(error) => Decoded::Refused(error.to_string()),
@@ -105,23 +106,24 @@ fn round_trip<T: Encode + Decode>(mut bytes: &[u8]) -> Decoded {
 #[test]
 fn fuzz_votes_and_marks() {
     let stored_vote = [&3u64.to_le_bytes()[..], &11_000_001u64.to_le_bytes(), &[1]].concat();
-    let mark = [stored_vote[..16].to_vec(), 77u64.to_le_bytes().to_vec()].concat();
+    let log_id = [stored_vote[..16].to_vec(), 77u64.to_le_bytes().to_vec()].concat();
     let test = "--lib fuzz_votes_and_marks";
     fuzz::run(&format("vote", test, vec![stored_vote.clone()]), round_trip::<StoredVote>);
     let known = vote_copy::encode(VoteBytes { term: 3, node: 11_000_001, committed: true });
-    let seal = |bytes: &mut [u8]| {
+    let fix_checksums = |bytes: &mut [u8]| {
         if let Some(body) = bytes.len().checked_sub(4) {
             let crc = crc32fast::hash(&bytes[..body]);
             bytes[body..].copy_from_slice(&crc.to_le_bytes());
         }
     };
-    fuzz::run(&Format { fix_checksums: Some(&seal), ..format("vote-copy", test, vec![known]) }, |bytes| {
-        match vote_copy::decode(bytes) {
+    fuzz::run(
+        &Format { fix_checksums: Some(&fix_checksums), ..format("vote-copy", test, vec![known]) },
+        |bytes| match vote_copy::decode(bytes) {
             Ok(known) => Decoded::Canonical(vote_copy::encode(known)),
             Err(error) => Decoded::Refused(error.into()),
-        }
-    });
-    fuzz::run(&format("log-mark", test, vec![mark]), round_trip::<StoredLogId>);
+        },
+    );
+    fuzz::run(&format("log-mark", test, vec![log_id]), round_trip::<StoredLogId>);
     fuzz::run(&format("log-owner", test, vec![stored_vote[8..16].to_vec()]), round_trip::<OwnerId>);
 }
 
@@ -135,7 +137,7 @@ fn fuzz_memberships() {
     let format = format("membership", "--lib fuzz_memberships", samples);
     fuzz::run(&format, |bytes| {
         match types::membership_from(bytes).and_then(|_| MembershipRecord::decode(bytes)) {
-            Ok(register) => Decoded::Equivalent(codec::encode(&register)),
+            Ok(record) => Decoded::Equivalent(codec::encode(&record)),
             Err(error) => Decoded::Refused(error.to_string()),
         }
     });

@@ -1,33 +1,48 @@
-//! Stores the Raft log and the vote. Everything else on the disk can be rebuilt from them.
+//! The Raft log and the hard state (the vote and the commit index) on disk, in the write-ahead log of raft-log.
 //!
-//! An append is acknowledged only after fdatasync, and each one has its own. If a sync fails, the node stops. It must
-//! not try again, because nobody knows what the disk did with the unsynced pages.
+//! Everything else on the disk can be rebuilt from them. An append is acknowledged, and a vote is granted, only
+//! after fdatasync. If a sync fails, the node stops. It must not retry, because nobody knows what the disk did
+//! with the unsynced pages.
+//!
+//! * `records` has the encoding of what is stored, and `vote_copy` a second copy of the vote.
+//! * `salvage` repairs a damaged log.
+//! * `progress` has the facts that can be read without the log's lock.
+//! * `page_cache` keeps the log's files out of the page cache.
 
-use super::log_pages::PageCacheAdvisor;
-use super::log_progress::LogProgress;
-pub use super::log_records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes, StoredVote};
+mod page_cache;
+mod progress;
+mod records;
+pub(crate) mod salvage;
+pub(super) mod vote_copy;
+
+pub use records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes, StoredVote};
+
+use super::entry_format::entry_size;
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
-use super::vote_copy::VoteCopy;
 use ledger::codec;
 use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{EntryPayload, LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
+use page_cache::PageCacheAdvisor;
 use parking_lot::{Mutex, RwLock};
 use platform::SyncCallback;
 use platform::clock::duration_histogram;
 use platform::fault::Fault;
+use progress::LogProgress;
 use prometheus_client::metrics::histogram::Histogram;
 use raft_log::api::raft_log_writer::RaftLogWriter;
+use state::LogId;
 use state::batch::Batch;
 use state::files;
 use std::fmt::Debug;
 use std::io;
-use std::ops::{Bound, RangeBounds};
+use std::ops::{Bound, Range, RangeBounds};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
+use vote_copy::VoteCopy;
 
 /// The sizes of the log's files and cache.
 #[derive(Clone, Copy, Debug)]
@@ -44,6 +59,34 @@ impl Default for LogSettings {
     }
 }
 
+impl LogSettings {
+    fn to_raft_log(self, dir: &Path) -> raft_log::Config {
+        let mut config = raft_log::Config::new(dir.display());
+
+        // The cache must hold the whole open file, because raft-log 0.4.6 reads entries from closed files only. It
+        // decides by the log id which entries are in a closed file. After entries of a newer term were truncated,
+        // their replacements have lower ids. It would look for them in the wrong files, and the node could not start.
+        //
+        // Two cases are not covered: an entry that is larger than `chunk_bytes`, and an open file that was begun
+        // with a larger `chunk_bytes`.
+        let max_file_bytes = self.chunk_bytes + self.chunk_bytes.min(codec::MAX_VALUE_BYTES);
+        config.log_cache_capacity = Some(self.cache_bytes.max(max_file_bytes));
+        config.log_cache_max_items = Some(MAX_RECORDS);
+        config.wal.chunk_max_records = Some(MAX_RECORDS);
+        config.wal.chunk_max_size = Some(self.chunk_bytes);
+        config.wal.read_buffer_size = Some(READ_BUFFER_BYTES);
+
+        // Entries leave the cache only after they were written, so no more than this may wait to be written.
+        config.wal.flush_queue_max_bytes = Some(self.chunk_bytes);
+        // The proposer has batched the transactions already, and another wait would delay every commit. Without
+        // the wait, raft-log gives each append a sync of its own.
+        config.wal.flush_batch_wait = Some(Duration::ZERO);
+        config
+    }
+}
+
+const READ_BUFFER_BYTES: usize = 1 << 20;
+
 /// The most bytes of entries in one replication message.
 const MAX_READ_BYTES: usize = 1 << 20;
 
@@ -56,7 +99,7 @@ pub struct LogStore {
     pub(super) log: Arc<RwLock<raft_log::RaftLog<StoredTypes>>>,
     pub(super) folder: Arc<Path>,
     pub(super) vote_copy: VoteCopy,
-    /// The times until new entries were durable.
+    /// The latencies of the syncs of new entries.
     pub(super) sync_times: Histogram,
     pub(super) progress: Arc<LogProgress>,
     page_cache: Arc<PageCacheAdvisor>,
@@ -72,53 +115,58 @@ impl LogStore {
         let failed = |source| fault_of(dir, source);
         // The folder itself must be durable before a vote is. raft-log only syncs the files inside.
         files::make_dir(dir)?;
-        let mut config = raft_log::Config::new(dir.display());
-        // The cache must hold the whole last file, because raft-log reads entries from closed files only. It
-        // decides by the log id which entries are in a closed file. After entries of a newer term were
-        // truncated, their replacements have lower ids. So it would look for them in the wrong files.
-        let last_file = settings.chunk_bytes + settings.chunk_bytes.min(codec::MAX_VALUE_BYTES);
-        config.log_cache_capacity = Some(settings.cache_bytes.max(last_file));
-        config.log_cache_max_items = Some(MAX_RECORDS);
-        config.wal.chunk_max_records = Some(MAX_RECORDS);
-        config.wal.read_buffer_size = Some(1 << 20);
-        config.wal.chunk_max_size = Some(settings.chunk_bytes);
-        // Entries leave the cache only after they were written. So no more than this may wait for
-        // being written.
-        config.wal.flush_queue_max_bytes = Some(settings.chunk_bytes);
-        // The proposer has already gathered transactions. Another wait here would delay every commit. Without it,
-        // raft-log never combines syncs.
-        config.wal.flush_batch_wait = Some(Duration::ZERO);
+        let config = settings.to_raft_log(dir);
         let mut log = raft_log::RaftLog::<StoredTypes>::open(Arc::new(config)).map_err(failed)?;
+
         match log.log_state().user_data.as_ref().map(|owner| owner.0) {
             Some(owner) if owner != node => {
                 let what = format!("the Raft log belongs to node {owner}, this is node {node}");
-                return Err(Fault::corrupt(
-                    dir.display(),
-                    what,
-                    "start the node with its own data directory",
-                ));
+                let hint = "start the node with its own data directory";
+                return Err(Fault::corrupt(dir.display(), what, hint));
             }
             Some(_) => {}
-            None => _ = log.save_user_data(Some(OwnerId(node))).map_err(failed)?,
+            None => {
+                log.save_user_data(Some(OwnerId(node))).map_err(failed)?;
+            }
         }
+
         // Unsynced records of the last run are still readable, and would be taken for durable.
         files::sync_tree(dir)?;
         let vote_copy = VoteCopy::next_to(dir);
         vote_copy.reconcile(dir, log.log_state().vote().map(|vote| vote.0))?;
+
         let progress = Arc::new(LogProgress::default());
         *progress.promise.lock() = promise_of(&log);
-        let log = Arc::new(RwLock::new(log));
-        let folder = Arc::from(dir);
-        let sync_times = duration_histogram();
         Ok(LogStore {
-            log,
-            folder,
+            log: Arc::new(RwLock::new(log)),
+            folder: Arc::from(dir),
             vote_copy,
-            sync_times,
+            sync_times: duration_histogram(),
             progress,
             page_cache: Arc::default(),
             fault: Arc::default(),
         })
+    }
+
+    /// Creates the log of a restored cluster, which continues after an entry that is only in the state. Fails if
+    /// the log cannot be written.
+    pub fn create_after(
+        dir: &Path,
+        node: NodeId,
+        last_applied: LogId,
+        settings: LogSettings,
+    ) -> Result<(), Fault> {
+        let store = LogStore::open(dir, node, settings)?;
+        let vote = VoteBytes { term: last_applied.term, node: last_applied.node, committed: false };
+        let write = || -> io::Result<()> {
+            let mut log = store.log.write();
+            log.save_vote(StoredVote(vote))?;
+            log.purge(StoredLogId(last_applied))?;
+            log.commit(StoredLogId(last_applied))?;
+            store.sync(log)?.blocking_recv().map_err(io::Error::other)?
+        };
+        write().map_err(|e| Fault::io("write the Raft log", dir, e))?;
+        store.vote_copy.write(vote)
     }
 
     /// The fault with which this log has stopped the node, if any.
@@ -126,7 +174,8 @@ impl LogStore {
         self.fault.lock().clone()
     }
 
-    /// Passes on a result of reading. An error stops consensus, and damage is mended at the next start.
+    /// Passes on the result of a read, and records an error as this log's fault. An error stops consensus, and
+    /// damage is repaired at the next start.
     fn record_read_error<T>(&self, read: io::Result<T>) -> io::Result<T> {
         read.inspect_err(|e| {
             *self.fault.lock() = Some(fault_of(&self.folder, io::Error::new(e.kind(), e.to_string())))
@@ -165,7 +214,7 @@ impl LogStore {
     }
 
     /// Makes everything written so far durable. The returned channel reports when it is.
-    pub(super) fn sync(&self, log: LogGuard<'_>) -> io::Result<oneshot::Receiver<io::Result<()>>> {
+    fn sync(&self, log: LogGuard<'_>) -> io::Result<oneshot::Receiver<io::Result<()>>> {
         let (sender, receiver) = oneshot::channel();
         let on_flushed = move |result| {
             // The receiver is only gone while the node stops.
@@ -213,9 +262,9 @@ fn write(mut log: LogGuard<'_>, synced: Option<SyncCallback>) -> io::Result<()> 
     log.wait_worker_idle()
 }
 
-pub(super) type LogGuard<'a> = parking_lot::RwLockWriteGuard<'a, raft_log::RaftLog<StoredTypes>>;
+type LogGuard<'a> = parking_lot::RwLockWriteGuard<'a, raft_log::RaftLog<StoredTypes>>;
 
-/// An entry with another form of its batch.
+/// Converts the batch of an entry, if it has one.
 fn with_batch(mut entry: Entry, convert: fn(&Batch) -> Batch) -> Entry {
     if let EntryPayload::Normal(batch) = &mut entry.payload {
         *batch = convert(batch);
@@ -223,7 +272,8 @@ fn with_batch(mut entry: Entry, convert: fn(&Batch) -> Batch) -> Entry {
     entry
 }
 
-fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
+/// The same indexes as a half-open range.
+fn half_open(range: &impl RangeBounds<u64>) -> Range<u64> {
     let from = match range.start_bound() {
         Bound::Included(&at) => at,
         Bound::Excluded(&at) => at + 1,
@@ -234,7 +284,7 @@ fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
         Bound::Excluded(&at) => at,
         Bound::Unbounded => u64::MAX,
     };
-    (from, until)
+    from..until
 }
 
 impl RaftLogReader<TypeConfig> for LogStore {
@@ -242,11 +292,14 @@ impl RaftLogReader<TypeConfig> for LogStore {
         &mut self,
         range: RB,
     ) -> Result<Vec<Entry>, io::Error> {
-        let (from, until) = bounds(&range);
+        let range = half_open(&range);
         let log = self.log.read();
-        log.read(from, until)
-            .map(|read| Ok(with_batch(self.record_read_error(read)?.1.0, Batch::upgrade)))
-            .collect()
+        let mut entries = Vec::new();
+        for read in log.read(range.start, range.end) {
+            let (_, StoredEntry(entry)) = self.record_read_error(read)?;
+            entries.push(with_batch(entry, Batch::upgrade));
+        }
+        Ok(entries)
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -260,12 +313,12 @@ impl RaftLogReader<TypeConfig> for LogStore {
         let mut entries = Vec::new();
         let mut bytes = 0;
         for read in log.read(from, until) {
-            let (id, payload) = self.record_read_error(read)?;
-            if id.0.index != from + entries.len() as u64 {
+            let (StoredLogId(id), StoredEntry(entry)) = self.record_read_error(read)?;
+            if id.index != from + entries.len() as u64 {
                 break;
             }
-            bytes += types::entry_size(&payload.0);
-            entries.push(with_batch(payload.0, Batch::upgrade));
+            bytes += entry_size(&entry);
+            entries.push(with_batch(entry, Batch::upgrade));
             if bytes >= MAX_READ_BYTES {
                 break;
             }
@@ -290,6 +343,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.clone()
     }
 
+    /// Stores the vote durably: first in the log, and then in its copy.
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let vote = VoteBytes::from(vote);
         let started = tokio::time::Instant::now();
@@ -305,6 +359,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             self.sync(log)?
         };
         synced.await.map_err(io::Error::other)??;
+
         let copy = self.vote_copy.clone();
         platform::blocking(move || copy.write(vote)).await?.map_err(io::Error::other)?;
         *self.progress.vote_sync_time.lock() = started.elapsed();
@@ -324,6 +379,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         Ok(self.log.read().log_state().committed().map(|id| types::to_raft_log_id(id.0)))
     }
 
+    /// Appends entries, and returns before they are durable. `done` is called after the sync.
     async fn append<I>(&mut self, entries: I, done: IOFlushed<TypeConfig>) -> Result<(), io::Error>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
@@ -331,11 +387,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     {
         let mut log = self.log.write();
         let mut bytes = 0;
-        let entries = entries.into_iter().inspect(|entry| bytes += types::entry_size(entry));
-        let entries = entries.map(|entry| with_batch(entry, Batch::without_decoded));
-        log.append(
-            entries.map(|entry| (StoredLogId(types::from_raft_log_id(&entry.log_id())), StoredEntry(entry))),
-        )?;
+        log.append(entries.into_iter().map(|entry| {
+            bytes += entry_size(&entry);
+            let id = types::from_raft_log_id(&entry.log_id());
+            // The cache keeps only the bytes of a batch, because its limit counts only those.
+            (StoredLogId(id), StoredEntry(with_batch(entry, Batch::without_decoded)))
+        }))?;
+
         let sync_times = self.sync_times.clone();
         let started = Instant::now();
         let page_cache = self.page_cache.clone();

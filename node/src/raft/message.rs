@@ -1,14 +1,18 @@
-//! Raft's messages as bytes.
+//! The encoding of Raft's messages.
 //!
 //! openraft's own serialization is not a stable format, so each message has a plain copy here,
 //! which `ledger::codec` encodes. These bytes are the `body` of the gRPC messages in `peer.proto`.
 
+use super::entry_format;
 use super::types::{self, Entry, InvalidData, NodeId, TypeConfig, VoteBytes};
 use bytes::{Buf, Bytes};
 use ledger::codec;
 use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult, VoteResponse};
 use serde::{Deserialize, Serialize};
 use state::LogId;
+
+/// The size of the length that precedes the head of an append request.
+const LENGTH_BYTES: usize = size_of::<u32>();
 
 /// The head of an append request. Its entries follow as they are stored in the log.
 #[derive(Serialize, Deserialize)]
@@ -19,6 +23,7 @@ struct AppendHead {
     entries: u32,
 }
 
+/// Encodes an append request: the length of its head, the head, and the entries.
 pub(super) fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Bytes {
     let head = codec::encode(&AppendHead {
         vote: VoteBytes::from(&request.vote),
@@ -26,12 +31,12 @@ pub(super) fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Bytes
         commit: request.leader_commit.as_ref().map(types::from_raft_log_id),
         entries: request.entries.len() as u32,
     });
-    let size: usize = request.entries.iter().map(types::entry_size).sum();
-    let mut out = Vec::with_capacity(4 + head.len() + size);
+    let size: usize = request.entries.iter().map(entry_format::entry_size).sum();
+    let mut out = Vec::with_capacity(LENGTH_BYTES + head.len() + size);
     out.extend_from_slice(&(head.len() as u32).to_le_bytes());
     out.extend_from_slice(&head);
     for entry in &request.entries {
-        types::write_entry(entry, &mut out);
+        entry_format::write_entry(entry, &mut out);
     }
     Bytes::from(out)
 }
@@ -39,7 +44,7 @@ pub(super) fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Bytes
 pub(super) fn decode_append(bytes: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, InvalidData> {
     const WHAT: &str = "an append request";
     let mut rest = bytes;
-    if rest.len() < 4 {
+    if rest.len() < LENGTH_BYTES {
         return Err(types::invalid(WHAT, "it is too short"));
     }
     let head_len = rest.get_u32_le() as usize;
@@ -48,13 +53,15 @@ pub(super) fn decode_append(bytes: &[u8]) -> Result<AppendEntriesRequest<TypeCon
     }
     let (head, mut rest) = rest.split_at(head_len);
     let head: AppendHead = types::decode(WHAT, head)?;
+
     let mut entries: Vec<Entry> = Vec::new();
     for _ in 0..head.entries {
-        entries.push(types::read_entry(&mut rest).map_err(|error| types::invalid(WHAT, error))?);
+        entries.push(entry_format::read_entry(&mut rest).map_err(|error| types::invalid(WHAT, error))?);
     }
     if !rest.is_empty() {
         return Err(types::invalid(WHAT, "bytes are left over after its entries"));
     }
+
     Ok(AppendEntriesRequest {
         vote: head.vote.into(),
         prev_log_id: head.prev.map(types::to_raft_log_id),
@@ -93,10 +100,13 @@ impl AppendResponseBody {
     }
 }
 
+/// A request for a vote or a pre-vote.
 #[derive(Serialize, Deserialize)]
 pub(super) struct VoteRequestBody {
     pub vote: VoteBytes,
+    /// The candidate's last entry.
     pub last: Option<LogId>,
+    /// True if the leader has asked for this election, so that its lease does not count.
     pub transfer: bool,
 }
 
@@ -128,7 +138,7 @@ impl From<VoteResponseBody> for VoteResponse<TypeConfig> {
     }
 }
 
-/// A leader's request to another node to take over.
+/// A leadership transfer: the leader's request that another node campaign at once.
 #[derive(Serialize, Deserialize)]
 pub(super) struct TransferLeaderBody {
     pub from: VoteBytes,

@@ -1,21 +1,28 @@
-//! Sends openraft's messages to other nodes over gRPC.
+//! Sends openraft's messages to the peers over gRPC: replication, heartbeats, votes and snapshots.
 //!
-//! Entries go through one long stream per follower, in messages that fit the speed of the line (see `flow_control`).
-//! Heartbeats, votes and transfers of leadership are single calls on another connection, so that they never wait
-//! behind entries. Of a snapshot, the list of its pages is sent in pieces, or all of it to a node with an older program. If a transfer breaks off, the next one continues it.
+//! Entries go through one long stream for each follower (`entry_stream`), under flow control (`flow_control`).
+//! Heartbeats, votes and leadership transfers are single calls on another connection, so that they never wait
+//! behind entries. Snapshots have a third connection (`snapshot`).
 
-use super::entry_stream::{SendPump, decode_responses, encode_requests};
-use super::flow_control::SendWindow;
+mod entry_stream;
+mod flow_control;
+mod response;
+mod snapshot;
+
+pub(crate) use snapshot::SNAPSHOT_TIMEOUT;
+
 use super::log::LogStore;
-use super::message::encode_append;
-use super::message::{AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody};
+use super::message::{
+    AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody, encode_append,
+};
 use super::promises::Promise;
-use super::response::{RpcError, check_term, decode_append_response, failed, unreachable};
 use super::runtime::VOTE_TIMEOUT;
-use super::transfers::OutgoingSnapshot;
+use super::state_machine::RaftSnapshot;
 use super::transport::{ConnectionPool, PeerChannel, TrafficClass};
 use super::types::{self, Member, NodeId, TypeConfig, Vote, VoteBytes};
 use bytes::Bytes;
+use entry_stream::{SendPump, decode_responses, encode_requests};
+use flow_control::SendWindow;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
@@ -28,18 +35,13 @@ use openraft::raft::{
 };
 use openraft::{OptionalSend, RaftNetworkFactory};
 use proto::v1::peer_client::PeerClient;
+use response::{RpcError, await_response, check_term, decode_append_response, failed, unreachable};
 use state::Snapshot;
-use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The size of a piece of a snapshot, in bytes.
-const SNAPSHOT_CHUNK_BYTES: usize = 64 << 10;
-/// The longest time for opening a stream.
+/// The timeout for opening a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest time for a piece of a snapshot. Then the transfer is given up, and the next one
-/// continues from there.
-pub(crate) const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Creates the connection to a peer for openraft.
 pub struct NetworkFactory {
@@ -72,18 +74,6 @@ pub struct PeerNetwork {
     window: Arc<SendWindow>,
 }
 
-/// Waits for the response to a call.
-async fn await_response<T>(
-    timeout: Duration,
-    call: impl Future<Output = Result<tonic::Response<T>, tonic::Status>>,
-) -> Result<T, RpcError> {
-    match tokio::time::timeout(timeout, call).await {
-        Ok(Ok(response)) => Ok(response.into_inner()),
-        Ok(Err(status)) => Err(unreachable(&status)),
-        Err(elapsed) => Err(unreachable(&elapsed)),
-    }
-}
-
 impl PeerNetwork {
     fn client(&self, class: TrafficClass) -> Result<PeerClient<PeerChannel>, RpcError> {
         // openraft 0.10.0-alpha.37 keeps using the old address when a member has moved.
@@ -95,7 +85,7 @@ impl PeerNetwork {
         Some(self.pool.header(self.to, &self.member))
     }
 
-    /// Sends one append request.
+    /// Sends one append request as a single call, such as a heartbeat.
     async fn append(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -111,7 +101,7 @@ impl PeerNetwork {
         Ok(reply.into_result())
     }
 
-    /// Records the peer's promise to keep these entries.
+    /// Records an acknowledgement: the peer has promised to keep these entries, and needs only later ones.
     fn record_ack(&self, reply: &AppendResponseBody, vote: &Vote) {
         if let AppendResponseBody::Matched(last) = reply {
             self.pool.promises.record(self.to, Promise::new(VoteBytes::from(vote), *last));
@@ -121,6 +111,7 @@ impl PeerNetwork {
         }
     }
 
+    /// Asks the peer for its vote, or only if it would vote.
     async fn request_vote(
         &self,
         request: VoteRequest<TypeConfig>,
@@ -135,114 +126,23 @@ impl PeerNetwork {
         let header = self.header();
         let body = Bytes::from(codec::encode(&request_body));
         let mut client = self.client(TrafficClass::Control)?;
+
         let body = if is_pre_vote {
-            await_response(option.hard_ttl(), client.pre_vote(proto::v1::PreVoteRequest { header, body }))
-                .await?
-                .body
+            let call = client.pre_vote(proto::v1::PreVoteRequest { header, body });
+            await_response(option.hard_ttl(), call).await?.body
         } else {
+            // The peer syncs its vote before it responds, and its disk may be slow.
+            let timeout = option.hard_ttl().max(VOTE_TIMEOUT);
             let call = client.vote(proto::v1::VoteRequest { header, body });
-            self.pool.vote_calls.track(await_response(option.hard_ttl().max(VOTE_TIMEOUT), call)).await?.body
+            self.pool.vote_calls.track(await_response(timeout, call)).await?.body
         };
+
         let response: VoteResponseBody = types::decode("a vote", &body).map_err(|error| failed(&error))?;
         check_term(response.vote, request_body.vote.term)?;
         if response.granted && !is_pre_vote {
             self.pool.promises.record(self.to, Promise::new(request_body.vote, None));
         }
         Ok(response.into())
-    }
-
-    /// The file that the peer takes of a snapshot, its name there, and the bytes of it that have arrived.
-    async fn prepare_snapshot(
-        &self,
-        snapshot: &Snapshot,
-    ) -> Result<(Arc<OutgoingSnapshot>, String, u64), RpcError> {
-        let offset_of = async |name: &str| {
-            let request = proto::v1::SnapshotOffsetRequest { header: self.header(), snapshot: name.into() };
-            await_response(SNAPSHOT_TIMEOUT, self.client(TrafficClass::Snapshot)?.snapshot_offset(request))
-                .await
-        };
-        // Each node has its own pages.
-        let mut name = format!("{}-{}", snapshot.id, self.pool.node());
-        let mut response = offset_of(&name).await?;
-        let by_parts = response.collects && snapshot.has_pages();
-        if !by_parts {
-            name.clone_from(&snapshot.id);
-            response = offset_of(&name).await?;
-        }
-        let known = self.pool.transfers.find_snapshot(&snapshot.id, by_parts);
-        let snapshot = snapshot.clone();
-        let open = move || known.map_or_else(|| OutgoingSnapshot::open(snapshot, by_parts).map(Arc::new), Ok);
-        let outgoing = platform::blocking(open).await.map_err(|e| failed(&e))?;
-        let outgoing =
-            outgoing.inspect_err(|_| self.pool.transfers.mark_suspect()).map_err(|fault| failed(&fault))?;
-        Ok((outgoing, name, response.offset))
-    }
-
-    async fn send_snapshot(
-        &self,
-        vote: Vote,
-        snapshot: Snapshot,
-    ) -> Result<SnapshotResponse<TypeConfig>, RpcError> {
-        let (outgoing, name, offset) = self.prepare_snapshot(&snapshot).await?;
-        self.pool.transfers.record_snapshot(self.to, &outgoing);
-        let mut client = self.client(TrafficClass::Snapshot)?;
-        let header = self.header();
-        let total = outgoing.bytes;
-        let term = vote.leader_id.term;
-        let mut members = Bytes::from(codec::encode(&self.pool.members()));
-        let body = Bytes::from(codec::encode(&VoteBytes::from(&vote)));
-        let (sender, chunks) = tokio::sync::mpsc::channel(4);
-        // The peer asks for parts until it has answered.
-        let _open = outgoing.clone();
-        let reading = async move {
-            let mut position = offset.min(total);
-            loop {
-                let outgoing = outgoing.clone();
-                let length = SNAPSHOT_CHUNK_BYTES.min((total - position) as usize);
-                let read = platform::blocking(move || {
-                    let mut chunk = vec![0; length];
-                    outgoing.file.read_exact_at(&mut chunk, position).map(|()| chunk)
-                });
-                let chunk = read.await??;
-                let next = position + chunk.len() as u64;
-                let message = proto::v1::InstallSnapshotRequest {
-                    header: header.clone(),
-                    snapshot: name.clone(),
-                    body: body.clone(),
-                    total_bytes: total,
-                    offset: position,
-                    crc32: crc32fast::hash(&chunk),
-                    chunk: Bytes::from(chunk),
-                    last: next == total,
-                    members: std::mem::take(&mut members),
-                };
-                let sent = tokio::time::timeout(SNAPSHOT_TIMEOUT, sender.send(message)).await?;
-                // A closed channel means that the peer ended the call. The response says why.
-                if sent.is_err() || next == total {
-                    return Ok::<(), std::io::Error>(());
-                }
-                position = next;
-            }
-        };
-        let call = client.install_snapshot(tokio_stream::wrappers::ReceiverStream::new(chunks));
-        let call = async { call.await.map_err(|status| unreachable(&status)) };
-        let reading = async { reading.await.map_err(|error| failed(&error)) };
-        let keep_alive = async {
-            loop {
-                tokio::time::sleep(SNAPSHOT_TIMEOUT).await;
-                self.pool.transfers.keep_alive(self.to);
-            }
-        };
-        let (response, ()) = tokio::select! {
-            sent = async { futures::try_join!(call, reading) } => sent?,
-            never = keep_alive => never,
-        };
-        // From here on, it needs the log.
-        self.pool.transfers.record_entries(self.to, snapshot.applied.index());
-        let body = response.into_inner().body;
-        let vote: VoteBytes = types::decode("a snapshot's answer", &body).map_err(|error| failed(&error))?;
-        check_term(vote, term)?;
-        Ok(SnapshotResponse { vote: vote.into() })
     }
 }
 
@@ -273,7 +173,8 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             let mut input = input;
             // openraft 0.10.0-alpha.37 sends a heartbeat as a stream with one request. It must not
             // wait behind entries.
-            if input.size_hint().1 == Some(1) {
+            let (_, max_requests) = input.size_hint();
+            if max_requests == Some(1) {
                 let response = match input.next().await {
                     Some(heartbeat) => Some(self.append(&heartbeat, &option).await),
                     None => None,
@@ -281,9 +182,10 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
                 let responses: BoxStream<'s, _> = Box::pin(futures::stream::iter(response));
                 return Ok(responses);
             }
+
             let mut client = self.client(TrafficClass::Entries)?;
-            // openraft pauses after an error only if the stream has taken a request. Without this,
-            // a leader would try again without a pause for as long as a follower is down.
+            // openraft backs off after an error only if the stream has taken a request. Without this,
+            // a leader would retry in a busy loop for as long as a follower is down.
             let Some(first) = input.next().await else {
                 let nothing: BoxStream<'s, _> = Box::pin(futures::stream::empty());
                 return Ok(nothing);
@@ -294,6 +196,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             let (mut pump, body) = SendPump::new(requests);
             let responses =
                 pump.drive_while(await_response(OPEN_TIMEOUT, client.append_stream(body))).await?;
+
             let replies = decode_responses(pump, responses, self.window.clone(), vote.leader_id.term);
             let replies: BoxStream<'_, _> = Box::pin(replies.map(move |reply| {
                 let reply = reply?;
@@ -323,14 +226,14 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     async fn full_snapshot(
         &mut self,
         vote: Vote,
-        snapshot: super::state_machine::RaftSnapshot,
+        snapshot: RaftSnapshot,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         tokio::select! {
             biased;
             closed = cancel => Err(StreamingError::Closed(closed)),
-            // Each piece has its time, and the whole takes as long as the line needs.
+            // Each chunk has a timeout, but the whole transfer takes as long as the link needs.
             sent = self.send_snapshot(vote, snapshot.snapshot) => sent.map_err(|error| match error {
                 RPCError::Network(error) => StreamingError::Network(error),
                 error => StreamingError::Unreachable(Unreachable::new(&error)),
@@ -353,12 +256,14 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         let mut client = self.client(TrafficClass::Control)?;
         let message = proto::v1::TransferLeaderRequest { header, body };
         let body = await_response(option.hard_ttl(), client.transfer_leader(message)).await?.body;
+
         let accepted: bool = types::decode("a transfer's answer", &body).map_err(|error| failed(&error))?;
-        let refused = openraft::raft::TransferLeaderError::VoteChanged {
-            expected: *request.from_leader(),
-            actual: *request.from_leader(),
-        };
-        Ok(if accepted { Ok(()) } else { Err(refused) })
+        if accepted {
+            return Ok(Ok(()));
+        }
+        // The response does not say why the peer has refused.
+        let vote = *request.from_leader();
+        Ok(Err(openraft::raft::TransferLeaderError::VoteChanged { expected: vote, actual: vote }))
     }
 }
 

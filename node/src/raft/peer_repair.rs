@@ -1,4 +1,7 @@
-//! Asks other nodes for the bytes that are damaged here.
+//! Peer repair: fetches intact copies of damaged parts and journal records from other nodes.
+//!
+//! All nodes store the same bytes for a part, and its digest verifies them, so any peer will do. A damaged Raft
+//! log is repaired with a peer's snapshot instead (`log::salvage` and `node/src/server/recovery.rs`).
 
 use super::transport::{ConnectionPool, TrafficClass};
 use super::types::{Member, NodeId, membership_from};
@@ -15,41 +18,44 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Handle, RuntimeFlavor};
 use tokio::time::timeout;
 
-/// The longest wait for a part. Payments may wait for it, too.
+/// The timeout for fetching a part. Payments may be waiting for it.
 const PART_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest wait for records of the journal.
+/// The timeout for fetching records of the journal.
 const RECORDS_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The file from which a node knows whom to ask, if neither its log nor its state can be read.
+/// The file from which a node knows its peers, if neither its log nor its state can be read.
 const MEMBERS_FILE: &str = "MEMBERS";
 
-/// The members that were noted in a data directory. None if the file is gone or damaged.
+/// Reads the members that were saved in a data directory. None if the file is missing or damaged.
 pub(crate) fn load_members(dir: &Path) -> Option<BTreeMap<NodeId, Member>> {
-    codec::decode(files::strip_checksum(&files::read(&dir.join(MEMBERS_FILE)).ok()??).ok()?).ok()
+    let bytes = files::read(&dir.join(MEMBERS_FILE)).ok()??;
+    let body = files::strip_checksum(&bytes).ok()?;
+    codec::decode(body).ok()
 }
 
-/// Notes the members in a data directory, unless it has them.
+/// Saves the members in a data directory, unless it has them already.
 pub(crate) fn save_members(dir: &Path, members: &BTreeMap<NodeId, Member>) -> Result<(), Fault> {
-    match members.is_empty() || load_members(dir).as_ref() == Some(members) {
-        true => Ok(()),
-        false => files::replace(&dir.join(MEMBERS_FILE), &files::with_checksum(codec::encode(members))),
+    if members.is_empty() || load_members(dir).as_ref() == Some(members) {
+        return Ok(());
     }
+    files::replace(&dir.join(MEMBERS_FILE), &files::with_checksum(codec::encode(members)))
 }
 
-/// The members that a state names.
+/// The members in the encoded membership of a state.
 pub(crate) fn members_of(membership: &[u8]) -> BTreeMap<NodeId, Member> {
     let stored = membership_from(membership).unwrap_or_default();
     stored.nodes().map(|(node, member)| (*node, member.clone())).collect()
 }
 
 impl ConnectionPool {
-    /// The stored bytes of a part, from the first member that has them.
+    /// Asks all peers for the stored bytes of a part, and returns the first copy that matches its digest.
     pub(crate) async fn fetch_part(
         &self,
         members: &BTreeMap<NodeId, Member>,
         part: &PartId,
     ) -> Option<Bytes> {
         let wanted = Bytes::from(codec::encode(&std::slice::from_ref(part)));
+        let (name, digest) = part;
         let others = members.iter().filter(|(node, _)| **node != self.node());
         let mut requests = FuturesUnordered::new();
         for (node, member) in others {
@@ -58,9 +64,10 @@ impl ConnectionPool {
             requests.push(async move {
                 let mut client = self.client(*node, member, TrafficClass::Snapshot).ok()?;
                 let response = client.get_parts(pb::GetPartsRequest { header, wanted, most_bytes: 1 }).await;
-                response.ok()?.into_inner().parts.pop().filter(|stored| verify_part(&part.0, stored, part.1))
+                response.ok()?.into_inner().parts.pop().filter(|stored| verify_part(name, stored, *digest))
             });
         }
+
         let first = async {
             loop {
                 if let Some(stored) = requests.next().await? {
@@ -71,8 +78,8 @@ impl ConnectionPool {
         timeout(PART_TIMEOUT, first).await.ok()?
     }
 
-    /// The same for a reader that blocks its thread. It may hold the ledger's lock, for which all other threads may come
-    /// to wait. So the question has a thread and connections of its own.
+    /// Fetches a part for a reader that blocks its thread. The reader may hold the ledger's lock, for which all
+    /// other threads may come to wait. So the request has a thread and connections of its own.
     pub(crate) fn fetch_part_blocking(&self, membership: &[u8], part: &PartId) -> Option<Vec<u8>> {
         let fetch = || {
             let runtime = Builder::new_current_thread().enable_all().build().ok()?;
@@ -89,7 +96,7 @@ impl ConnectionPool {
         }
     }
 
-    /// About so many bytes of a member's journal from an index on, as it stores them.
+    /// Fetches about `max_bytes` of a peer's journal from a log index on, as the peer stores them.
     pub(crate) async fn fetch_journal_records(
         &self,
         node: NodeId,

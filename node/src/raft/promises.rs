@@ -1,15 +1,15 @@
-//! Promises: detects a node that has forgotten its vote or a part of its log.
+//! Promises: detects a voter that has lost its vote or acknowledged entries (amnesia).
 //!
-//! Raft relies on two promises of every voter. It votes only once in a term, and it keeps every
-//! entry that it has acknowledged. If a disk is reset to an earlier state, both promises are
-//! broken, and the node itself cannot notice.
+//! Raft relies on two promises of every voter. It never takes a vote back, and it keeps every entry
+//! that it has acknowledged. If a disk is reverted to an earlier state, both promises are broken, and
+//! the node itself cannot notice.
 //!
 //! So each node keeps the last promise of every voter in memory, and repeats it in every message to
-//! that voter. A node whose log does not match its promise stops answering.
+//! that voter. A node whose log does not match its promise stops responding (`tasks::promise_check`).
 //!
-//! Nodes learn of promises in two ways. Every vote and every acknowledgement is one. Also, each
-//! voter tells what is durable on its disk when nodes compare their clocks, because a leader counts
-//! its own disk without telling anybody.
+//! Nodes learn of promises in two ways. Every vote and every acknowledgement is one. Each voter also
+//! reports what is durable on its disk when nodes compare their clocks, because a leader counts its
+//! own disk towards a quorum without sending a message.
 //!
 //! A promise is forgotten when the node that received it stops. `docs/backup.md` explains the
 //! consequences for operators.

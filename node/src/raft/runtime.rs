@@ -10,7 +10,8 @@ use std::future::Future;
 use std::io;
 use std::time::Duration;
 
-/// The wait for a voter's answer, unless the election timeout is longer. The voter syncs three times first, and its disk may be slow.
+/// The timeout for a vote, unless the election timeout is longer. The voter syncs three times before it responds,
+/// and its disk may be slow.
 pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
 
 type Seeded = DeterministicRng<TokioRuntime>;

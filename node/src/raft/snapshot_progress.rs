@@ -1,4 +1,4 @@
-//! The progress of a snapshot that arrives from the leader.
+//! The progress of an incoming snapshot transfer, for the node's status.
 
 use crate::raft::clocks::describe_duration;
 use parking_lot::Mutex;
@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The time after which a snapshot does not arrive any more.
+/// The time without new bytes after which a transfer counts as ended.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The snapshot that arrives, if one does.
+/// The incoming snapshot, if there is one.
 #[derive(Debug, Default)]
 pub(crate) struct SnapshotProgress {
     transfer: Mutex<Option<Transfer>>,
@@ -26,25 +26,40 @@ impl Drop for InstallGuard<'_> {
     }
 }
 
+/// The bytes that had been received at some time.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    received: u64,
+    at: Instant,
+}
+
 #[derive(Clone, Copy, Debug)]
 struct Transfer {
     total: u64,
-    /// The bytes that had arrived when this part of the transfer began, and when that was.
-    first: (u64, Instant),
-    /// The bytes that have arrived, and when the last ones came.
-    last: (u64, Instant),
+    /// The first sample since the transfer began or resumed.
+    first: Sample,
+    last: Sample,
+}
+
+impl Transfer {
+    fn is_active(&self) -> bool {
+        self.last.at.elapsed() < IDLE_TIMEOUT
+    }
 }
 
 impl SnapshotProgress {
-    /// Records that so many of all bytes have arrived.
+    /// Records that `received` of `total` bytes have arrived.
     pub fn record_received(&self, received: u64, total: u64) {
-        let now = (received, Instant::now());
+        let last = Sample { received, at: Instant::now() };
         let mut transfer = self.transfer.lock();
-        let goes_on = transfer.filter(|known| known.total == total && known.last.1.elapsed() < IDLE_TIMEOUT);
-        *transfer = Some(Transfer { total, first: goes_on.map_or(now, |known| known.first), last: now });
+        let first = match *transfer {
+            Some(known) if known.total == total && known.is_active() => known.first,
+            _ => last,
+        };
+        *transfer = Some(Transfer { total, first, last });
     }
 
-    /// Records that the snapshot is being read.
+    /// Records that the snapshot is being verified or installed, until the guard is dropped.
     pub fn begin_install(&self) -> InstallGuard<'_> {
         self.installs.fetch_add(1, Ordering::Relaxed);
         InstallGuard(self)
@@ -55,7 +70,7 @@ impl SnapshotProgress {
         self.installs.load(Ordering::Relaxed) > 0
     }
 
-    /// Records that the snapshot is installed, or of no use.
+    /// Records that the snapshot is installed or discarded.
     pub fn clear(&self) {
         *self.transfer.lock() = None;
     }
@@ -66,22 +81,21 @@ impl SnapshotProgress {
         if self.is_installing() {
             return Some(INSTALLING.into());
         }
-        let Transfer { total, first, last } =
-            (*self.transfer.lock()).filter(|known| known.last.1.elapsed() < IDLE_TIMEOUT)?;
-        let percent = last.0 * 100 / total.max(1);
-        let came = last.0 - first.0;
-        let took = last.1.duration_since(first.1);
-        Some(match came {
-            _ if last.0 == total => INSTALLING.into(),
-            0 => format!("a copy of the ledger arrives: {percent} %"),
-            _ => {
-                let left_ms = took.as_millis() * u128::from(total - last.0) / u128::from(came);
-                format!(
-                    "a copy of the ledger arrives: {percent} %, {} left",
-                    describe_duration(left_ms as u64)
-                )
-            }
-        })
+        let Transfer { total, first, last } = self.transfer.lock().filter(Transfer::is_active)?;
+        if last.received == total {
+            return Some(INSTALLING.into());
+        }
+
+        let percent = last.received * 100 / total.max(1);
+        let measured_bytes = last.received - first.received;
+        if measured_bytes == 0 {
+            return Some(format!("a copy of the ledger arrives: {percent} %"));
+        }
+
+        let measured_ms = last.at.duration_since(first.at).as_millis();
+        let remaining_ms = measured_ms * u128::from(total - last.received) / u128::from(measured_bytes);
+        let remaining = describe_duration(remaining_ms as u64);
+        Some(format!("a copy of the ledger arrives: {percent} %, {remaining} left"))
     }
 }
 
@@ -90,7 +104,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn the_rest_takes_as_long_as_the_bytes_so_far_let_expect() {
+    async fn the_remaining_time_follows_from_the_rate_so_far() {
         let progress = SnapshotProgress::default();
         let description = || progress.describe().unwrap_or_default();
         assert_eq!(description(), "");
@@ -100,7 +114,7 @@ mod tests {
         progress.record_received(600, 1_000);
         assert_eq!(description(), "a copy of the ledger arrives: 60 %, 2 minutes left");
         tokio::time::advance(IDLE_TIMEOUT).await;
-        assert_eq!(description(), "", "the line is broken");
+        assert_eq!(description(), "", "the link is broken");
         progress.record_received(1_000, 1_000);
         assert_eq!(description(), "a copy of the ledger has arrived and is being read");
         let guard = progress.begin_install();

@@ -1,4 +1,4 @@
-//! Applies committed log entries to the ledger.
+//! The replicated state machine: applies committed log entries to the ledger, and builds and installs snapshots.
 
 use super::transport::ConnectionPool;
 use super::types::{self, MembershipRecord, RaftLogId, SnapshotMeta, StoredMembership, TypeConfig};
@@ -38,17 +38,19 @@ impl StateMachine {
     }
 
     fn apply_entry(&self, entry: &types::Entry) -> Result<Answers, Fault> {
-        let (membership, batch) = match &entry.payload {
-            EntryPayload::Blank => (None, None),
+        let mut converted =
+            Entry { log: types::from_raft_log_id(&entry.log_id), membership: None, batch: None };
+        match &entry.payload {
+            EntryPayload::Blank => {}
             EntryPayload::Membership(membership) => {
                 let previous = MembershipRecord::decode(&self.state.applied().membership);
                 let previous = previous.map_err(|error| Fault::undecodable("the state", error))?;
                 let record = previous.next(types::MembershipBytes::of(Some(&entry.log_id), membership));
-                (Some(codec::encode(&record)), None)
+                converted.membership = Some(codec::encode(&record));
             }
-            EntryPayload::Normal(batch) => (None, Some(batch.clone())),
-        };
-        self.state.apply(Entry { log: types::from_raft_log_id(&entry.log_id), membership, batch })
+            EntryPayload::Normal(batch) => converted.batch = Some(batch.clone()),
+        }
+        self.state.apply(converted)
     }
 }
 
@@ -95,10 +97,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         while let Some((entry, responder)) = entries.try_next().await? {
             // A rule that panics is a bug, and happens on every node. If it were ignored, the node
             // would lead without applying anything.
-            let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.apply_entry(&entry)));
-            let panicked =
-                |_| Fault::Stopped { reason: format!("applying log entry {} panicked", entry.log_id.index) };
-            let answers = applied.map_err(panicked).and_then(|applied| applied).map_err(io::Error::other)?;
+            let result = std::panic::catch_unwind(AssertUnwindSafe(|| self.apply_entry(&entry)));
+            let result = result.unwrap_or_else(|_panic| {
+                Err(Fault::Stopped { reason: format!("applying log entry {} panicked", entry.log_id.index) })
+            });
+            let answers = result.map_err(io::Error::other)?;
+
             self.applied.send_replace(entry.log_id.index);
             if let Some(responder) = responder {
                 responder.send(answers);
@@ -124,7 +128,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         Ok(())
     }
 
-    /// A snapshot that is being sent stays the current one. Otherwise, a node behind a thin line would get the
+    /// A snapshot that is being sent stays the current one. Otherwise, a node on a slow link would get the
     /// beginning of each, and never a whole one.
     async fn get_current_snapshot(&mut self) -> Result<Option<RaftSnapshot>, io::Error> {
         if let Some(sent) = self.pool.transfers.snapshot_in_transfer() {

@@ -8,14 +8,19 @@
 //! The pool also knows what every message between nodes must say about its sender: the node, its
 //! data directory and its cluster.
 
-use super::connection_health::{BodyKind, ConnectionHealth, monitored, status_in};
-use super::open_calls::OpenCalls;
+mod connection_health;
+mod open_calls;
+mod transfers;
+
+pub(super) use transfers::OutgoingSnapshot;
+
 use super::promises::Promises;
-use super::transfers::Transfers;
 use super::types::{Instance, Member, NodeId, TypeConfig};
 use crate::trust::certificate::Certificate;
 use bytes::Bytes;
+use connection_health::{BodyKind, ConnectionHealth, monitored, status_in};
 use futures::future::BoxFuture;
+use open_calls::OpenCalls;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
@@ -27,18 +32,24 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 use tonic::codegen::{Service, StdError, http};
 use tonic::transport::{Channel, Endpoint};
+use transfers::Transfers;
 
 /// The most bytes of one message between nodes. It holds a full batch of entries and one more entry
 /// of any size.
 pub const MAX_PEER_MESSAGE_BYTES: usize = 2 * ledger::codec::MAX_VALUE_BYTES;
 
-/// The longest time for making a connection.
+/// The timeout for making a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Interval and timeout of HTTP/2 pings on connections with open calls.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
-/// The same timeout for log entries and snapshots, because a ping waits behind them on a thin line.
+/// The timeout of pings on the connections for entries and snapshots, behind which a ping waits on a slow link.
 const BULK_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// The HTTP/2 flow-control window of one stream.
+const STREAM_WINDOW_BYTES: u32 = 8 << 20;
+/// The HTTP/2 flow-control window of a whole connection.
+const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
 /// The kinds of traffic between two nodes. Each has a connection of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -111,17 +122,16 @@ impl Service<GrpcRequest> for PeerChannel {
                 Box::pin(async move {
                     let response = call.await.map_err(StdError::from)?;
                     let status = status_in(response.headers());
-                    let kind = match (status, is_stream) {
-                        _ if response.status() != http::StatusCode::OK => {
-                            health.response_ended(None);
-                            BodyKind::Finished
-                        }
-                        (Some(_), _) => {
-                            health.response_ended(status);
-                            BodyKind::Finished
-                        }
-                        (None, true) => BodyKind::ResponseStream,
-                        (None, false) => BodyKind::Response,
+                    let kind = if response.status() != http::StatusCode::OK {
+                        health.response_ended(None);
+                        BodyKind::Finished
+                    } else if status.is_some() {
+                        health.response_ended(status);
+                        BodyKind::Finished
+                    } else if is_stream {
+                        BodyKind::ResponseStream
+                    } else {
+                        BodyKind::Response
                     };
                     Ok(response.map(|body| monitored(body, &health, kind)))
                 })
@@ -145,6 +155,14 @@ struct AddressOverride {
     to: Member,
 }
 
+/// Identifies a connection in the pool.
+#[derive(PartialEq, Eq, Hash)]
+struct ChannelKey {
+    node: NodeId,
+    address: String,
+    class: TrafficClass,
+}
+
 /// This node's connections to its peers.
 #[derive(Default)]
 pub struct ConnectionPool {
@@ -152,7 +170,7 @@ pub struct ConnectionPool {
     instance: Instance,
     /// Promises that peers made to this node.
     pub(super) promises: Promises,
-    /// This node's requests for votes.
+    /// This node's open requests for votes.
     pub(super) vote_calls: OpenCalls,
     /// The snapshots and entries that other nodes are receiving from this node.
     pub(crate) transfers: Transfers,
@@ -160,7 +178,7 @@ pub struct ConnectionPool {
     /// The source of the membership, once consensus has started.
     metrics: OnceLock<Metrics>,
     cluster: OnceLock<[u8; 16]>,
-    channels: Mutex<HashMap<(NodeId, String, TrafficClass), PeerChannel>>,
+    channels: Mutex<HashMap<ChannelKey, PeerChannel>>,
     /// This node's certificate. Without one, messages are sent in clear text.
     certificate: Option<Arc<Certificate>>,
     /// Delivers messages in a simulation.
@@ -290,7 +308,7 @@ impl ConnectionPool {
         class: TrafficClass,
     ) -> Result<PeerClient<PeerChannel>, tonic::transport::Error> {
         let mut channels = self.channels.lock();
-        let key = (node, address, class);
+        let key = ChannelKey { node, address, class };
         let healthy = channels.get(&key).filter(|channel| match channel {
             PeerChannel::Connected(_, health) => !health.is_unhealthy(Instant::now()),
             PeerChannel::Simulated { .. } => true,
@@ -298,7 +316,7 @@ impl ConnectionPool {
         let channel = match healthy {
             Some(channel) => channel.clone(),
             None => {
-                let channel = self.connect(node, &key.1, class)?;
+                let channel = self.connect(node, &key.address, class)?;
                 channels.insert(key, channel.clone());
                 channel
             }
@@ -317,23 +335,23 @@ impl ConnectionPool {
         if let Some(transport) = self.transport.clone() {
             return Ok(PeerChannel::Simulated { transport, from: self.node, to: address.into(), class });
         }
+        let keep_alive_timeout = match class {
+            TrafficClass::Control => KEEP_ALIVE,
+            TrafficClass::Entries | TrafficClass::Snapshot => BULK_KEEP_ALIVE_TIMEOUT,
+        };
         let endpoint = Endpoint::from_shared(format!("http://{address}"))?
             .http2_keep_alive_interval(KEEP_ALIVE)
-            .keep_alive_timeout(if class == TrafficClass::Control {
-                KEEP_ALIVE
-            } else {
-                BULK_KEEP_ALIVE_TIMEOUT
-            })
+            .keep_alive_timeout(keep_alive_timeout)
             .tcp_nodelay(true)
-            .initial_stream_window_size(8 << 20)
-            .initial_connection_window_size(16 << 20);
+            .initial_stream_window_size(STREAM_WINDOW_BYTES)
+            .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
         Ok(PeerChannel::Connected(self.channel(node, &endpoint), Arc::new(ConnectionHealth::new())))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::connection_health::RESPONSE_TIMEOUT;
+    use super::connection_health::RESPONSE_TIMEOUT;
     use super::*;
     use futures::StreamExt;
     use proto::v1::{AppendStreamRequest, ReadIndexRequest};

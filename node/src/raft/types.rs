@@ -1,19 +1,15 @@
-//! The types for openraft, and the encoding of everything that Raft stores or sends.
+//! The types that openraft works with: log ids, votes and memberships.
 //!
-//! openraft's own serialization is not a stable format, so each type has a plain copy here, which
-//! `ledger::codec` encodes. A log entry is a small head, followed by the unchanged bytes of its
-//! batch. So a batch is encoded only once, for the disk and for all peers.
+//! openraft's own serialization is not a stable format, so each type that is stored or sent has a plain
+//! copy here, which `ledger::codec` encodes.
 
-use bytes::Bytes;
 use ledger::codec;
 use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::io::Read as _;
-
 use state::LogId;
 use state::batch::{Answers, Batch};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 pub use platform::NodeId;
 
@@ -64,7 +60,7 @@ impl fmt::Display for Member {
     }
 }
 
-/// The error for bytes that cannot be decoded.
+/// The error for a message or a stored value that cannot be decoded, or that is refused.
 #[derive(Debug, thiserror::Error)]
 #[error("{what}: {message}")]
 pub struct InvalidData {
@@ -99,11 +95,13 @@ pub(super) fn to_raft_log_id(id: LogId) -> RaftLogId {
     RaftLogId::new(openraft::impls::leader_id_adv::LeaderId { term: id.term, node_id: id.node }, id.index)
 }
 
-/// A vote, as stored and sent.
+/// A vote (Raft's hard state), as stored and sent. Votes are ordered by term, and then by node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct VoteBytes {
     pub term: u64,
+    /// The candidate.
     pub node: u64,
+    /// True once a quorum has granted the vote, so that the candidate is the leader.
     pub committed: bool,
 }
 
@@ -137,6 +135,7 @@ pub(super) fn is_plausible_term(term: u64, known: u64) -> bool {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct MembershipBytes {
     log: Option<LogId>,
+    /// The voters. There are two sets during joint consensus.
     configs: Vec<BTreeSet<NodeId>>,
     members: BTreeMap<NodeId, Member>,
 }
@@ -171,12 +170,12 @@ pub(super) struct MembershipRecord {
 }
 
 impl MembershipRecord {
-    /// Decodes a register. Empty bytes stand for a cluster that is not formed yet.
+    /// Decodes a record. Empty bytes stand for a cluster that is not formed yet.
     pub fn decode(bytes: &[u8]) -> Result<MembershipRecord, InvalidData> {
         if bytes.is_empty() { Ok(MembershipRecord::default()) } else { decode("a membership", bytes) }
     }
 
-    /// Updates the register after a change of the membership.
+    /// Returns the record after a membership change.
     pub fn next(self, current: MembershipBytes) -> MembershipRecord {
         let MembershipRecord { current: previous, mut removed } = self;
         removed.extend(previous.members.into_keys().filter(|node| !current.members.contains_key(node)));
@@ -189,133 +188,16 @@ impl MembershipRecord {
     }
 }
 
-/// Creates the register of a cluster with one voter. `log` is the entry that it stands for.
+/// Encodes the membership record of a cluster with one voter. `log` is the entry that it stands for.
 pub(crate) fn founding_membership(log: LogId, node: NodeId, member: Member) -> Vec<u8> {
     let configs = vec![BTreeSet::from([node])];
     let members = BTreeMap::from([(node, member)]);
     codec::encode(&MembershipRecord::default().next(MembershipBytes { log: Some(log), configs, members }))
 }
 
-/// Reads the membership from a register.
+/// Reads the membership from an encoded [`MembershipRecord`].
 pub(super) fn membership_from(bytes: &[u8]) -> Result<StoredMembership, InvalidData> {
     MembershipRecord::decode(bytes)?.current.into_stored()
-}
-
-/// The head of a log entry. The bytes of the batch follow it.
-#[derive(Serialize, Deserialize)]
-struct EntryHead {
-    log: LogId,
-    kind: EntryKind,
-}
-
-#[derive(Serialize, Deserialize)]
-enum EntryKind {
-    Blank,
-    Normal { bytes: u32, crc: u32 },
-    Membership(MembershipBytes),
-}
-
-/// The approximate size of a log entry in bytes, for limits and caches.
-pub(super) fn entry_size(entry: &Entry) -> usize {
-    match &entry.payload {
-        EntryPayload::Normal(batch) => 96 + batch.bytes().len(),
-        EntryPayload::Blank | EntryPayload::Membership(_) => 256,
-    }
-}
-
-const MAX_HEAD_BYTES: usize = 1 << 20;
-/// The largest batch that is read, in bytes. Proposals are far smaller.
-const MAX_BATCH_BYTES: usize = 64 << 20;
-
-/// Appends a log entry: the head's length, its complement, its checksum, the head, and the batch.
-///
-/// The length is protected, because recovery removes an entry that was cut off at the end. A
-/// flipped bit must not look like such an entry.
-pub(super) fn write_entry(entry: &Entry, out: &mut Vec<u8>) {
-    let batch = write_head(entry, out);
-    out.extend_from_slice(batch);
-}
-
-/// Appends the beginning of a log entry, and returns the rest.
-pub(super) fn write_head<'a>(entry: &'a Entry, out: &mut Vec<u8>) -> &'a [u8] {
-    let (kind, batch) = match &entry.payload {
-        EntryPayload::Blank => (EntryKind::Blank, None),
-        EntryPayload::Normal(batch) => {
-            let bytes = batch.bytes();
-            let kind = EntryKind::Normal { bytes: bytes.len() as u32, crc: crc32fast::hash(bytes) };
-            (kind, Some(bytes))
-        }
-        EntryPayload::Membership(membership) => {
-            (EntryKind::Membership(MembershipBytes::of(Some(&entry.log_id), membership)), None)
-        }
-    };
-    let head = codec::encode(&EntryHead { log: from_raft_log_id(&entry.log_id), kind });
-    let length = head.len() as u32;
-    out.extend_from_slice(&length.to_le_bytes());
-    out.extend_from_slice(&(!length).to_le_bytes());
-    out.extend_from_slice(&crc32fast::hash(&head).to_le_bytes());
-    out.extend_from_slice(&head);
-    batch.map_or(&[], |batch| batch)
-}
-
-/// Reads `length` bytes. Memory grows only with the bytes that really arrive, because the length
-/// may come from another node.
-fn read_bytes(from: &mut impl std::io::Read, length: usize) -> std::io::Result<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(length.min(1 << 20));
-    let found = from.take(length as u64).read_to_end(&mut bytes)?;
-    if found < length {
-        return Err(std::io::ErrorKind::UnexpectedEof.into());
-    }
-    Ok(bytes)
-}
-
-/// Reads a log entry.
-///
-/// The error `UnexpectedEof` means that the bytes end early and nothing before was damaged.
-/// Everything else is `InvalidData`.
-pub(super) fn read_entry(mut from: impl std::io::Read) -> std::io::Result<Entry> {
-    let mut prefix = [0; 12];
-    from.read_exact(&mut prefix)?;
-    let word = |at: usize| u32::from_le_bytes(prefix[at..at + 4].try_into().expect("four bytes"));
-    let length = word(0);
-    let complement = word(4);
-    let crc = word(8);
-    if length != !complement || length as usize > MAX_HEAD_BYTES {
-        return Err(invalid("a log entry", "its head's length is damaged").into());
-    }
-    let mut head = vec![0; length as usize];
-    from.read_exact(&mut head)?;
-    if crc32fast::hash(&head) != crc {
-        return Err(invalid("a log entry", "its head does not match its checksum").into());
-    }
-    let head_bytes = head;
-    let head: EntryHead = decode("a log entry's head", &head_bytes)?;
-    let payload = match head.kind {
-        EntryKind::Blank => EntryPayload::Blank,
-        EntryKind::Membership(stored) => {
-            let membership = stored.into_membership()?;
-            // The same membership could be written in other bytes, for example with its maps in
-            // another order. Only one form is valid.
-            let canonical = MembershipBytes::of(Some(&to_raft_log_id(head.log)), &membership);
-            let reencoded = EntryHead { log: head.log, kind: EntryKind::Membership(canonical) };
-            if codec::encode(&reencoded) != head_bytes {
-                return Err(invalid("a log entry", "its membership is not written as such").into());
-            }
-            EntryPayload::Membership(membership)
-        }
-        EntryKind::Normal { bytes, crc } => {
-            let length = bytes as usize;
-            if length > MAX_BATCH_BYTES {
-                return Err(invalid("a log entry", "its batch is larger than the limit").into());
-            }
-            let batch = read_bytes(&mut from, length)?;
-            if crc32fast::hash(&batch) != crc {
-                return Err(invalid("a log entry", "its batch does not match its checksum").into());
-            }
-            EntryPayload::Normal(Batch::from_bytes(Bytes::from(batch)))
-        }
-    };
-    Ok(Entry { log_id: to_raft_log_id(head.log), payload })
 }
 
 #[cfg(test)]
@@ -323,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn terms_are_near_or_refused() {
+    fn a_term_far_above_the_known_one_is_implausible() {
         assert!(
             is_plausible_term(7, 7) && is_plausible_term(MAX_TERM_JUMP, 0) && is_plausible_term(0, u64::MAX)
         );

@@ -1,6 +1,7 @@
 //! A port that is bound before the node reads its data, and takes connections only afterwards.
 //!
-//! So a wrong address is reported at once, and a balancer does not take a node that builds its indexes for one that serves.
+//! A wrong address is thus reported at once, and a load balancer sends nothing to a node that is still building its
+//! indexes.
 
 use platform::fault::Fault;
 use std::io;
@@ -19,7 +20,7 @@ pub(super) struct BoundPort {
 }
 
 impl BoundPort {
-    /// Binds the first address of `host:port` that can be bound, and returns it, too.
+    /// Binds the first address of `host:port` that can be bound. Also returns the local address.
     pub(super) async fn bind(
         address: &str,
         audience: &'static str,
@@ -42,12 +43,13 @@ impl BoundPort {
     }
 }
 
-fn bind_socket(candidate: SocketAddr) -> io::Result<(TcpSocket, SocketAddr)> {
-    let socket = if candidate.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+fn bind_socket(address: SocketAddr) -> io::Result<(TcpSocket, SocketAddr)> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     // The connections of the last run may still linger.
     socket.set_reuseaddr(true)?;
-    socket.bind(candidate)?;
-    socket.local_addr().map(|local| (socket, local))
+    socket.bind(address)?;
+    let local = socket.local_addr()?;
+    Ok((socket, local))
 }
 
 fn listen_fault(address: &str, audience: &'static str, source: io::Error) -> Fault {

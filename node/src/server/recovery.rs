@@ -1,8 +1,8 @@
-//! Opens the log and the state of a node, and mends them if they are damaged.
+//! Recovery at a start: opens the log and the state, and repairs them, with a peer's snapshot if necessary.
 //!
-//! A node that lacks a whole state gets a snapshot from another one before it takes part in consensus. It keeps its vote,
-//! and every entry behind that snapshot (`raft/salvage.rs`). If the end of its log is damaged, it does not know what it has
-//! acknowledged. Then the snapshot comes from the leader, and has all entries that the leader had.
+//! A node without an intact state fetches a snapshot from a peer before it takes part in consensus. It keeps its vote,
+//! and every entry after that snapshot (`node/src/raft/log/salvage.rs`). If the end of its log is damaged, it does not
+//! know what it has acknowledged. Then the snapshot comes from the leader, and has all entries that the leader had.
 
 use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
@@ -19,11 +19,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The pause after no other node could help.
+/// The interval between two rounds of asking all peers for a snapshot.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
-/// The number of such pauses between two warnings.
+/// The number of such rounds between two warnings.
 const ROUNDS_PER_WARNING: usize = 120;
-/// The most repairs of one start. A disk that needs more damages what is written.
+/// The most repairs in one start. A disk that needs more is corrupting what is written to it.
 const MAX_REPAIRS: usize = 4;
 
 /// The contents of a node's data directory.
@@ -42,12 +42,27 @@ struct Opener {
     log: LogSettings,
 }
 
+/// Damage that has been repaired.
+struct Repair {
+    damage: Fault,
+    /// The words for the node's status that say how.
+    method: &'static str,
+}
+
+/// The result of one attempt to open the files.
 enum OpenOutcome {
-    Intact(State, LogStore),
-    /// This damage was mended in this way.
-    Repaired(Fault, &'static str),
-    /// Only one of these other nodes can mend this damage.
-    NeedsSnapshot(Fault, Box<Salvage>, BTreeMap<NodeId, Member>),
+    Intact {
+        state: State,
+        log: LogStore,
+    },
+    /// The node has repaired something by itself, and must open the files again.
+    Repaired(Repair),
+    /// Only the snapshot of one of these peers can repair the damage.
+    NeedsSnapshot {
+        damage: Fault,
+        log: Box<Salvage>,
+        peers: BTreeMap<NodeId, Member>,
+    },
 }
 
 impl Storage {
@@ -60,36 +75,39 @@ impl Storage {
     ) -> Result<Storage, Fault> {
         let state = StateSettings { cluster: data_dir.cluster(), ..state.clone() };
         let opener = Opener { dir: data_dir.path.clone(), node: data_dir.node, state, log };
-        let mut repairs = Vec::<(Fault, &str)>::new();
+        let mut repairs = Vec::<Repair>::new();
         loop {
             let cloned = opener.clone();
-            match platform::blocking(move || cloned.open()).await?? {
-                OpenOutcome::Intact(state, log) => {
-                    repairs.iter().for_each(|(damage, how)| state.record_repair(damage, how));
+            let outcome = platform::blocking(move || cloned.open()).await??;
+            let is_exhausted = repairs.len() == MAX_REPAIRS;
+            match outcome {
+                OpenOutcome::Intact { state, log } => {
+                    for repair in &repairs {
+                        state.record_repair(&repair.damage, repair.method);
+                    }
                     return Ok(Storage { data_dir, state, log });
                 }
-                OpenOutcome::Repaired(damage, _) | OpenOutcome::NeedsSnapshot(damage, ..)
-                    if repairs.len() == MAX_REPAIRS =>
-                {
-                    return Err(unrepairable(damage));
+                OpenOutcome::Repaired(repair) => {
+                    if is_exhausted {
+                        return Err(unrepairable(repair.damage));
+                    }
+                    repairs.push(repair);
                 }
-                OpenOutcome::Repaired(damage, how) => repairs.push((damage, how)),
-                OpenOutcome::NeedsSnapshot(damage, ..) if data_dir.is_removed() => {
-                    return Err(unrepairable(damage));
-                }
-                OpenOutcome::NeedsSnapshot(damage, log, members) => {
-                    let snapshot =
-                        opener.fetch_snapshot(&damage, log.required_index(), &members, pool).await?;
+                OpenOutcome::NeedsSnapshot { damage, log, peers } => {
+                    if is_exhausted || data_dir.is_removed() {
+                        return Err(unrepairable(damage));
+                    }
+                    let snapshot = opener.fetch_snapshot(&damage, log.required_index(), &peers, pool).await?;
                     let cloned = opener.clone();
                     platform::blocking(move || cloned.install(&snapshot, &log)).await??;
-                    repairs.push((damage, "mended with the snapshot of another node"));
+                    repairs.push(Repair { damage, method: "mended with the snapshot of another node" });
                 }
             }
         }
     }
 }
 
-/// The fault of a node that no other one can mend.
+/// The fault of a node that no peer can repair.
 fn unrepairable(damage: Fault) -> Fault {
     let Fault::Corrupt { place, what, .. } = damage else { return damage };
     let hint = "replace this node by one with a new id; if it is the only one: gongji recover or gongji restore (see docs/backup.md)";
@@ -97,6 +115,7 @@ fn unrepairable(damage: Fault) -> Fault {
 }
 
 impl Opener {
+    /// Opens the files, or makes one repair, or finds out which peers can help.
     fn open(&self) -> Result<OpenOutcome, Fault> {
         let folder = self.dir.join("log");
         salvage::finish_rewrite(&folder)?;
@@ -105,49 +124,61 @@ impl Opener {
             state => state,
         };
         if let Some(damage) = salvage::repair_vote_copy(&folder)? {
-            return Ok(OpenOutcome::Repaired(damage, "written again from the log"));
+            return Ok(OpenOutcome::Repaired(Repair { damage, method: "written again from the log" }));
         }
+
+        // A log that opens is closed again after this statement, because a repair may replace its files.
         let (damage, state, log_opens) = match (state, LogStore::open(&folder, self.node, self.log)) {
             (state, Err(damage @ Fault::Corrupt { .. })) => (damage, state.ok(), false),
             (_, Err(fault)) => return Err(fault),
             (Err(damage), Ok(_)) => (damage, None, true),
             (Ok(state), Ok(log)) => match self.check_consistency(&state, &log)? {
                 Some(damage) => (damage, Some(state), true),
-                None => return Ok(OpenOutcome::Intact(state, log)),
+                None => return Ok(OpenOutcome::Intact { state, log }),
             },
         };
         let applied = state.map(|state| state.applied());
+
         let log = Salvage::read(&folder)?;
-        if !(log_opens || log.is_damaged()) {
+        if !log_opens && !log.is_damaged() {
+            // The log is refused for another reason than a damaged record.
             return Err(damage);
         }
         if !log.has_vote() {
             return Err(unrepairable(damage));
         }
+
+        // If the state covers all lost entries, the node needs no peer.
         if let Some(applied) = &applied
             && !log_opens
-            && log.required_index().is_some_and(|needs| needs <= applied.index())
+            && log.required_index().is_some_and(|required| required <= applied.index())
         {
-            return log
-                .rewrite(self.node, applied.log, self.log)
-                .map(|()| OpenOutcome::Repaired(damage, "written again behind the state"));
+            log.rewrite(self.node, applied.log, self.log)?;
+            return Ok(OpenOutcome::Repaired(Repair { damage, method: "written again behind the state" }));
         }
-        // An older program has not noted them.
-        let newest = applied
-            .into_iter()
-            .chain(state::salvage::find_snapshots(&[&self.dir])?.into_iter().map(|found| found.applied));
-        let newest = newest.max_by_key(Applied::index).map(|applied| members_of(&applied.membership));
-        let mut members: BTreeMap<_, _> =
-            newest.into_iter().chain(load_members(&self.dir)).flatten().collect();
-        members.remove(&self.node);
-        if members.is_empty() {
-            Err(unrepairable(damage))
-        } else {
-            Ok(OpenOutcome::NeedsSnapshot(damage, log.into(), members))
+
+        let peers = self.known_peers(applied)?;
+        if peers.is_empty() {
+            return Err(unrepairable(damage));
         }
+        Ok(OpenOutcome::NeedsSnapshot { damage, log: Box::new(log), peers })
     }
 
-    /// Checks that the log and the state belong together. Returns damage that a snapshot can mend.
+    /// The other members, by the file `MEMBERS` and by the newest state or snapshot. An older program has not
+    /// written that file.
+    fn known_peers(&self, applied: Option<Applied>) -> Result<BTreeMap<NodeId, Member>, Fault> {
+        let snapshots = state::salvage::find_snapshots(&[&self.dir])?;
+        let positions = applied.into_iter().chain(snapshots.into_iter().map(|snapshot| snapshot.applied));
+        let mut peers = match positions.max_by_key(Applied::index) {
+            Some(newest) => members_of(&newest.membership),
+            None => BTreeMap::new(),
+        };
+        peers.extend(load_members(&self.dir).unwrap_or_default());
+        peers.remove(&self.node);
+        Ok(peers)
+    }
+
+    /// Checks that the log and the state belong together. Returns damage that a snapshot can repair.
     fn check_consistency(&self, state: &State, log: &LogStore) -> Result<Option<Fault>, Fault> {
         let purged = log.purged_index();
         let applied = state.applied().index();
@@ -162,12 +193,10 @@ impl Opener {
             let what = format!(
                 "the log begins after entry {purged}, the state is at {applied}, and no snapshot leads from one to the other"
             );
-            return Ok(Some(Fault::corrupt(
-                self.dir.join("snap").display(),
-                what,
-                state::salvage::DAMAGED_SNAPSHOT_HINT,
-            )));
+            let hint = state::salvage::DAMAGED_SNAPSHOT_HINT;
+            return Ok(Some(Fault::corrupt(self.dir.join("snap").display(), what, hint)));
         }
+
         // A log that has lost its end is purged up to the state.
         let begins = if log.last_index() < applied { applied } else { purged };
         let snapshot = state.current_snapshot()?.map_or(0, |newest| newest.applied.index());
@@ -185,7 +214,8 @@ impl Opener {
         Ok(None)
     }
 
-    /// Asks one member after the other for a snapshot from which the log goes on.
+    /// Asks one peer after the other for a snapshot that reaches `index`, until one sends it. Without an index, the
+    /// snapshot must have the leader's whole log.
     async fn fetch_snapshot(
         &self,
         damage: &Fault,
@@ -196,6 +226,7 @@ impl Opener {
         let dir = self.dir.clone();
         tracing::warn!("{}: this node waits for the snapshot of another one", damage.without_hint());
         platform::blocking(move || state::salvage::seed_with_intact_parts(&dir)).await??;
+
         let mut round = 0;
         loop {
             let mut answers = BTreeMap::new();
@@ -220,7 +251,8 @@ impl Opener {
         }
     }
 
-    /// The log comes first. After a crash in between, the node asks for a snapshot again.
+    /// Installs a peer's snapshot. The log is rewritten first. After a crash in between, the node asks for a
+    /// snapshot again.
     fn install(&self, snapshot: &Snapshot, log: &Salvage) -> Result<(), Fault> {
         if log.is_damaged() || snapshot.applied.index() > log.committed() {
             log.rewrite(self.node, snapshot.applied.log, self.log)?;

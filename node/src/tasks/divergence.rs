@@ -1,4 +1,4 @@
-//! Compares this node's digest with the digests of the other nodes, and stops the node if it is wrong.
+//! Detects divergence: compares this node's digest with those of the other nodes, and stops the node if it is wrong.
 //!
 //! At the same log index, all nodes must have the same digest. So each node regularly asks the
 //! others for their digest at an index that it has applied. If a majority of the answers has
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 /// The interval of the comparisons.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(2);
-/// The distance to the last applied entry, under load. The other nodes have probably applied that entry, too.
+/// The distance of the compared entry from the last applied one, under load. The other nodes have probably applied it.
 const INDEX_LAG: u64 = 64;
 
 /// Runs until this node differs from the others. The fault names the index.
@@ -32,12 +32,13 @@ pub(crate) async fn run(shared: Arc<Shared>) -> Fault {
     }
 }
 
-/// Chooses the index of the next comparison. `last` is the last entry applied at the comparison before.
+/// Chooses the index of the next comparison. `previous` is the last entry that was applied at the previous one.
 fn comparison_index(applied: u64, previous: u64) -> u64 {
     // If there are few new entries, the others have had enough time to apply the last one.
     applied.saturating_sub(INDEX_LAG).max(previous)
 }
 
+/// Compares the digests at an index. The same responses also spread revocation lists and the time of the last backup.
 async fn compare(shared: &Arc<Shared>, index: u64) -> Option<Fault> {
     let ours = shared.state.digest_at(index)?;
     let replies = shared.call_members(|shared, node, member| async move {
@@ -46,12 +47,14 @@ async fn compare(shared: &Arc<Shared>, index: u64) -> Option<Fault> {
         shared.last_backup.learn(Stamp(reply.last_backup_ms));
         Some(reply)
     });
+
     let mut nodes_by_digest: BTreeMap<Vec<u8>, usize> = BTreeMap::from([(ours.to_vec(), 1)]);
     for reply in replies.await.into_values() {
         if reply.digest_index == index && !reply.digest.is_empty() {
             *nodes_by_digest.entry(reply.digest.to_vec()).or_default() += 1;
         }
     }
+
     let answered: usize = nodes_by_digest.values().sum();
     let (theirs, count) =
         nodes_by_digest.iter().filter(|(digest, _)| **digest != ours).max_by_key(|(_, count)| **count)?;

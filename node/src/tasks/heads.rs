@@ -1,8 +1,8 @@
-//! Follows the journal, and collects the signatures of all nodes under one head.
+//! Signed tree heads: keeps the Merkle tree up to date, and collects the signatures of all nodes under one head.
 //!
-//! Any node can collect them. It asks all members for their own head of the same size, and puts the equal
-//! ones together. A node never signs a smaller tree than before, so a node that was asked for a larger one
-//! meanwhile answers with that, and everybody is asked again.
+//! Any node can collect them. It asks all members for their own head of the same size, and merges the equal
+//! ones. A node never signs a smaller tree than before, so a node that was asked for a larger one
+//! meanwhile responds with that, and everybody is asked again.
 //!
 //! If another node has signed another root for the same size, both heads are evidence. The first entry that
 //! differs is then found by comparing the roots of smaller trees.
@@ -21,16 +21,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// The pause at the end of the journal, so that many entries are hashed at once.
+/// The delay at the end of the journal, so that many entries are hashed at once.
 const BATCH_DELAY: Duration = Duration::from_millis(100);
-/// The pause after an error, or if other nodes cannot help yet.
+/// The interval of retries after an error, or if other nodes cannot help yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval at which the leader collects signatures if something was decided. Then a fork is noticed even if
 /// nobody asks for a proof.
 const HEAD_INTERVAL: Duration = Duration::from_secs(60);
-/// The longest time for the signature of another node.
+/// The timeout for the signature of another node.
 const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
-/// Attempts to get enough signatures.
+/// The most attempts to get enough signatures.
 const MAX_ATTEMPTS: usize = 3;
 
 /// Keeps the tree up to date until the node stops.
@@ -43,6 +43,7 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     }
 }
 
+/// Adds the entries of the journal to the tree, a page at a time.
 async fn follow_journal(shared: &Arc<Shared>) {
     let notary = &shared.notary;
     let mut applied = shared.applied.clone();
@@ -55,22 +56,27 @@ async fn follow_journal(shared: &Arc<Shared>) {
             }
             continue;
         };
+
+        // `Ok(false)` says that the journal has a gap, which the other nodes could not fill yet.
         let from = notary.next_index();
-        let followed = match notary.append_page(cluster).await {
+        let result = match notary.append_page(cluster).await {
+            Ok(None) => Ok(true),
             Ok(Some(missing)) => bridge_gap(shared, missing).await,
-            followed => followed.map(|_| true),
+            Err(fault) => Err(fault),
         };
-        notary.set_error(followed.as_ref().err());
-        if followed.is_err() {
+        notary.set_error(result.as_ref().err());
+        if result.is_err() {
             notary.close().await;
         }
-        match followed {
-            // A pause after each page would limit the speed, however many cores are idle.
+
+        match result {
+            // More pages are waiting. A delay after each would limit the speed, however many cores are idle.
             Ok(true) if (from + 1..=reached).contains(&notary.next_index()) => {}
             Ok(true) => sleep(BATCH_DELAY).await,
             Ok(false) | Err(_) => sleep(RETRY_INTERVAL).await,
         }
-        // A damaged tree is built again without a new entry, too.
+
+        // Waits for a new entry. The timeout notices a damaged tree, which must be built again even without one.
         while notary.next_index() > *applied.borrow() {
             if let Ok(Err(_)) = timeout(RETRY_INTERVAL, applied.changed()).await {
                 return;
@@ -79,6 +85,7 @@ async fn follow_journal(shared: &Arc<Shared>) {
     }
 }
 
+/// On the leader: collects signatures at intervals, if the tree has grown.
 async fn sign_regularly(shared: &Arc<Shared>) {
     let mut last = 0;
     loop {
@@ -93,8 +100,8 @@ async fn sign_regularly(shared: &Arc<Shared>) {
     }
 }
 
-/// Gets the hashes of entries that this node lacks. A majority of the voters must agree, because this node
-/// cannot check them. Returns false if it does not.
+/// Fetches the hashes of entries that this node's journal lacks. A majority of the voters must agree on them, because
+/// this node cannot verify them. Returns false if there is no such majority, or if they contradict its own history.
 async fn bridge_gap(
     shared: &Arc<Shared>,
     MissingLeaves { size, signed }: MissingLeaves,
@@ -105,10 +112,13 @@ async fn bridge_gap(
     let responses = shared.call_members(|shared, node, member| async move {
         timeout(SIGN_TIMEOUT, shared.fetch_tree_ends(node, &member, size, signed)).await.ok()?
     });
+
     let mut tally: Vec<(TreeEnds, usize)> = Vec::new();
     for (node, ends) in responses.await {
+        if !status.voters.contains(&node) {
+            continue;
+        }
         match tally.iter_mut().find(|(known, _)| *known == ends) {
-            _ if !status.voters.contains(&node) => {}
             Some((_, count)) => *count += 1,
             None => tally.push((ends, 1)),
         }
@@ -117,6 +127,7 @@ async fn bridge_gap(
         tracing::info!(size, needed, "too few nodes know the hashes of the entries that are missing here");
         return Ok(false);
     };
+
     let continues = shared.notary.continue_at(size, ends).await?;
     if !continues {
         tracing::error!(size, "the other nodes' history does not continue the one that this node has signed");
@@ -136,7 +147,10 @@ impl Shared {
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
         let header = Some(self.pool.header(node, member));
         let reply = client.get_tree(pb::GetTreeRequest { header, size, signed }).await.ok()?.into_inner();
-        let hashes = |bytes: &Bytes| bytes.as_chunks::<32>().0.to_vec();
+        let hashes = |bytes: &Bytes| {
+            let (hashes, _incomplete): (&[TreeHash], _) = bytes.as_chunks();
+            hashes.to_vec()
+        };
         let levels: Vec<Vec<TreeHash>> = reply.levels.iter().map(hashes).collect();
         let consistency = reply.consistency.iter().flat_map(hashes).collect();
         (!levels.is_empty()).then_some(TreeEnds { levels, consistency })
@@ -171,8 +185,8 @@ impl Shared {
         Some(WitnessPolicy::of_nodes(&keys?))
     }
 
-    /// The first log index from which on the history of a node differs from ours. `size` is the number of
-    /// leaves in a tree that differs. If the node does not help, this is the last index of that tree.
+    /// Finds, by bisection, the first log index at which the history of a node differs from ours. `size` is the number
+    /// of leaves in a tree that differs. If the node does not help, this is the last index of that tree.
     async fn first_difference(self: &Arc<Self>, node: NodeId, size: u64) -> u64 {
         let member = self.consensus.status().members.remove(&node);
         let mut same = 0;
@@ -196,6 +210,7 @@ impl Shared {
         if let Some(head) = collected.as_ref().filter(|signed| signed.head.size >= size) {
             return Some(head.clone());
         }
+
         self.notary.wait_for_size(size).await?;
         let mut size = self.notary.size();
         for _ in 0..MAX_ATTEMPTS {
@@ -208,6 +223,7 @@ impl Shared {
                 size = largest;
                 continue;
             }
+
             let mut signed = ours.signed.clone();
             let voters = self.consensus.status().voters;
             let mut votes = usize::from(voters.contains(&self.pool.node()));
@@ -227,6 +243,7 @@ impl Shared {
                     }
                 }
             }
+
             if votes > voters.len() / 2 {
                 *collected = Some(signed.clone());
                 return Some(signed);

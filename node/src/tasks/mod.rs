@@ -1,11 +1,11 @@
-//! The tasks that run beside the way of a payment.
+//! The background tasks of a node.
 //!
 //! * [`tick`] proposes an entry when something in the ledger has expired.
-//! * `heads` collects the signatures of all nodes over the ledger's history.
+//! * `heads` collects the signatures of all nodes over the ledger's history (signed tree heads).
 //! * [`divergence`] compares digests with the other nodes.
-//! * `promise_check` stops a node that has forgotten a vote or an acknowledged entry.
-//! * `progress` watches if the work of the node moves. `survey` looks at its disk and its ledger for the status.
-//! * `scrub` reads all files from time to time, and mends damage.
+//! * `promise_check` stops a node that has lost a vote or an acknowledged entry.
+//! * `progress` samples the node's work for its health check. `survey` inspects its disk and its ledger for the status.
+//! * `scrub` reads all files from time to time, and repairs damage.
 //! * `warnings` finds problems of the node before they lead to an outage.
 
 pub mod divergence;

@@ -1,4 +1,4 @@
-//! Takes the samples of this node's progress, from which [`fitness`] makes its verdict.
+//! Samples this node's progress for its health check. [`fitness`] makes the verdict from the samples.
 
 use super::survey;
 use crate::health::fitness::{self, Facts, SAMPLE_INTERVAL, StallDetector};
@@ -12,11 +12,11 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The pause after an answer of the leader.
+/// The interval at which the leader is asked for a read index.
 const PROBE_INTERVAL: Duration = Duration::from_secs(3);
-/// The pause after a question without an answer.
+/// The interval of retries after a failed request.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
-/// The time in which each voter calls all others, for their clocks.
+/// The time in which each voter calls all others, to compare clocks.
 const CALL_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Runs until the node stops. It needs a task of its own, which never waits for the state.
@@ -36,7 +36,8 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     }
 }
 
-/// Asks for the committed index again and again. A node remembers a leader that it has lost, so only an answer counts.
+/// Asks the leader for a read index at intervals. A node remembers a leader that it has lost, so only a response
+/// proves that there is one.
 async fn probe_leader(shared: &Shared) -> Infallible {
     let progress = &shared.progress;
     loop {
@@ -60,23 +61,30 @@ fn sample(shared: &Shared) {
     let applied = *shared.applied.borrow();
     let committed = status.committed.max(progress.committed.load(Relaxed));
     let leads = status.role == Role::Leader;
-    let leader = status.leader.filter(|_| !leads).map(|leader| progress.peer_verdicts.fitness(leader));
-    let calls = |voter: &&NodeId| {
-        **voter == status.node || consensus.last_call(**voter).is_some_and(|at| at.elapsed() < CALL_INTERVAL)
+
+    let leader_verdict = match status.leader {
+        Some(leader) if !leads => Some(progress.peer_verdicts.fitness(leader)),
+        _ => None,
     };
-    let is_called = status.voters.iter().filter(calls).count() * 2 > status.voters.len();
+    let is_leader_stalled = matches!(leader_verdict, Some(Fitness::NotApplying | Fitness::NotDeciding));
+
+    let has_called =
+        |voter: NodeId| consensus.last_call(voter).is_some_and(|at| at.elapsed() < CALL_INTERVAL);
+    let callers = status.voters.iter().filter(|voter| **voter == status.node || has_called(**voter));
+    let is_called = callers.count() * 2 > status.voters.len();
+
     let is_undecided = status.last_log > committed || clocks::is_skewed(consensus.clock_skew_ms());
-    let (syncs_wait, synced) = consensus.sync_progress();
-    let (survey_waits, surveyed) = shared.surveys.progress();
+    let syncs = consensus.sync_progress();
+    let surveys = shared.surveys.progress();
 
     let mut stalls = progress.stalls.lock();
     stalls.read_index.sample(progress.is_read_index_pending.load(Relaxed) && !status.members.is_empty(), 0);
-    stalls.leader.sample(matches!(leader, Some(Fitness::NotApplying | Fitness::NotDeciding)), status.term);
+    stalls.leader.sample(is_leader_stalled, status.term);
     stalls.inbound_calls.sample(status.voters.contains(&status.node) && !is_called, 0);
     stalls.apply.sample(applied < committed, applied);
     stalls.commit.sample(leads && is_undecided, committed);
-    stalls.sync.sample(syncs_wait, synced);
-    stalls.survey.sample(survey_waits, surveyed);
+    stalls.sync.sample(syncs.is_pending, syncs.finished);
+    stalls.survey.sample(surveys.is_pending, surveys.finished);
     stalls.tenure.sample(leads, status.term);
 }
 
@@ -102,13 +110,16 @@ impl Shared {
         self.progress.stalls.lock().is_cut_off(self.consensus.election_timeout())
     }
 
-    /// On the leader: the voters that do not answer it, or lack much of its log.
+    /// On the leader: the voters that are unresponsive, or lack much of its log.
     pub(crate) fn lagging_voters(&self, status: &RaftStatus) -> Vec<NodeId> {
         let is_settled = status.role == Role::Leader && self.progress.stalls.lock().is_settled();
-        status.voters.iter().copied().filter(|voter| is_settled && !status.is_caught_up(*voter)).collect()
+        if !is_settled {
+            return Vec::new();
+        }
+        status.voters.iter().copied().filter(|voter| !status.is_caught_up(*voter)).collect()
     }
 
-    /// On the leader: the count of the voters that may fail, by the verdicts that they have told lately.
+    /// On the leader: the number of voters that may still fail, by the verdicts that they have reported lately.
     pub(crate) fn margin(&self, status: &RaftStatus) -> Margin {
         let lagging = self.lagging_voters(status);
         let verdict_of = |node: &NodeId| {
@@ -119,9 +130,10 @@ impl Shared {
         fitness::margin(&status.voters, &verdicts, Some(status.node))
     }
 
-    /// True if a node runs, although calls to it fail: it has called this one since they do.
+    /// True if calls to a node fail although it runs, because it has called this node since they began to fail.
     pub(crate) fn is_link_one_way(&self, node: NodeId) -> bool {
-        let times = self.consensus.last_call(node).zip(self.progress.peer_verdicts.failing_since(node));
-        times.is_some_and(|(call, silence)| call > silence && call.elapsed() < CALL_INTERVAL)
+        let Some(last_call) = self.consensus.last_call(node) else { return false };
+        let Some(failing_since) = self.progress.peer_verdicts.failing_since(node) else { return false };
+        last_call > failing_since && last_call.elapsed() < CALL_INTERVAL
     }
 }

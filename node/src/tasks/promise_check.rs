@@ -1,10 +1,10 @@
-//! Stops a node that has forgotten a vote or an acknowledged entry. See [`crate::raft::promises`].
-//!
-//! Here, a node also learns that it was removed, or that its disk came back from a copy and has caught up.
+//! Stops a node that has lost a vote or an acknowledged entry (amnesia). See [`crate::raft::promises`].
 //!
 //! A node that starts asks every member for the last promise that it made to them. Until they
-//! have answered or the time is up, the node does not vote, stand for election or follow a leader.
-//! It asks again when a message names a promise that it does not know.
+//! have responded or timed out, the node does not vote, campaign or follow a leader.
+//! It asks again when a message names a promise that it does not know, which is a *suspicion*.
+//!
+//! This file also marks the data directory when the node was removed, and when a copy has caught up.
 
 use crate::offline::data_dir::{DataDir, replacement_hint};
 use crate::shared::Shared;
@@ -26,14 +26,14 @@ use tonic::Status;
 /// can keep the node out of consensus for as long as it repeats the claim.
 const SUSPICION_PERIOD: Duration = Duration::from_secs(10);
 
-/// The pause between two attempts to ask the other voters, and between two checks if this node has caught up.
+/// The interval of the attempts to find the vote floor, and of the checks if this node has reached it.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The interval at which `VERSION` is written again, so that older backups of the directory are recognized.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// Asks the members at the start and after each suspicion. `wait_until_checked` tells if this node may take
-/// part in consensus. Returns a fault if the node has forgotten a promise.
+/// Asks the members at the start and after each suspicion. `checked` is true while this node may take
+/// part in consensus. Returns a fault if the node has lost a promise.
 pub(crate) async fn run(shared: Arc<Shared>, checked: watch::Sender<bool>) -> Fault {
     let mut quiet_period = Duration::ZERO;
     loop {
@@ -44,28 +44,36 @@ pub(crate) async fn run(shared: Arc<Shared>, checked: watch::Sender<bool>) -> Fa
             tokio::time::sleep(POLL_INTERVAL).await;
             continue;
         }
-        if timeout(quiet_period, shared.recheck_promises.notified()).await.is_err() {
-            checked.send_replace(true);
-            catch_up(&shared).await;
-            shared.consensus.allow_elections(true);
-            while timeout(RENEWAL_INTERVAL, shared.recheck_promises.notified()).await.is_err() {
-                with_data_dir(&shared, DataDir::rewrite_version).await;
-            }
-            shared.consensus.allow_elections(false);
-            checked.send_replace(false);
-        }
+
+        let wait_for_suspicion = |duration| timeout(duration, shared.recheck_promises.notified());
+        let is_suspected_again = wait_for_suspicion(quiet_period).await.is_ok();
         quiet_period = SUSPICION_PERIOD;
+        if is_suspected_again {
+            continue;
+        }
+
+        // The node takes part until the next suspicion.
+        checked.send_replace(true);
+        catch_up(&shared).await;
+        shared.consensus.allow_elections(true);
+        while wait_for_suspicion(RENEWAL_INTERVAL).await.is_err() {
+            with_data_dir(&shared, DataDir::rewrite_version).await;
+        }
+        shared.consensus.allow_elections(false);
+        checked.send_replace(false);
     }
 }
 
 /// Returns when the node may take part in consensus. Fails if it has forgotten a promise, because
 /// then it never may.
-pub(crate) async fn wait_until_checked(mut wait_until_checked: watch::Receiver<bool>) -> Result<(), Status> {
-    let may = wait_until_checked.wait_for(|checked| *checked).await;
-    may.map(drop).map_err(|_| status::status(Reason::NodeStopping, ""))
+pub(crate) async fn wait_until_checked(mut checked: watch::Receiver<bool>) -> Result<(), Status> {
+    match checked.wait_for(|checked| *checked).await {
+        Ok(_) => Ok(()),
+        Err(_) => Err(status::status(Reason::NodeStopping, "")),
+    }
 }
 
-/// Waits until a node whose disk came back from a copy has caught up. Until then, it does not stand for election.
+/// Waits until a node whose data directory is a copy has caught up. Until then, it does not campaign.
 async fn catch_up(shared: &Arc<Shared>) {
     if !shared.is_copy() {
         return;
@@ -77,8 +85,8 @@ async fn catch_up(shared: &Arc<Shared>) {
     with_data_dir(shared, DataDir::set_caught_up).await;
 }
 
-/// Changes a file of the data directory. If that fails, a copy of the directory may be taken for the directory, or the
-/// other way round, until it succeeds.
+/// Changes a file of the data directory. An error is only logged. Until a later change succeeds, a copy of the
+/// directory may then be taken for the original, or the other way round.
 async fn with_data_dir(shared: &Arc<Shared>, change: fn(&DataDir) -> Result<(), Fault>) {
     let cloned = shared.clone();
     let change = move || cloned.data_dir.lock().as_ref().map_or(Ok(()), change);
@@ -128,7 +136,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn who_waits_for_a_node_that_has_forgotten_is_refused() {
+    async fn a_request_to_a_node_that_has_lost_a_promise_is_refused() {
         let (sender, receiver) = watch::channel(false);
         let (refused, ()) = tokio::join!(wait_until_checked(receiver), async { drop(sender) });
         let status = refused.expect_err("it never remembers");

@@ -1,7 +1,7 @@
-//! The part of a node's status that needs its disk or the lock of its ledger.
+//! Surveys: the part of a node's status that needs its disk or the lock of its ledger.
 //!
-//! Both may hang, and then the status is needed most. So one thread at a time looks at them, outside of the runtime.
-//! Whoever cannot wait for it gets the last survey.
+//! Both may hang, and then the status is needed most. So one blocking thread at a time inspects them, and a caller
+//! that times out gets the last survey.
 
 use crate::health::fitness;
 use crate::health::last_survey::Survey;
@@ -11,9 +11,9 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The longest wait of a client. The largest entries hold the ledger's lock for over a second.
+/// The timeout for a client. The largest entries hold the ledger's lock for over a second.
 pub(crate) const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The longest wait of another node, and of everybody at a node that is unfit.
+/// The timeout for another node, and for every caller of a node that is unfit.
 pub(crate) const SHORT_TIMEOUT: Duration = Duration::from_millis(300);
 /// The interval of surveys while nobody asks.
 const SURVEY_INTERVAL: Duration = Duration::from_secs(30);
@@ -57,21 +57,20 @@ impl Shared {
         let sizes = self.state.sizes();
         let disk_free = self.disk_free();
         let warnings = self.warnings();
-        let survey = Survey { number, sizes, disk_free, warnings, ..Survey::default() };
+        let mut survey = Survey { number, sizes, disk_free, warnings, ..Survey::default() };
+
         // If the state is gone, the node stops and reports the reason elsewhere.
         let Ok(state) = self.state.reader() else { return survey };
-        let has_no_fund =
-            |province: &Province| state.funds.get(*province).is_none_or(|fund| fund.size.is_zero());
-        let all = state.provinces.iter().map(|(province, _)| *province);
-        Survey {
-            ledger: state
-                .ledger
-                .as_ref()
-                .map(|ledger| wire::cluster_to_proto(ledger.cluster))
-                .unwrap_or_default(),
-            rule_level: state.rule_level().into(),
-            without_fund: all.filter(|province| state.policy.hard_stop && has_no_fund(province)).collect(),
-            ..survey
+        if let Some(ledger) = &state.ledger {
+            survey.ledger = wire::cluster_to_proto(ledger.cluster);
         }
+        survey.rule_level = state.rule_level().into();
+        if state.policy.hard_stop {
+            let has_no_fund =
+                |province: &Province| state.funds.get(*province).is_none_or(|fund| fund.size.is_zero());
+            let provinces = state.provinces.iter().map(|(province, _)| *province);
+            survey.without_fund = provinces.filter(has_no_fund).collect();
+        }
+        survey
     }
 }

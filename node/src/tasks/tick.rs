@@ -10,7 +10,7 @@ use platform::clock::unsigned_transaction;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The pause before the next tick if one was not enough.
+/// The delay before the next tick, if the last one may have left a backlog.
 const BACKLOG_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs until the node stops.
@@ -28,7 +28,7 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     }
 }
 
-/// Proposes a tick if it would change this node's copy of the ledger. Returns the pause until the next check.
+/// Proposes a tick if it would change this node's copy of the ledger. Returns the delay until the next check.
 async fn tick_if_due(shared: &Shared) -> Duration {
     // A tick removes what has expired at the time of its entry.
     let Some(now) = shared.consensus.stamp().await else { return shared.tick_interval };

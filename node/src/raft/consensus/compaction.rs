@@ -1,4 +1,6 @@
-//! Purges the log, and measures how fast entries are applied.
+//! Log compaction: purges the entries that a snapshot covers, unless a peer still needs them.
+//!
+//! The same loop measures the rate at which this node applies entries, for its status.
 
 use super::Consensus;
 use std::collections::VecDeque;
@@ -8,12 +10,12 @@ use std::time::Duration;
 
 /// The interval of the checks.
 const COMPACTION_INTERVAL: Duration = Duration::from_secs(1);
-/// The number of measurements that are kept.
+/// The number of samples of the apply rate. They span one minute.
 const RATE_SAMPLES: usize = 61;
-/// Nodes that need old entries get them for as long as this part of the disk is free.
+/// Entries are retained for lagging peers only while this fraction of the disk is free.
 const MIN_FREE_DISK: f64 = 0.2;
 
-/// The last applied entry in each round of the last minute.
+/// The last applied entry in each second of the last minute.
 #[derive(Debug, Default)]
 pub(super) struct ApplyRate(VecDeque<u64>);
 
@@ -26,10 +28,9 @@ impl ApplyRate {
     }
 
     fn per_minute(&self) -> u64 {
-        let rounds = self.0.len().saturating_sub(1).max(1) as u64;
-        let applied =
-            self.0.back().zip(self.0.front()).map_or(0, |(last, first)| last.saturating_sub(*first));
-        applied * 60 / rounds
+        let (Some(first), Some(last)) = (self.0.front(), self.0.back()) else { return 0 };
+        let seconds = (self.0.len() - 1).max(1) as u64;
+        last.saturating_sub(*first) * 60 / seconds
     }
 }
 
@@ -39,21 +40,22 @@ impl Consensus {
         self.apply_rate.lock().per_minute()
     }
 
-    /// Purges entries that are in a snapshot, for as long as the node runs. The last `keep` of them stay, and all
-    /// that another node is receiving.
+    /// Purges entries that are in a snapshot, for as long as the node runs. The last `keep_entries` of them
+    /// stay, and so do all that a peer is receiving.
     pub(crate) async fn compact_log(&self, keep_entries: u64) -> Infallible {
         loop {
             tokio::time::sleep(COMPACTION_INTERVAL).await;
-            let raft_status = self.status();
-            self.apply_rate.lock().add(raft_status.applied);
+            let status = self.status();
+            self.apply_rate.lock().add(status.applied);
             if !self.has_free_disk() {
                 self.pool.transfers.release_all();
             }
-            let needed = self.pool.transfers.purge_limit();
-            let early = self.forced_purge_index.load(Ordering::Relaxed).min(raft_status.snapshot);
-            let upto =
-                raft_status.snapshot.saturating_sub(keep_entries).max(early).min(needed.unwrap_or(u64::MAX));
-            if upto > raft_status.purged && self.raft.trigger().purge_log(upto).await.is_err() {
+
+            let limit = self.pool.transfers.purge_limit().unwrap_or(u64::MAX);
+            let usual = status.snapshot.saturating_sub(keep_entries);
+            let forced = self.forced_purge_index.load(Ordering::Relaxed).min(status.snapshot);
+            let upto = usual.max(forced).min(limit);
+            if upto > status.purged && self.raft.trigger().purge_log(upto).await.is_err() {
                 // Consensus has stopped, and reports it elsewhere.
                 std::future::pending::<()>().await;
             }
@@ -71,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_pace_is_that_of_the_last_minute() {
+    fn the_apply_rate_is_that_of_the_last_minute() {
         let mut rate = ApplyRate::default();
         assert_eq!(rate.per_minute(), 0);
         rate.add(1_000_000);

@@ -1,16 +1,16 @@
-//! Lets a voter stand for election as soon as its leader is gone, and gives each election the time that it needs.
+//! Leader election: the election timer, pre-votes, and the backoff between elections.
 //!
-//! A voter refuses other candidates for the time of a *lease* after each message of its leader. openraft's own timer waits
-//! for the lease and then for a whole election timeout, although the leader stops serving when the lease ends. So that timer
-//! is off, and this task asks for pre-votes at the end of the lease. It gives the lease up at once if the leader's process
-//! has ended.
+//! A voter refuses other candidates for the time of a *lease* after each message of its leader. openraft's own
+//! timer waits for the lease and then for a whole election timeout, although the leader stops serving when the
+//! lease ends. That timer is off. This task asks for pre-votes at the end of the lease, and ends the lease at
+//! once if the leader's process has ended.
 //!
-//! This is safe, because no read relies on the lease (see `read_index`), and a pre-vote changes nothing. A term grows only
-//! after a majority has lost the leader, each voter by itself.
+//! This is safe, because no read relies on the lease (see `read_index`), and a pre-vote changes nothing. The
+//! term grows only after a majority of the voters has lost the leader.
 //!
-//! A new election ends the one that is under way. If each were ended before the votes are on disk, nobody would ever be
-//! elected. So the time for an election follows from the node's own disk, and doubles after each one that has failed. The
-//! wait ends early if the election is known to be over.
+//! A new election ends the one in progress. If each were ended before its votes are on disk, nobody would ever
+//! be elected. The time for an election therefore follows from the node's own sync time, and doubles after each
+//! failed one. The wait ends early if the election is known to have failed.
 
 use super::Consensus;
 use crate::raft::runtime::VOTE_TIMEOUT;
@@ -22,12 +22,12 @@ use std::convert::Infallible;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// The longest random wait before a pre-vote, so that voters do not all stand at once. It is also the first pause between
-/// two pre-votes.
+/// The longest random wait before a pre-vote, so that voters do not all campaign at once. The backoff between
+/// two pre-votes grows by the same time.
 const PRE_VOTE_JITTER: Duration = Duration::from_millis(150);
 /// The time for the messages of an election.
 const ELECTION_MESSAGE_TIME: Duration = Duration::from_millis(400);
-/// The number of failed calls after which a leader counts as gone. The first one may have used a dead connection.
+/// The number of failed calls after which a leader counts as down. The first one may have used a dead connection.
 const MAX_FAILED_PROBES: usize = 3;
 
 /// A node's vote, and the moment at which it was cast or the leader's last message renewed it.
@@ -38,18 +38,19 @@ struct DatedVote {
 }
 
 impl Consensus {
-    /// Stands for election whenever this node has no leader, for as long as the node runs.
+    /// Campaigns whenever this node has no leader, for as long as the node runs.
     pub(super) async fn run_election_timer(&self) -> Infallible {
         let jitter = PRE_VOTE_JITTER.min(self.election_timeout / 5);
         let mut changes = self.raft.server_metrics();
         let mut elections_allowed = self.elections_allowed.subscribe();
         let mut term = self.dated_vote().await.vote.term;
-        // The new terms that this node has seen since it last had a leader.
+        // The number of new terms that this node has seen since it last had a leader.
         let mut elections = 0u32;
-        // Its pre-votes since it last had a leader or a new term.
+        // The number of its pre-votes since it last had a leader or a new term.
         let mut pre_votes = 0u32;
-        // The vote for a leader that is known to be gone, or in an election that is known to have failed.
-        let mut given_up = None;
+        // The vote for a leader that is known to be down, or in an election that is known to have failed.
+        let mut abandoned = None;
+
         loop {
             let current = self.dated_vote().await;
             if current.vote.term != term {
@@ -57,27 +58,38 @@ impl Consensus {
                 elections = elections.saturating_add(1);
                 pre_votes = 0;
             }
-            let wait = match current.vote.committed {
-                _ if given_up == Some(current) => Duration::ZERO,
-                true => self.lease(),
-                false => self.election_duration(elections),
+
+            // A committed vote names an elected leader. Any other vote belongs to an election in progress.
+            let wait = if abandoned == Some(current) {
+                Duration::ZERO
+            } else if current.vote.committed {
+                self.lease()
+            } else {
+                self.election_duration(elections)
             };
             let remaining = current.at.map_or(Duration::ZERO, |at| wait.saturating_sub(at.elapsed()));
+
             if remaining.is_zero() && self.may_campaign() {
-                sleep(jitter * (platform::random() % 101) as u32 / 100).await;
+                let percent = (platform::random() % 101) as u32;
+                sleep(jitter * percent / 100).await;
+                // Another candidate or a leader may have been heard meanwhile.
                 if self.dated_vote().await == current {
-                    self.raft.trigger().elect(true).await.ok();
+                    let with_pre_vote = true;
+                    self.raft.trigger().elect(with_pre_vote).await.ok();
                     pre_votes = pre_votes.saturating_add(1);
                     sleep(jitter.saturating_mul(pre_votes).min(self.lease())).await;
                 }
                 continue;
             }
+
             let has_leader = current.vote.committed && !remaining.is_zero();
             let is_electing = !current.vote.committed && !remaining.is_zero();
             if has_leader {
                 elections = 0;
                 pre_votes = 0;
             }
+
+            // Waits until the timer runs out, or something happens that may reset it.
             tokio::select! {
                 biased;
                 _ = changes.changed() => {}
@@ -85,17 +97,19 @@ impl Consensus {
                 () = self.stream_ended.notified() => {
                     if has_leader && self.is_down(current.vote).await {
                         self.end_lease(current.vote).await;
-                        given_up = Some(DatedVote { at: self.dated_vote().await.at, ..current });
+                        abandoned = Some(DatedVote { at: self.dated_vote().await.at, ..current });
                     }
                 }
-                () = self.election_failed(current.vote), if is_electing => given_up = Some(current),
+                () = self.election_failed(current.vote), if is_electing => abandoned = Some(current),
                 () = sleep(if remaining.is_zero() { self.election_timeout } else { remaining }) => {}
             }
         }
     }
 
-    /// The time after its last vote in which this node starts no other election. `elections` counts those since it last had
-    /// a leader, with the present one. It is 0 if the vote is from before the node's start, which is not worth waiting for.
+    /// The time after its last vote in which this node starts no other election.
+    ///
+    /// `elections` counts those since the node last had a leader, including the present one. It is 0 if the vote
+    /// is from before the node's start, and such an election is not worth waiting for.
     fn election_duration(&self, elections: u32) -> Duration {
         let Some(failed) = elections.checked_sub(1) else { return Duration::ZERO };
         // The candidate syncs its own vote, and then the voters sync theirs.
@@ -108,13 +122,15 @@ impl Consensus {
         ELECTION_MESSAGE_TIME.min(self.election_timeout / 2)
     }
 
-    /// Returns when the candidate of this vote cannot win: it is this node, and no voter is left to answer, or it is gone.
+    /// Returns when the candidate of this vote cannot win any more. If it is this node, no vote request is still
+    /// open. If it is another node, that node is down.
     async fn election_failed(&self, vote: VoteBytes) {
         loop {
             sleep(self.message_time()).await;
-            let has_failed = match vote.node == self.node {
-                true => !self.pool.vote_calls.any_open(),
-                false => self.is_down(vote).await,
+            let has_failed = if vote.node == self.node {
+                !self.pool.vote_calls.any_open()
+            } else {
+                self.is_down(vote).await
             };
             if has_failed {
                 return;
@@ -137,12 +153,14 @@ impl Consensus {
 
     /// Ends the leader's lease on this node, if the node's vote is still the same.
     async fn end_lease(&self, vote: VoteBytes) {
+        // openraft drops the lease of a leader that transfers leadership. This request names that leader as its
+        // own successor, so nothing else happens.
         let request = TransferLeaderRequest::new(vote.into(), vote.node, None);
         self.raft.handle_transfer_leader(request).await.ok();
     }
 
-    /// True if elections are allowed, and this node does not lead. The check for learners is left to openraft, because a
-    /// demoted voter may still have to stand until its demotion is committed.
+    /// True if elections are allowed, and this node does not lead. The check for learners is left to openraft,
+    /// because a demoted voter may still have to campaign until its demotion is committed.
     fn may_campaign(&self) -> bool {
         *self.elections_allowed.borrow() && !self.raft.is_leader()
     }
@@ -152,7 +170,8 @@ impl Consensus {
         metrics.borrow_watched().membership_config.voter_ids().any(|voter| voter == self.node)
     }
 
-    /// True if calls to the leader or candidate of this vote fail at once, or if it is in a later term. Silence proves nothing.
+    /// True if calls to the leader or candidate of this vote fail at once, or if it has moved on to a later term.
+    /// A timeout proves nothing, because the node may only be slow.
     async fn is_down(&self, vote: VoteBytes) -> bool {
         if vote.node == self.node || !self.is_voter() || !self.may_campaign() {
             return false;

@@ -1,10 +1,10 @@
-//! Finds damage in the log of a running node, and gets rid of it.
+//! Scrubs the Raft log of a running node, and repairs it by purging a damaged file.
 //!
-//! The node has applied its entries, or has them in memory. So it closes the damaged file, takes a snapshot behind it, and
-//! purges it like any old one.
+//! The node has applied the file's entries, or has them in memory. So it closes the file, takes a snapshot that
+//! covers it, and purges it like any old one. `log::salvage` repairs the log of a node that is starting.
 
 use super::Consensus;
-use crate::raft::salvage::{Record, log_files, records_at};
+use crate::raft::log::salvage::{Record, log_files, records_at};
 use platform::fault::Fault;
 use raft_log::api::raft_log_writer::RaftLogWriter;
 use raft_log::codeq::Decode;
@@ -16,22 +16,28 @@ use tokio::time::sleep;
 
 /// The bytes that are read in one step.
 const STEP_BYTES: u64 = 256 << 10;
-/// Records that fill a file before entries are appended again.
+/// The number of filler records that are written at once. Entries can be appended between two such runs.
 const FILLER_RECORDS: usize = 500;
-/// The pause between two looks at the progress.
+/// The interval at which a purge is checked.
 const PURGE_POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// The number of such looks.
+/// The number of checks after which a purge counts as failed.
 const MAX_PURGE_POLLS: usize = 50;
 
 impl Consensus {
     /// The files of the log, with their sizes.
     pub(crate) fn log_files(&self) -> Vec<(PathBuf, u64)> {
-        let log_error = |fault: &Fault| tracing::error!(%fault, "the Raft log cannot be scrubbed");
-        let found = log_files(&self.log.folder).inspect_err(log_error).unwrap_or_default().into_iter();
-        found.filter_map(|(_, path)| path.metadata().ok().map(|metadata| (path, metadata.len()))).collect()
+        let files = log_files(&self.log.folder).unwrap_or_else(|fault| {
+            tracing::error!(%fault, "the Raft log cannot be scrubbed");
+            Vec::new()
+        });
+        let with_size = |path: PathBuf| {
+            let bytes = path.metadata().ok()?.len();
+            Some((path, bytes))
+        };
+        files.into_iter().filter_map(|file| with_size(file.path)).collect()
     }
 
-    /// Checks some records from a position on. Returns the next position, or none at the end.
+    /// Verifies some records of a file, from an offset on. Returns the next offset, or none at the end.
     pub(crate) fn check_log(&self, path: &Path, from: u64) -> Result<Option<u64>, Fault> {
         let mut offset = from;
         let mut read = || {
@@ -42,15 +48,17 @@ impl Consensus {
             }
             Ok::<(), io::Error>(())
         };
+        let Err(error) = read() else { return Ok((offset > from).then_some(offset)) };
+
         let is_being_written = || self.log_files().iter().rev().take(2).any(|(other, _)| other == path);
-        match read().map_err(|error| (error.kind(), error)) {
-            Ok(()) => Ok((offset > from).then_some(offset)),
-            Err((io::ErrorKind::NotFound, _)) => Ok(None),
-            Err((io::ErrorKind::UnexpectedEof, _)) if is_being_written() => Ok(None),
-            Err((io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof, _)) => {
+        match error.kind() {
+            // The file has been purged meanwhile.
+            io::ErrorKind::NotFound => Ok(None),
+            io::ErrorKind::UnexpectedEof if is_being_written() => Ok(None),
+            io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
                 Err(Fault::corrupt(format!("{} at byte {offset}", path.display()), "a record is damaged", ""))
             }
-            Err((_, error)) => Err(Fault::io("read the Raft log", path, error)),
+            _ => Err(Fault::io("read the Raft log", path, error)),
         }
     }
 
@@ -61,6 +69,7 @@ impl Consensus {
         platform::blocking(move || this.close_file(&file))
             .await?
             .map_err(|e| Fault::io("write the Raft log", path, e))?;
+
         let last = self.log.last_index();
         self.forced_purge_index.fetch_max(last, Ordering::Relaxed);
         for _ in 0..MAX_PURGE_POLLS {
@@ -76,13 +85,15 @@ impl Consensus {
         Ok(false)
     }
 
-    /// Repeats the vote until raft-log begins another file. It has no other way to ask for that.
+    /// Makes raft-log begin another file, by filling this one with copies of the vote. raft-log has no call for that.
     fn close_file(&self, path: &Path) -> io::Result<()> {
         let is_last = || self.log_files().last().is_some_and(|(last, _)| last == path);
         while is_last() {
             let mut log = self.log.log.write();
             let Some(vote) = log.log_state().vote().cloned() else { break };
-            (0..FILLER_RECORDS).try_for_each(|_| log.save_vote(vote.clone()).map(drop))?;
+            for _ in 0..FILLER_RECORDS {
+                log.save_vote(vote.clone())?;
+            }
             log.flush(false, None)?;
             log.wait_worker_idle()?;
         }

@@ -1,10 +1,10 @@
-//! Lets a node whose disk came back from a copy vote only after it has caught up.
+//! The vote floor: restricts the vote of a node whose data directory is a copy, until it has caught up.
 //!
-//! The copy may lack votes and log entries that the node has acknowledged. With its help, a leader could be elected
-//! that never saw a payment. But a majority has acknowledged each entry. So the node first asks the other voters for
-//! their votes and their logs, until so many have answered that one of them must have every such entry. The end of the
-//! longest log is the *floor*. Until this node's own log has reached it, the node does not stand for election, and votes
-//! only for nodes whose log has reached it. A leader that was elected without this node's vote always has.
+//! The copy may lack votes and log entries that the node has acknowledged. With its vote, a leader could be elected
+//! that never saw a committed payment. But a quorum has acknowledged each committed entry. The node therefore asks the
+//! other voters for their votes and logs, until the responses intersect every quorum. The end of the most advanced
+//! log is the *floor*. Until its own log has reached the floor, the node does not campaign, and votes only for
+//! candidates whose log has reached it. A leader that was elected without this node's vote always has.
 
 use super::Consensus;
 use crate::raft::promises::Promise;
@@ -15,29 +15,29 @@ use state::LogId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The longest time for another node's answer.
+/// The timeout for a peer's response.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The log that a node must have before it votes as usual.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum VoteFloor {
-    /// Nothing more: its disk is no copy, or it has caught up.
+    /// There is no restriction: the data directory is no copy, or the node has caught up.
     #[default]
     Reached,
-    /// Not known until enough voters have answered.
+    /// The floor is unknown until enough voters have responded.
     Unknown,
-    /// This log entry.
+    /// The log must reach this entry.
     At(LogId),
 }
 
-/// Another node's vote and log, and the membership that it uses.
+/// A peer's vote and last entry, and the membership that it uses.
 struct PeerLog {
     log: Promise,
     membership: StoredMembership,
 }
 
 impl Consensus {
-    /// Tells that this node's disk came back from a copy.
+    /// Records that this node's data directory is a copy, so that it must find its vote floor.
     pub fn require_vote_floor(&self) {
         *self.vote_floor.lock() = VoteFloor::Unknown;
     }
@@ -47,7 +47,7 @@ impl Consensus {
         *self.vote_floor.lock() == VoteFloor::Unknown
     }
 
-    /// True until a node whose disk came back from a copy has caught up.
+    /// True until a node whose data directory is a copy has caught up.
     pub fn is_below_vote_floor(&self) -> bool {
         let mut floor = self.vote_floor.lock();
         if let VoteFloor::At(entry) = *floor
@@ -59,21 +59,23 @@ impl Consensus {
     }
 
     /// Asks the other voters for the floor. Returns true once it is known. From then on, this node follows no
-    /// leader that it may have given up before.
+    /// leader that it may have voted out before the copy replaced its disk.
     pub async fn find_vote_floor(&self) -> bool {
         let ours = self.log.promise();
         let Some(logs) = self.query_quorum_logs().await else { return false };
-        let vote = logs.iter().map(|log| (log.term, log.node)).max().unwrap_or_default();
+        let (term, node) = logs.iter().map(|log| (log.term, log.node)).max().unwrap_or_default();
         let last = logs.iter().filter_map(|log| log.last).max();
-        if vote > (ours.term, ours.node) {
-            // The node may have voted so. It votes so again, which tells nobody and binds only itself.
-            let vote = VoteBytes { term: vote.0, node: vote.1, committed: false };
+
+        if (term, node) > (ours.term, ours.node) {
+            // The node may have cast this vote and lost it. It casts it again locally, which binds only itself.
+            let vote = VoteBytes { term, node, committed: false };
             let last_log_id = last.max(ours.last).map(types::to_raft_log_id);
             let request = VoteRequest { vote: vote.into(), last_log_id, leadership_transfer: true };
-            if !self.raft.vote(request).await.is_ok_and(|answer| answer.vote_granted) {
+            if !self.raft.vote(request).await.is_ok_and(|response| response.vote_granted) {
                 return false;
             }
         }
+
         *self.vote_floor.lock() = match last {
             Some(last) if ours.last < Some(last) => VoteFloor::At(last),
             _ => VoteFloor::Reached,
@@ -82,13 +84,12 @@ impl Consensus {
     }
 
     /// Refuses to vote for a node that may lack entries which this node has acknowledged and lost.
-    pub(in crate::raft) fn check_candidate(
-        &self,
-        what: &'static str,
-        last: Option<LogId>,
-    ) -> Result<(), InvalidData> {
-        // A leader that confirms its lead names no entry.
-        let Some(last) = last.filter(|_| self.is_below_vote_floor()) else { return Ok(()) };
+    pub(super) fn check_candidate(&self, what: &'static str, last: Option<LogId>) -> Result<(), InvalidData> {
+        // The pre-vote that confirms a read index names no entry.
+        let Some(last) = last else { return Ok(()) };
+        if !self.is_below_vote_floor() {
+            return Ok(());
+        }
         match *self.vote_floor.lock() {
             VoteFloor::At(floor) if last < floor => {
                 let message =
@@ -110,8 +111,8 @@ impl Consensus {
         (*self.raft.server_metrics().borrow_watched().membership_config).clone()
     }
 
-    /// The votes and logs of so many voters that one of them has each entry that this node may have acknowledged.
-    /// None if too few have answered.
+    /// Returns the votes and last entries of so many voters that one of them has each committed entry that this node
+    /// may have acknowledged. None if too few have responded.
     async fn query_quorum_logs(&self) -> Option<Vec<Promise>> {
         // The copy's membership may be old, too.
         let mut membership = self.stored_membership();
@@ -119,19 +120,23 @@ impl Consensus {
             let others = membership.nodes().filter(|(node, _)| **node != self.node);
             let queries = others
                 .map(|(node, member)| async move { Some((*node, self.query_log(*node, member).await?)) });
-            let peer: BTreeMap<NodeId, PeerLog> =
+            let peers: BTreeMap<NodeId, PeerLog> =
                 futures::future::join_all(queries).await.into_iter().flatten().collect();
-            let newest = peer.values().map(|peer| &peer.membership).max_by_key(|found| *found.log_id());
-            match newest.filter(|newest| newest.log_id() > membership.log_id()) {
-                Some(newer) => membership = newer.clone(),
-                None => {
-                    let answered: BTreeSet<NodeId> = peer.keys().copied().collect();
-                    let configs = membership.get_joint_config();
-                    let enough =
-                        configs.iter().all(|voters| intersects_every_quorum(voters, &answered, self.node));
-                    return enough.then(|| peer.into_values().map(|peer| peer.log).collect());
-                }
+
+            let newest = peers.values().map(|peer| &peer.membership).max_by_key(|known| *known.log_id());
+            if let Some(newest) = newest
+                && newest.log_id() > membership.log_id()
+            {
+                membership = newest.clone();
+                continue;
             }
+
+            let responded: BTreeSet<NodeId> = peers.keys().copied().collect();
+            let configs = membership.get_joint_config();
+            if !configs.iter().all(|voters| intersects_every_quorum(voters, &responded, self.node)) {
+                return None;
+            }
+            return Some(peers.into_values().map(|peer| peer.log).collect());
         }
     }
 
@@ -142,11 +147,11 @@ impl Consensus {
     }
 }
 
-/// True if each majority of the voters that contains `here` also contains one that has answered.
-fn intersects_every_quorum(voters: &BTreeSet<NodeId>, answered: &BTreeSet<NodeId>, own_id: NodeId) -> bool {
+/// True if each majority of the voters that contains this node also contains one that has responded.
+fn intersects_every_quorum(voters: &BTreeSet<NodeId>, responded: &BTreeSet<NodeId>, own_id: NodeId) -> bool {
     let majority = voters.len() / 2 + 1;
-    let is_alone = voters.iter().all(|voter| *voter == own_id);
-    is_alone || voters.intersection(answered).count() + majority > voters.len()
+    let is_only_voter = voters.iter().all(|voter| *voter == own_id);
+    is_only_voter || voters.intersection(responded).count() + majority > voters.len()
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
-//! The facts about the log that can be read without its lock. A disk that hangs may hold that for ever.
+//! The facts about the log that can be read without its lock, which a disk that hangs may hold for ever.
 
-use super::promises::Promise;
+use crate::health::fitness::WorkProgress;
+use crate::raft::promises::Promise;
 use parking_lot::Mutex;
 use platform::SyncCallback;
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use std::time::Duration;
 
 /// The end of the log, and its syncs.
 #[derive(Debug, Default)]
-pub(super) struct LogProgress {
+pub(in crate::raft) struct LogProgress {
     /// The vote and the last entry. It is set before each sync, so it has everything that was acknowledged.
     pub promise: Mutex<Promise>,
     /// The time that it took to make the last vote and its copy durable.
@@ -29,9 +30,9 @@ impl LogProgress {
         })
     }
 
-    /// True while a sync is under way, and the number of those that have ended.
-    pub fn sync_progress(&self) -> (bool, u64) {
+    /// The progress of the syncs, for detecting a disk that hangs.
+    pub fn sync_progress(&self) -> WorkProgress {
         let finished = self.syncs_finished.load(Relaxed);
-        (self.syncs_started.load(Relaxed) > finished, finished)
+        WorkProgress { is_pending: self.syncs_started.load(Relaxed) > finished, finished }
     }
 }

@@ -1,12 +1,13 @@
-//! Checks the answers of other nodes, and reports their errors to openraft.
+//! Waits for the responses of peers, validates them, and converts errors for openraft.
 
-use super::message::AppendResponseBody;
-use super::types::{self, TypeConfig, VoteBytes};
+use crate::raft::message::AppendResponseBody;
+use crate::raft::types::{self, TypeConfig, VoteBytes};
 use openraft::errors::{NetworkError, RPCError, Unreachable};
+use std::time::Duration;
 
 pub(super) type RpcError = RPCError<TypeConfig>;
 
-/// Reports that the peer cannot be reached. openraft waits a little before it tries again.
+/// Reports that the peer cannot be reached. openraft backs off before it retries.
 pub(super) fn unreachable(error: &(impl std::error::Error + 'static)) -> RpcError {
     RPCError::Unreachable(Unreachable::new(error))
 }
@@ -14,6 +15,18 @@ pub(super) fn unreachable(error: &(impl std::error::Error + 'static)) -> RpcErro
 /// Reports that the peer returned an error or an invalid response.
 pub(super) fn failed(error: &(impl std::error::Error + 'static)) -> RpcError {
     RPCError::Network(NetworkError::new(error))
+}
+
+/// Waits for the response to a call.
+pub(super) async fn await_response<T>(
+    timeout: Duration,
+    call: impl Future<Output = Result<tonic::Response<T>, tonic::Status>>,
+) -> Result<T, RpcError> {
+    match tokio::time::timeout(timeout, call).await {
+        Ok(Ok(response)) => Ok(response.into_inner()),
+        Ok(Err(status)) => Err(unreachable(&status)),
+        Err(elapsed) => Err(unreachable(&elapsed)),
+    }
 }
 
 /// Refuses a term far above that of the request. It would be stored, and no higher one could follow.

@@ -1,9 +1,9 @@
-//! The snapshots and log entries that other nodes are receiving now.
+//! Pins the snapshots and log entries that peers are receiving, so that log compaction spares them.
 //!
-//! A node behind a thin line may need a day for a snapshot. So the snapshot that is being sent stays as it is until it has
-//! arrived, and so do the log entries that the node needs next. Nothing waits for a node that takes nothing.
+//! A snapshot transfer may take a day on a slow link. The snapshot therefore stays current until it has arrived, and
+//! the log keeps the entries that its receiver needs next. The pin of an idle receiver expires.
 
-use super::types::NodeId;
+use crate::raft::types::NodeId;
 use parking_lot::Mutex;
 use platform::fault::Fault;
 use state::{Parts, Snapshot};
@@ -15,12 +15,14 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The times after which nothing waits any more for a node that takes no entries, and no piece of its snapshot.
-const PATIENCE: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(60));
+/// The idle time after which the pin of a node that receives entries expires.
+const ENTRIES_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The idle time after which the pin of a node that receives a snapshot expires.
+const SNAPSHOT_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A snapshot that is being sent. Its file can be read even if it was replaced by a newer one.
 #[derive(Debug)]
-pub(super) struct OutgoingSnapshot {
+pub(in crate::raft) struct OutgoingSnapshot {
     pub snapshot: Snapshot,
     /// The whole snapshot, or the list of its pages.
     pub file: File,
@@ -30,11 +32,13 @@ pub(super) struct OutgoingSnapshot {
 }
 
 impl OutgoingSnapshot {
-    /// Opens a snapshot for a node that collects its parts, or for one that needs it in one file.
-    pub(super) fn open(snapshot: Snapshot, by_parts: bool) -> Result<OutgoingSnapshot, Fault> {
-        let (path, parts) = match by_parts {
-            true => snapshot.open_parts().map(|(list, parts)| (list, Some(parts)))?,
-            false => (snapshot.as_single_file()?.path, None),
+    /// Opens a snapshot for a node that fetches its parts, or for one that needs it in one file.
+    pub(in crate::raft) fn open(snapshot: Snapshot, by_parts: bool) -> Result<OutgoingSnapshot, Fault> {
+        let (path, parts) = if by_parts {
+            let (list, parts) = snapshot.open_parts()?;
+            (list, Some(parts))
+        } else {
+            (snapshot.as_single_file()?.path, None)
         };
         let file = File::open(&path).map_err(|e| Fault::io("open file", &path, e))?;
         let bytes = file.metadata().map_err(|e| Fault::io("look at file", &path, e))?.len();
@@ -42,28 +46,28 @@ impl OutgoingSnapshot {
     }
 }
 
-/// The part of the log and the snapshot that a node is receiving.
+/// The pin of one receiving node.
 #[derive(Debug)]
 struct Transfer {
-    /// The last log entry that it has, or will have after the snapshot.
+    /// The last log entry that the node has, or will have after the snapshot.
     last_index: u64,
     snapshot: Option<Arc<OutgoingSnapshot>>,
-    /// The time when it last took something.
+    /// The time when the node last received something.
     last_activity: Instant,
 }
 
 impl Transfer {
     fn is_active(&self) -> bool {
-        let most = if self.snapshot.is_some() { PATIENCE.1 } else { PATIENCE.0 };
-        self.last_activity.elapsed() < most
+        let timeout = if self.snapshot.is_some() { SNAPSHOT_IDLE_TIMEOUT } else { ENTRIES_IDLE_TIMEOUT };
+        self.last_activity.elapsed() < timeout
     }
 }
 
-/// All nodes that are receiving something.
+/// The transfers from this node to its peers.
 #[derive(Debug, Default)]
 pub struct Transfers {
     by_node: Mutex<HashMap<NodeId, Transfer>>,
-    /// The snapshots that somebody still sends, even if nothing waits for their receivers.
+    /// The snapshots that are still being sent, even if their pins were released.
     open: Mutex<Vec<Weak<OutgoingSnapshot>>>,
     /// True if a snapshot could not be opened.
     has_suspect_snapshot: AtomicBool,
@@ -71,9 +75,9 @@ pub struct Transfers {
 
 impl Transfers {
     /// Records that a node has the log up to an entry.
-    pub(super) fn record_entries(&self, to: NodeId, last_index: u64) {
+    pub(in crate::raft) fn record_entries(&self, to: NodeId, last_index: u64) {
         let mut by_node = self.by_node.lock();
-        // Heartbeats go on while a node takes a snapshot.
+        // Heartbeats are acknowledged during a snapshot transfer, too, and must not end its pin.
         let awaits_snapshot =
             by_node.get(&to).is_some_and(|known| known.snapshot.is_some() && last_index < known.last_index);
         if !awaits_snapshot {
@@ -81,36 +85,34 @@ impl Transfers {
         }
     }
 
-    /// Records that a node still takes its snapshot.
+    /// Records that a node is still receiving its snapshot.
     pub(crate) fn keep_alive(&self, to: NodeId) {
         if let Some(transfer) = self.by_node.lock().get_mut(&to) {
             transfer.last_activity = Instant::now();
         }
     }
 
-    /// Lets nothing wait any more.
+    /// Releases all pins. The transfers themselves go on.
     pub(crate) fn release_all(&self) {
         self.by_node.lock().clear();
     }
 
-    /// Notes that a snapshot could not be opened.
-    pub(super) fn mark_suspect(&self) {
+    /// Records that a snapshot could not be opened, so that the scrubber checks its files.
+    pub(in crate::raft) fn mark_suspect(&self) {
         self.has_suspect_snapshot.store(true, Ordering::Relaxed);
     }
 
-    /// True if that has happened since the last call.
+    /// True if a snapshot has become suspect since the last call.
     pub(crate) fn take_suspect(&self) -> bool {
         self.has_suspect_snapshot.swap(false, Ordering::Relaxed)
     }
 
-    /// Records that a node asks for a snapshot by itself. Returns the list of its pages.
+    /// Pins a snapshot that a node has asked for, to repair itself. Returns the list of its pages.
     pub(crate) fn offer_snapshot(&self, to: NodeId, snapshot: Snapshot) -> Result<Vec<u8>, Fault> {
         let mut outgoing = OutgoingSnapshot::open(snapshot, true)?;
         let mut list = Vec::new();
-        outgoing
-            .file
-            .read_to_end(&mut list)
-            .map_err(|e| Fault::io("read file", &outgoing.snapshot.path, e))?;
+        let read = outgoing.file.read_to_end(&mut list);
+        read.map_err(|e| Fault::io("read file", &outgoing.snapshot.path, e))?;
         self.record_snapshot(to, &Arc::new(outgoing));
         Ok(list)
     }
@@ -119,8 +121,8 @@ impl Transfers {
         self.open.lock().iter().filter_map(Weak::upgrade).collect()
     }
 
-    /// The snapshot with this id, if it is being sent in this way.
-    pub(super) fn find_snapshot(&self, id: &str, by_parts: bool) -> Option<Arc<OutgoingSnapshot>> {
+    /// The snapshot with this id, if it is being sent in this form.
+    pub(in crate::raft) fn find_snapshot(&self, id: &str, by_parts: bool) -> Option<Arc<OutgoingSnapshot>> {
         self.open_snapshots()
             .into_iter()
             .find(|outgoing| outgoing.snapshot.id == id && outgoing.parts.is_some() == by_parts)
@@ -134,29 +136,31 @@ impl Transfers {
             .collect()
     }
 
-    /// Records that a node takes a snapshot.
-    pub(super) fn record_snapshot(&self, to: NodeId, outgoing: &Arc<OutgoingSnapshot>) {
+    /// Pins a snapshot that a node is receiving.
+    pub(in crate::raft) fn record_snapshot(&self, to: NodeId, outgoing: &Arc<OutgoingSnapshot>) {
         let mut open = self.open.lock();
         let new = Arc::downgrade(outgoing);
         open.retain(|known| known.strong_count() > 0 && !known.ptr_eq(&new));
         open.push(new);
-        let last_index = outgoing.snapshot.applied.index();
-        let last_activity = Instant::now();
-        self.by_node
-            .lock()
-            .insert(to, Transfer { last_index, snapshot: Some(outgoing.clone()), last_activity });
+
+        let transfer = Transfer {
+            last_index: outgoing.snapshot.applied.index(),
+            snapshot: Some(outgoing.clone()),
+            last_activity: Instant::now(),
+        };
+        self.by_node.lock().insert(to, transfer);
     }
 
     /// The newest snapshot that is being sent.
-    pub(super) fn snapshot_in_transfer(&self) -> Option<Snapshot> {
+    pub(in crate::raft) fn snapshot_in_transfer(&self) -> Option<Snapshot> {
         let mut by_node = self.by_node.lock();
         by_node.retain(|_, transfer| transfer.is_active());
         let sent = by_node.values().filter_map(|transfer| Some(&transfer.snapshot.as_ref()?.snapshot));
         sent.max_by_key(|snapshot| snapshot.applied.index()).cloned()
     }
 
-    /// The last log entry that no receiving node needs. None if nobody receives anything.
-    pub(super) fn purge_limit(&self) -> Option<u64> {
+    /// The highest index up to which the log may be purged. None if nothing is pinned.
+    pub(in crate::raft) fn purge_limit(&self) -> Option<u64> {
         let mut by_node = self.by_node.lock();
         by_node.retain(|_, transfer| transfer.is_active());
         by_node.values().map(|transfer| transfer.last_index).min()
@@ -185,7 +189,7 @@ mod tests {
         transfers.record_snapshot(2, &first);
         std::fs::remove_file(&first.snapshot.path).expect("a newer one replaces it");
         for _ in 0..100 {
-            tokio::time::advance(PATIENCE.1 / 2).await;
+            tokio::time::advance(SNAPSHOT_IDLE_TIMEOUT / 2).await;
             let sent = transfers.snapshot_in_transfer().expect("it is being sent");
             transfers
                 .record_snapshot(2, &transfers.find_snapshot(&sent.id, false).expect("it can still be read"));
@@ -197,7 +201,7 @@ mod tests {
         assert!(transfers.snapshot_in_transfer().is_none(), "it has arrived");
         assert_eq!(transfers.purge_limit(), Some(12));
         transfers.record_snapshot(2, &snapshot(30));
-        tokio::time::advance(PATIENCE.1).await;
+        tokio::time::advance(SNAPSHOT_IDLE_TIMEOUT).await;
         assert!(transfers.snapshot_in_transfer().is_none() && transfers.purge_limit().is_none());
         // A leader whose disk is nearly full keeps no log for anybody, but goes on sending.
         let last = snapshot(40);

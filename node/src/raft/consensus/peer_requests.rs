@@ -1,12 +1,13 @@
-//! Answers the requests of other nodes. Each request is checked before openraft sees it: see
-//! [`clocks`](super::clocks).
+//! Handles the Raft messages of other nodes: appends, votes, leadership transfers and snapshots.
+//!
+//! Each message is decoded and validated (see `validation`) before openraft sees it.
 
-use super::consensus::Consensus;
-use super::message::{
+use super::Consensus;
+use crate::raft::message::{
     AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody, decode_append,
 };
-use super::state_machine::to_raft_snapshot;
-use super::types::{self, InvalidData, TypeConfig, VoteBytes};
+use crate::raft::state_machine::to_raft_snapshot;
+use crate::raft::types::{self, InvalidData, TypeConfig, VoteBytes};
 use futures::{Stream, StreamExt};
 use ledger::codec;
 use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
@@ -18,8 +19,8 @@ use tonic::Status;
 
 impl From<InvalidData> for Status {
     /// The bytes cannot be decoded. They are damaged or from another version.
-    fn from(bad: InvalidData) -> Status {
-        Status::invalid_argument(bad.to_string())
+    fn from(error: InvalidData) -> Status {
+        Status::invalid_argument(error.to_string())
     }
 }
 
@@ -28,7 +29,7 @@ fn stopped(error: impl ToString) -> Status {
     status::status(Reason::NodeStopping, &error.to_string())
 }
 
-/// Tells when a leader's stream has ended, for whatever reason.
+/// Wakes the election timer when a leader's stream has ended, for whatever reason.
 struct StreamEndGuard(Arc<tokio::sync::Notify>);
 
 impl Drop for StreamEndGuard {
@@ -44,26 +45,33 @@ impl Consensus {
         requests: impl Stream<Item = bytes::Bytes> + Send + 'static,
     ) -> impl Stream<Item = Result<Vec<u8>, Status>> + Send + 'static {
         let refused = Arc::new(parking_lot::Mutex::new(None));
+        let refusal_slot = refused.clone();
         let consensus = self.clone();
-        let refuse = refused.clone();
-        let requests = requests.scan(StreamEndGuard(self.stream_ended.clone()), move |_, bytes| {
+        let requests = requests.scan(StreamEndGuard(self.stream_ended.clone()), move |_guard, bytes| {
             let consensus = consensus.clone();
-            let refuse = refuse.clone();
+            let refusal_slot = refusal_slot.clone();
             async move {
-                let request = consensus.decode_and_validate(&bytes).await;
-                request.map_err(|error| *refuse.lock() = Some(Status::from(error))).ok()
+                match consensus.decode_and_validate(&bytes).await {
+                    Ok(request) => Some(request),
+                    Err(error) => {
+                        *refusal_slot.lock() = Some(Status::from(error));
+                        None
+                    }
+                }
             }
         });
+
         let replies = self.raft.stream_append(requests.boxed()).map(|result| match result {
             Ok(result) => Ok(codec::encode(&AppendResponseBody::of(result))),
             Err(fatal) => Err(stopped(fatal)),
         });
+
         // The sender gets the refusal, because otherwise it would send the same request again at once.
         let refusal = futures::stream::once(async move { refused.lock().take() });
         replies.chain(refusal.filter_map(|refusal| futures::future::ready(refusal.map(Err))))
     }
 
-    /// Decodes and checks an append request.
+    /// Decodes and validates an append request. A refusal is logged.
     async fn decode_and_validate(
         &self,
         bytes: &[u8],
@@ -85,8 +93,7 @@ impl Consensus {
         Ok(codec::encode(&AppendResponseBody::of(reply.into_stream_result(prev, last.or(prev)))))
     }
 
-    /// Answers a request for this node's vote. `pre` only asks if the node would vote, without
-    /// changing anything.
+    /// Answers a request for this node's vote. A pre-vote only asks if the node would vote, and changes nothing.
     pub async fn on_vote(&self, body: &[u8], is_pre_vote: bool) -> Result<Vec<u8>, Status> {
         const WHAT: &str = "a vote request";
         let decoded: VoteRequestBody = types::decode(WHAT, body)?;
@@ -102,7 +109,7 @@ impl Consensus {
         Ok(codec::encode(&VoteResponseBody::from(response.map_err(stopped)?)))
     }
 
-    /// Accepts leadership from the current leader.
+    /// Handles a leadership transfer. The leader's lease ends on this node, which campaigns if it is the successor.
     pub async fn on_transfer_leader(&self, body: &[u8]) -> Result<Vec<u8>, Status> {
         const WHAT: &str = "a leader transfer";
         let decoded: TransferLeaderBody = types::decode(WHAT, body)?;

@@ -1,7 +1,10 @@
-//! Changes the members of the cluster, and hands over leadership.
+//! Membership changes by joint consensus, and leadership transfer.
+//!
+//! A node joins as a learner, is promoted to a voter, and is demoted again before it is removed. Each change takes
+//! the [`RaftStatus`] that its caller has checked, and fails if the membership has changed since.
 
-use super::consensus::{Consensus, RaftStatus, Role};
-use super::types::{InvalidData, Member, MembershipRecord, NodeId, TypeConfig};
+use super::{Consensus, RaftStatus, Role};
+use crate::raft::types::{InvalidData, Member, MembershipRecord, NodeId, TypeConfig};
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{InitializeError, RaftError};
@@ -9,20 +12,23 @@ use openraft::raft::Precondition;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The most entries that a member may lack to count as up to date.
+/// The most entries that a member may lack and still count as caught up.
 const MAX_CAUGHT_UP_LAG: u64 = 1_000;
 
 /// The ids of removed members, from the membership in the state.
 pub fn removed_nodes(membership: &[u8]) -> Result<BTreeSet<NodeId>, InvalidData> {
-    MembershipRecord::decode(membership).map(|register| register.removed().clone())
+    MembershipRecord::decode(membership).map(|record| record.removed().clone())
 }
 
 impl RaftStatus {
-    /// On the leader: true if a member answers and has nearly all of the log.
+    /// On the leader: true if a member is responsive and has nearly all of the log.
     pub fn is_caught_up(&self, node: NodeId) -> bool {
+        if node == self.node {
+            return true;
+        }
         let matched = self.matched.get(&node).copied().unwrap_or(0);
-        node == self.node
-            || self.responsive.contains(&node) && self.last_log.saturating_sub(matched) <= MAX_CAUGHT_UP_LAG
+        let lag = self.last_log.saturating_sub(matched);
+        self.responsive.contains(&node) && lag <= MAX_CAUGHT_UP_LAG
     }
 }
 
@@ -74,52 +80,53 @@ impl Consensus {
         self.change_membership(ChangeMembers::RemoveNodes(BTreeSet::from([node])), observed).await
     }
 
-    /// Changes the membership, unless it has changed since `since`. Returns the index of the last step.
+    /// Changes the membership, unless it has changed since `observed`. Returns the index of the last step.
     async fn change_membership(
         &self,
-        change_membership: ChangeMembers<NodeId, Member>,
+        change: ChangeMembers<NodeId, Member>,
         observed: &RaftStatus,
     ) -> Result<u64, String> {
         let raft = self.raft.clone();
         let unchanged =
             Precondition::<TypeConfig>::LastMembershipLogId { last_membership_log_id: observed.membership };
-        // The change has a task of its own. If the caller goes away between two steps, the cluster
-        // must not stay between two memberships.
-        let changed =
-            platform::spawn(
-                async move { raft.change_membership_if(change_membership, true, [unchanged]).await },
-            )
-            .await;
-        match changed {
+        // A demoted voter stays a member, as a learner.
+        let retain = true;
+        // The change has a task of its own. If the caller goes away between its two steps, the cluster
+        // must not stay in joint consensus.
+        let task =
+            platform::spawn(async move { raft.change_membership_if(change, retain, [unchanged]).await });
+        match task.await {
             Ok(Ok(written)) => Ok(written.log_id.index),
             Ok(Err(error)) => Err(error.to_string()),
             Err(error) => Err(error.to_string()),
         }
     }
 
-    /// Hands leadership over to a voter, or to the most up-to-date one, so that no election is
-    /// needed. Returns the new leader.
+    /// Transfers leadership to a voter, or to the most up-to-date one, which campaigns without waiting for
+    /// the lease. Returns the new leader.
     ///
-    /// Fails if there is no new leader after `timeout`. Then an election follows.
+    /// Fails if there is no new leader after `timeout`. Then an ordinary election follows.
     pub async fn transfer_leadership(&self, to: Option<NodeId>, timeout: Duration) -> Result<NodeId, String> {
-        let raft_status = self.status();
-        if raft_status.role != Role::Leader {
-            return raft_status.leader.ok_or_else(|| "nobody leads".into());
+        let status = self.status();
+        if status.role != Role::Leader {
+            return status.leader.ok_or_else(|| "nobody leads".into());
         }
-        // A leader stops serving as soon as it begins to hand over, so the other node must be ready.
-        let others = raft_status.voters.iter().copied().filter(|voter| *voter != self.node);
-        let candidates = others.filter(|voter| raft_status.is_caught_up(*voter));
+
+        // A leader stops serving as soon as the transfer begins, so its successor must have caught up.
+        let others = status.voters.iter().copied().filter(|voter| *voter != self.node);
+        let mut candidates = others.filter(|voter| status.is_caught_up(*voter));
         let next = match to {
-            None => candidates.max_by_key(|voter| raft_status.matched.get(voter).copied()),
-            Some(to) => candidates.into_iter().find(|voter| *voter == to),
+            None => candidates.max_by_key(|voter| status.matched.get(voter).copied()),
+            Some(to) => candidates.find(|voter| *voter == to),
         };
         let next = next.ok_or("the voter that should lead does not answer, or is far behind")?;
+
         self.raft.trigger().transfer_leader(next).await.map_err(|fatal| fatal.to_string())?;
         let elected = tokio::time::timeout(timeout, self.wait_for_other_leader(self.node)).await;
         elected.map_err(|_| format!("node {next} has not taken over yet; an election follows"))
     }
 
-    /// Returns when this node knows another leader than `leader`.
+    /// Waits until this node knows another leader than `leader`, and returns it.
     pub async fn wait_for_other_leader(&self, leader: NodeId) -> NodeId {
         let mut receiver = self.raft.server_metrics();
         loop {

@@ -1,10 +1,17 @@
-//! The stream of log entries to a follower: the messages on it, and their answers.
+//! Log replication: the pipelined stream of append requests to one follower, and its responses.
+//!
+//! ```text
+//! openraft ──► coalesce_commits ──► StreamEncoder ──► SendPump ──► connection
+//!                                        ▲                             │
+//!                                    SendWindow ◄── decode_responses ◄─┘
+//! ```
 
 use super::flow_control::SendWindow;
-use super::log::LogStore;
-use super::message::{AppendResponseBody, encode_append};
 use super::response::{RpcError, decode_append_response, unreachable};
-use super::types::{self, Entry, TypeConfig};
+use crate::raft::entry_format::entry_size;
+use crate::raft::log::LogStore;
+use crate::raft::message::{AppendResponseBody, encode_append};
+use crate::raft::types::{Entry, TypeConfig};
 use bytes::Bytes;
 use futures::future::{BoxFuture, Fuse};
 use futures::stream::BoxStream;
@@ -19,12 +26,11 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Streaming;
 
-/// The longest time that a message with only a commit index waits for the next entry, which has the
-/// same index.
+/// The longest time that a message with only a commit index waits for the next entry, which carries that index, too.
 const COMMIT_DELAY: Duration = Duration::from_millis(1);
 
-/// Drops messages that have only a commit index if an entry follows at once. Otherwise, both
-/// followers would be busy with the commit index just when the leader should answer its client.
+/// Drops messages that have only a commit index if an entry follows at once. Otherwise, the followers
+/// would be busy with the commit index just when the leader should answer its client.
 fn coalesce_commits(
     input: BoxStream<'static, AppendEntriesRequest<TypeConfig>>,
 ) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send {
@@ -46,11 +52,7 @@ fn coalesce_commits(
 }
 
 /// Encodes append requests as messages that fit into the window. The entries of a large request are sent in several
-/// messages, and openraft counts the answer to each.
-///
-/// After an error, openraft 0.10.0-alpha.37 can resume a stream that it had replaced by a snapshot. Such a stream reads
-/// entries that are already purged, finds nothing, and would send nothing for ever. So a stream ends when it has
-/// nothing to send from before the purge a second time. Then openraft decides again what to do.
+/// messages, and openraft counts the response to each.
 pub(super) fn encode_requests<S>(
     first: AppendEntriesRequest<TypeConfig>,
     input: S,
@@ -73,6 +75,7 @@ where
     messages.enumerate().map(request)
 }
 
+/// The state of [`encode_requests`] between two messages.
 struct StreamEncoder {
     input: BoxStream<'static, AppendEntriesRequest<TypeConfig>>,
     /// Requests that were not sent yet.
@@ -83,68 +86,83 @@ struct StreamEncoder {
 }
 
 impl StreamEncoder {
+    /// Returns the next message, as soon as the window has capacity for it.
     async fn next(mut self) -> Option<(Bytes, StreamEncoder)> {
         let mut request = match self.pending.pop_front() {
-            Some(rest) => rest,
+            Some(pending) => pending,
             None => self.input.next().await?,
         };
+
+        // After an error, openraft 0.10.0-alpha.37 can resume a stream that it had replaced by a snapshot. Such a
+        // stream looks for purged entries, finds none, and would send empty requests for ever. It ends here, so
+        // that openraft decides again what to do.
         let is_purged = request.prev_log_id.next_index() <= self.log.purged_index();
         if !self.is_first && request.entries.is_empty() && is_purged {
             return None;
         }
+
         let is_probe = self.is_first && self.has_one_request();
         self.is_first = false;
-        let rest =
-            request.entries.split_off(entries_that_fit(&request.entries, self.window.max_message_bytes()));
+        let fitting = entries_that_fit(&request.entries, self.window.max_message_bytes());
+        let rest = request.entries.split_off(fitting);
         if !rest.is_empty() && !is_probe {
             let prev_log_id = request.entries.last().map(|entry| entry.log_id);
             let AppendEntriesRequest { vote, leader_commit, .. } = request;
             self.pending.push_front(AppendEntriesRequest { vote, prev_log_id, leader_commit, entries: rest });
         }
+
         let message = encode_append(&request);
         self.window.reserve(message.len()).await;
         Some((message, self))
     }
 
-    /// True if the stream has only one request. With it, openraft looks for the end of a follower's log. The answer to
-    /// its first entries tells, and openraft sends all others again.
+    /// True if the stream has only one request. That is a probe, with which openraft looks for the end of a
+    /// follower's log. The response to its first entries is enough for that, and openraft sends the others again.
     fn has_one_request(&mut self) -> bool {
         match self.input.next().now_or_never() {
-            Some(Some(next)) => self.pending.push_back(next),
-            Some(None) => return true,
-            None => {}
+            Some(None) => true,
+            Some(Some(next)) => {
+                self.pending.push_back(next);
+                false
+            }
+            None => false,
         }
-        false
     }
 }
 
-/// The number of entries that have so many bytes, but at least one.
+/// The number of leading entries that fit into `max_bytes`. The first one always counts.
 fn entries_that_fit(entries: &[Entry], max_bytes: usize) -> usize {
-    let sizes = entries.iter().scan(0, |bytes, entry| {
-        *bytes += types::entry_size(entry);
-        Some(*bytes)
-    });
-    sizes.take_while(|bytes| *bytes <= max_bytes).count().max(1).min(entries.len())
+    let mut bytes = 0;
+    for (count, entry) in entries.iter().enumerate() {
+        bytes += entry_size(entry);
+        if bytes > max_bytes {
+            return count.max(1);
+        }
+    }
+    entries.len()
 }
 
 /// Passes the messages of a stream to its connection.
 ///
-/// The connection must not own them. If it is stuck, it takes none, and so none is ever late. It would also keep openraft's
-/// requests after the stream has ended, and they hold a lock without which openraft begins no other stream.
+/// The connection must not own the stream. A stuck connection takes no message, so none would ever time out. It would
+/// also keep openraft's requests after the stream has ended, and they hold a lock that the next stream needs.
 pub(super) struct SendPump(Fuse<BoxFuture<'static, ()>>);
 
 impl SendPump {
-    /// Also returns the body for the connection. The window limits the messages that wait there.
+    /// Creates the pump, and the request body for the connection. The window limits the messages that wait there.
     pub(super) fn new(
         messages: impl Stream<Item = AppendStreamRequest> + Send + 'static,
     ) -> (SendPump, UnboundedReceiverStream<AppendStreamRequest>) {
         let (sender, body) = mpsc::unbounded_channel();
-        // If the connection has dropped the body, the answers say why, or are late.
-        let send = move |message| std::future::ready(_ = sender.send(message));
+        let send = move |message| {
+            // If the connection has dropped the body, the responses say why, or they time out.
+            sender.send(message).ok();
+            std::future::ready(())
+        };
         (SendPump(messages.for_each(send).boxed().fuse()), body.into())
     }
 
-    /// Sends until something else is done.
+    /// Passes messages on until `other` is done, and returns its result.
     pub(super) async fn drive_while<T>(&mut self, other: impl Future<Output = T>) -> T {
         let mut other = std::pin::pin!(other);
         tokio::select! {
@@ -162,29 +180,40 @@ pub(super) fn decode_responses(
     window: Arc<SendWindow>,
     term: u64,
 ) -> impl Stream<Item = Result<AppendResponseBody, RpcError>> + Send {
-    futures::stream::unfold(Some((pump, responses, window)), move |open| next_response(open, term))
+    let open = Some(OpenStream { pump, responses, window });
+    futures::stream::unfold(open, move |open: Option<OpenStream>| async move {
+        let mut open = open?;
+        let response = open.next_response(term).await?;
+        // The stream ends after an error.
+        let open = if response.is_ok() { Some(open) } else { None };
+        Some((response, open))
+    })
 }
 
-type OpenStream = (SendPump, Streaming<AppendStreamResponse>, Arc<SendWindow>);
+/// An append stream that has had no error.
+struct OpenStream {
+    pump: SendPump,
+    responses: Streaming<AppendStreamResponse>,
+    window: Arc<SendWindow>,
+}
 
-/// Returns the next response on an append stream. If a message has none in time, the stream ends. Without an open
-/// request, silence is normal.
-async fn next_response(
-    open: Option<OpenStream>,
-    term: u64,
-) -> Option<(Result<AppendResponseBody, RpcError>, Option<OpenStream>)> {
-    let (mut pump, mut responses, window) = open?;
-    let response = pump.drive_while(async {
-        tokio::select! {
-            biased;
-            response = responses.message() => response.map_err(|status| unreachable(&status)),
-            elapsed = window.ack_timeout() => Err(unreachable(&elapsed)),
+impl OpenStream {
+    /// Returns the next response, or none at the end of the stream. Fails if a message is not acknowledged in time.
+    async fn next_response(&mut self, term: u64) -> Option<Result<AppendResponseBody, RpcError>> {
+        let OpenStream { pump, responses, window } = self;
+        let response = pump.drive_while(async {
+            tokio::select! {
+                biased;
+                response = responses.message() => response.map_err(|status| unreachable(&status)),
+                elapsed = window.ack_timeout() => Err(unreachable(&elapsed)),
+            }
+        });
+        match response.await.transpose()? {
+            Ok(response) => {
+                window.acknowledge();
+                Some(decode_append_response(&response.body, term))
+            }
+            Err(error) => Some(Err(error)),
         }
-    });
-    let reply = response.await.transpose()?.and_then(|response| {
-        window.acknowledge();
-        decode_append_response(&response.body, term)
-    });
-    let open = reply.is_ok().then_some((pump, responses, window));
-    Some((reply, open))
+    }
 }

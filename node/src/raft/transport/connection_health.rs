@@ -136,7 +136,7 @@ mod tests {
             let value = http::HeaderValue::from_static(code);
             Frame::trailers(http::HeaderMap::from_iter([(Status::GRPC_STATUS, value)]))
         };
-        // Returns if a response was received, and if its status was unexpected.
+        // Returns whether a response was received, and whether its status was unexpected.
         let observe = async |kind, frames: Vec<Frame<Bytes>>| {
             let health = Arc::new(ConnectionHealth::new());
             health.request_sent();

@@ -1,7 +1,7 @@
-//! Tells the operating system that the log's files need not stay in memory.
+//! Keeps the log's files out of the operating system's page cache.
 //!
-//! The log has its own cache for recent entries, and older ones are rarely read. Their pages would push out those of the
-//! records, and each write would need a page that was not used for long.
+//! The log has its own cache for recent entries, and older ones are rarely read. Their pages would evict those of the
+//! ledger's records, and each write would need a page that was not used for long.
 
 use rustix::fs::{Advice, fadvise};
 use std::fs::File;
@@ -10,12 +10,12 @@ use std::num::NonZero;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// The bytes that are written between two such notices.
+/// The bytes that are written between two releases.
 const RELEASE_INTERVAL_BYTES: usize = 4 << 20;
-/// The end of a file stays, because the next write would have to read its page again.
+/// The end of the open file stays resident, because the next write would have to read its page again.
 const RESIDENT_TAIL_BYTES: u64 = 256 << 10;
 
-/// The bytes that were written since the last notice.
+/// Counts the bytes that were written since the last release.
 #[derive(Debug, Default)]
 pub(super) struct PageCacheAdvisor(AtomicUsize);
 
@@ -39,11 +39,12 @@ fn release(folder: &Path) -> io::Result<()> {
 
 /// The last two files, each with the length that no write will touch.
 fn releasable_files(folder: &Path) -> io::Result<Vec<(PathBuf, NonZero<u64>)>> {
-    let paths = std::fs::read_dir(folder)?.filter_map(|file| Some(file.ok()?.path()));
-    let mut paths: Vec<PathBuf> =
-        paths.filter(|path| path.extension().is_some_and(|extension| extension == "wal")).collect();
+    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)?.flatten().map(|file| file.path()).collect();
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "wal"));
     paths.sort_unstable();
-    let files = paths.into_iter().rev().zip([RESIDENT_TAIL_BYTES, 0]).filter_map(|(path, resident)| {
+
+    let newest_first = paths.into_iter().rev();
+    let files = newest_first.zip([RESIDENT_TAIL_BYTES, 0]).filter_map(|(path, resident)| {
         let length = NonZero::new(path.metadata().ok()?.len().saturating_sub(resident))?;
         Some((path, length))
     });
@@ -52,8 +53,8 @@ fn releasable_files(folder: &Path) -> io::Result<Vec<(PathBuf, NonZero<u64>)>> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::log::{LogSettings, LogStore};
     use super::*;
+    use crate::raft::log::{LogSettings, LogStore};
 
     #[test]
     fn the_end_of_the_log_stays_in_memory() {

@@ -6,7 +6,7 @@ const SETTINGS: LogSettings = LogSettings { cache_bytes: 1 << 10, chunk_bytes: 7
 const VOTE: VoteBytes = VoteBytes { term: 3, node: 2, committed: true };
 const LAST: u64 = 9;
 
-/// The entries behind 5 have replaced those of another leader.
+/// The entries after index 5 have replaced those of another leader.
 fn id(index: u64) -> LogId {
     LogId { term: if index <= 5 { 1 } else { 3 }, node: 2, index }
 }
@@ -45,11 +45,20 @@ fn flip(path: &Path, offset: usize) {
     std::fs::write(path, bytes).expect("written");
 }
 
-fn ids(dir: &Path) -> (Option<VoteBytes>, u64, Vec<LogId>) {
+#[derive(Debug, PartialEq)]
+struct LogContents {
+    vote: Option<VoteBytes>,
+    purged: u64,
+    ids: Vec<LogId>,
+}
+
+fn contents(dir: &Path) -> LogContents {
     let store = LogStore::open(dir, 1, SETTINGS).expect("the new log opens");
+    let purged = store.purged_index();
     let log = store.log.read();
-    let ids = log.read(0, u64::MAX).map(|read| read.expect("an entry").0.0).collect();
-    (log.log_state().vote().map(|vote| vote.0), log.log_state().purged().map_or(0, |id| id.0.index), ids)
+    let entries = log.read(0, u64::MAX).map(|read| read.expect("an entry"));
+    let ids = entries.map(|(StoredLogId(id), _)| id).collect();
+    LogContents { vote: log.log_state().vote().map(|vote| vote.0), purged, ids }
 }
 
 #[test]
@@ -59,10 +68,10 @@ fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_
     let mut unknown = 0;
     let found = log_files(&intact).expect("its files");
     assert!(found.len() > 2 && !Salvage::read(&intact).expect("read").is_damaged());
-    for (number, (_, path)) in found.iter().enumerate() {
+    for (number, LogFile { path, .. }) in found.iter().enumerate() {
         for offset in (0..std::fs::read(path).expect("read").len()).step_by(5) {
             let (_root, dir) = write_log();
-            flip(&log_files(&dir).expect("its files")[number].1, offset);
+            flip(&log_files(&dir).expect("its files")[number].path, offset);
             let salvage = Salvage::read(&dir).expect("read");
             let Some(required) = salvage.required_index() else {
                 assert!(salvage.last().is_some_and(|last| last.index >= LAST - 1), "only the end is unknown");
@@ -70,23 +79,22 @@ fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_
                 continue;
             };
             salvage.rewrite(1, Some(id(required)), SETTINGS).expect("written");
-            assert_eq!(
-                ids(&dir),
-                (Some(VOTE), required, (required + 1..=LAST).map(id).collect()),
-                "{number} at {offset}"
-            );
+            let ids = (required + 1..=LAST).map(id).collect();
+            let expected = LogContents { vote: Some(VOTE), purged: required, ids };
+            assert_eq!(contents(&dir), expected, "{number} at {offset}");
             repaired += 1;
         }
     }
-    assert!(unknown > 0 && repaired > 5 * unknown, "{repaired} mended, {unknown} not");
+    assert!(unknown > 0 && repaired > 5 * unknown, "{repaired} repaired, {unknown} not");
 }
 
 #[test]
-fn entries_behind_an_overruled_one_are_dropped_and_the_vote_never_goes_back() {
+fn entries_after_an_overruled_one_are_dropped_and_the_vote_never_goes_back() {
     let (_root, dir) = write_log();
     let applied = LogId { term: 4, node: 3, index: 8 };
     Salvage::read(&dir).expect("read").rewrite(1, Some(applied), SETTINGS).expect("written");
-    assert_eq!(ids(&dir), (Some(VoteBytes { term: 4, node: 3, committed: false }), 8, vec![]));
+    let vote = Some(VoteBytes { term: 4, node: 3, committed: false });
+    assert_eq!(contents(&dir), LogContents { vote, purged: 8, ids: vec![] });
     std::fs::write(dir.with_file_name("VOTE"), "damaged").expect("written");
     assert!(!Salvage::read(&dir).expect("read").has_vote());
 }
@@ -97,11 +105,11 @@ fn damaged_logs_complete_one_another_without_an_overruled_entry() {
     let found = log_files(&intact).expect("its files");
     let damaged = |number: usize, offset| {
         let (root, dir) = write_log();
-        flip(&log_files(&dir).expect("its files")[number].1, offset);
+        flip(&log_files(&dir).expect("its files")[number].path, offset);
         (Salvage::read(&dir).expect("read"), root)
     };
     let (other, _root) = damaged(0, 0);
-    for (number, (_, path)) in found.iter().enumerate().skip(1) {
+    for (number, LogFile { path, .. }) in found.iter().enumerate().skip(1) {
         for offset in (0..std::fs::read(path).expect("read").len()).step_by(17) {
             let (first, _root) = damaged(number, offset);
             for index in 0..=LAST {

@@ -1,65 +1,73 @@
-//! Fits messages to the speed of the line to another node.
+//! Flow control for log replication: a send window that adapts to the bandwidth of the link to a follower.
 //!
-//! A line of 1 Mbit/s needs eight seconds for a megabyte. If so much were sent at once, no answer would come in time, and
-//! heartbeats would wait behind it. So each node limits the bytes that are on their way to another one to what
-//! the line has lately answered within [`TARGET_LATENCY`].
+//! A link of 1 Mbit/s needs eight seconds for a megabyte. If so much were sent at once, no acknowledgement would
+//! come in time, and heartbeats would wait behind it. The leader therefore limits the bytes in flight to what the
+//! link has lately acknowledged within [`TARGET_LATENCY`].
 
 use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// The time within which messages should be answered.
+/// The time within which messages should be acknowledged.
 const TARGET_LATENCY: Duration = Duration::from_millis(500);
-/// The longest time for the answer to messages that fit into the window.
+/// The timeout for the acknowledgement of messages that fit into the window.
 const ACK_TIMEOUT: Duration = Duration::from_secs(5);
-/// The limits of the window, in bytes, and its first size.
-const SIZES: (usize, usize, usize) = (8 << 10, 8 << 20, 256 << 10);
+const INITIAL_WINDOW_BYTES: usize = 256 << 10;
+const MIN_WINDOW_BYTES: usize = 8 << 10;
+const MAX_WINDOW_BYTES: usize = 8 << 20;
+/// A latency counts as at least this many seconds, so that it can be divided by.
+const MIN_LATENCY_SECONDS: f64 = 1e-6;
 
-/// The error if a message has no answer in time.
+/// The error if a message is not acknowledged in time.
 #[derive(Debug, thiserror::Error)]
 #[error("no answer to log entries in time")]
 pub(super) struct AckTimeout;
 
-/// The messages on their way to another node.
+/// The messages in flight to one follower, and the limit on their bytes.
 #[derive(Debug)]
 pub(super) struct SendWindow(watch::Sender<WindowState>);
 
 #[derive(Debug)]
 struct WindowState {
-    /// The most bytes on their way.
+    /// The most bytes in flight.
     size: usize,
-    /// For each message without an answer: its bytes, all bytes that were on their way with it, and when it was sent.
-    in_flight: VecDeque<(usize, usize, Instant)>,
-    /// The time of the last answer.
+    /// The unacknowledged messages, the oldest first.
+    in_flight: VecDeque<SentMessage>,
     last_ack: Option<Instant>,
+}
+
+#[derive(Debug)]
+struct SentMessage {
+    bytes: usize,
+    /// All bytes that were in flight once it was sent, including its own.
+    bytes_in_flight: usize,
+    sent_at: Instant,
 }
 
 impl WindowState {
     fn bytes_in_flight(&self) -> usize {
-        self.in_flight.iter().map(|(bytes, ..)| bytes).sum()
+        self.in_flight.iter().map(|message| message.bytes).sum()
     }
 
     fn has_capacity(&self, bytes: usize) -> bool {
         self.in_flight.is_empty() || self.bytes_in_flight() + bytes <= self.size
     }
 
-    /// The time by which the next answer must be there. None if no message waits for one.
+    /// The deadline for the next acknowledgement. None if no message is in flight.
     fn deadline(&self) -> Option<Instant> {
-        let (_, all, at) = self.in_flight.front()?;
-        let since = self.last_ack.map_or(*at, |answered| answered.max(*at));
-        // A single log entry can be larger than the window.
-        Some(since + ACK_TIMEOUT * (all.div_ceil(self.size) as u32))
+        let oldest = self.in_flight.front()?;
+        let since = self.last_ack.map_or(oldest.sent_at, |last_ack| last_ack.max(oldest.sent_at));
+        // A single log entry can be larger than the window, and gets one timeout for each window that it fills.
+        let windows = oldest.bytes_in_flight.div_ceil(self.size) as u32;
+        Some(since + ACK_TIMEOUT * windows)
     }
 }
 
 impl Default for SendWindow {
     fn default() -> SendWindow {
-        SendWindow(watch::Sender::new(WindowState {
-            size: SIZES.2,
-            in_flight: VecDeque::new(),
-            last_ack: None,
-        }))
+        let state = WindowState { size: INITIAL_WINDOW_BYTES, in_flight: VecDeque::new(), last_ack: None };
+        SendWindow(watch::Sender::new(state))
     }
 }
 
@@ -69,12 +77,12 @@ impl SendWindow {
         self.0.borrow().size / 2
     }
 
-    /// Begins a new stream. Nothing is on its way there.
+    /// Forgets the messages in flight, for a new stream. The size of the window stays.
     pub fn reset(&self) {
         self.0.send_modify(|state| state.in_flight.clear());
     }
 
-    /// Waits until there is room for a message, and counts it as sent. One message may always be on its way.
+    /// Waits until the window has capacity for a message, and counts it as sent. One message may always be in flight.
     pub async fn reserve(&self, bytes: usize) {
         let mut changes = self.0.subscribe();
         while !changes.borrow_and_update().has_capacity(bytes) {
@@ -82,27 +90,30 @@ impl SendWindow {
             changes.changed().await.ok();
         }
         self.0.send_modify(|state| {
-            let all = state.bytes_in_flight() + bytes;
-            state.in_flight.push_back((bytes, all, Instant::now()));
+            let bytes_in_flight = state.bytes_in_flight() + bytes;
+            state.in_flight.push_back(SentMessage { bytes, bytes_in_flight, sent_at: Instant::now() });
         });
     }
 
-    /// Counts the oldest message as answered, and fits the window to the time that it took.
+    /// Counts the oldest message as acknowledged, and adapts the window to its latency.
     pub fn acknowledge(&self) {
         self.0.send_modify(|state| {
-            let Some((_, all, at)) = state.in_flight.pop_front() else { return };
+            let Some(message) = state.in_flight.pop_front() else { return };
             state.last_ack = Some(Instant::now());
-            let part = TARGET_LATENCY.as_secs_f64() / at.elapsed().as_secs_f64().max(1e-6);
-            let fitting = (all as f64 * part) as usize;
-            state.size = match part < 1.0 {
-                true => fitting.min(state.size).max(SIZES.0),
-                // Few bytes say little about a fast line.
-                false => fitting.clamp(state.size, (state.size * 2).min(SIZES.1)),
+
+            let latency = message.sent_at.elapsed().as_secs_f64().max(MIN_LATENCY_SECONDS);
+            let scale = TARGET_LATENCY.as_secs_f64() / latency;
+            let estimate = (message.bytes_in_flight as f64 * scale) as usize;
+            state.size = if scale < 1.0 {
+                estimate.min(state.size).max(MIN_WINDOW_BYTES)
+            } else {
+                // A few bytes say little about a fast link, so a timely acknowledgement never shrinks the window.
+                estimate.clamp(state.size, (state.size * 2).min(MAX_WINDOW_BYTES))
             };
         });
     }
 
-    /// Returns when an answer is too late, and makes the window smaller. Without a message, silence is normal.
+    /// Returns when an acknowledgement is overdue, and shrinks the window. It never returns while nothing is in flight.
     pub async fn ack_timeout(&self) -> AckTimeout {
         loop {
             let deadline = self.0.borrow().deadline();
@@ -111,7 +122,7 @@ impl SendWindow {
             }
             tokio::time::sleep_until(deadline.unwrap_or_else(|| Instant::now() + ACK_TIMEOUT)).await;
         }
-        self.0.send_modify(|state| state.size = (state.size / 4).max(SIZES.0));
+        self.0.send_modify(|state| state.size = (state.size / 4).max(MIN_WINDOW_BYTES));
         AckTimeout
     }
 }
@@ -120,8 +131,8 @@ impl SendWindow {
 mod tests {
     use super::*;
 
-    /// Sends this many bytes in messages over a line, which passes on so many bytes a second. Returns the longest
-    /// time for an answer, once the window had its time to fit.
+    /// Sends this many bytes over a link that carries `rate` bytes a second. Returns the longest latency in the
+    /// second half, when the window has adapted.
     async fn slowest_ack(rate: f64, mut remaining: usize) -> Duration {
         let window = SendWindow::default();
         let mut slowest = Duration::ZERO;

@@ -1,13 +1,13 @@
-//! Stores a second copy of the vote, in a file beside the log.
+//! Stores a second copy of the vote (Raft's hard state), in the file `VOTE` beside the log.
 //!
-//! raft-log removes a record that was cut off at the end of the log. A flipped bit in the last
-//! record can look the same, and so can a missing last file. Lost log entries do no harm if a
-//! majority has them. But a node that has lost its vote could vote twice in a term.
+//! raft-log removes a torn record at the end of the log. A flipped bit in the last record can look the
+//! same, and so can a missing last file. Lost log entries do no harm if a majority has them. But a node
+//! that has lost its vote could help to elect a second leader.
 //!
-//! So the vote is also written here, after it is synced in the log and before it counts. If the log
-//! has an older vote than this file, the log is damaged. The copy is not written again when the candidate wins.
+//! So the vote is also written here, after it is synced in the log and before it counts. If the log has
+//! an older vote than this file, the log is damaged. The copy is not written again when the candidate wins.
 
-use super::types::VoteBytes;
+use crate::raft::types::VoteBytes;
 use ledger::codec;
 use parking_lot::Mutex;
 use platform::fault::Fault;
@@ -17,9 +17,9 @@ use std::sync::Arc;
 
 /// The file with the copy.
 #[derive(Clone, Debug)]
-pub(super) struct VoteCopy {
+pub(in crate::raft) struct VoteCopy {
     path: PathBuf,
-    /// The vote in it. It is locked while the file is written.
+    /// The vote in the file. The lock is held while the file is written.
     written: Arc<Mutex<Option<VoteBytes>>>,
 }
 
@@ -29,7 +29,7 @@ impl VoteCopy {
         VoteCopy { path: log.with_file_name("VOTE"), written: Arc::default() }
     }
 
-    /// Compares the log's vote with the copy, and updates the copy.
+    /// Updates the copy from the log's vote. Fails if the copy is newer, because the log has then lost its end.
     pub(super) fn reconcile(&self, log: &Path, in_log: Option<VoteBytes>) -> Result<(), Fault> {
         let in_copy = self.read()?;
         // None is less than any vote.
@@ -56,16 +56,20 @@ impl VoteCopy {
     /// Writes a vote, durably.
     pub(super) fn write(&self, vote: VoteBytes) -> Result<(), Fault> {
         let mut written = self.written.lock();
-        files::replace(&self.path, &encode(vote)).map(|()| *written = Some(vote))
+        files::replace(&self.path, &encode(vote))?;
+        *written = Some(vote);
+        Ok(())
     }
 
     /// Writes the file again if it is damaged. Returns that damage.
-    pub(super) fn repair(&self) -> Result<Option<Fault>, Fault> {
+    pub(in crate::raft) fn repair(&self) -> Result<Option<Fault>, Fault> {
         let written = self.written.lock();
         let (Some(vote), Err(damage)) = (*written, self.read()) else { return Ok(None) };
-        files::replace(&self.path, &encode(vote)).map(|()| Some(damage))
+        files::replace(&self.path, &encode(vote))?;
+        Ok(Some(damage))
     }
 
+    /// Reads the vote. None if there is no file.
     pub(super) fn read(&self) -> Result<Option<VoteBytes>, Fault> {
         let Some(bytes) = files::read(&self.path)? else { return Ok(None) };
         decode(&bytes).map(Some).map_err(|what| {
@@ -78,10 +82,10 @@ impl VoteCopy {
     }
 }
 
-pub(super) fn encode(vote: VoteBytes) -> Vec<u8> {
+pub(in crate::raft) fn encode(vote: VoteBytes) -> Vec<u8> {
     files::with_checksum(codec::encode(&vote))
 }
 
-pub(super) fn decode(bytes: &[u8]) -> Result<VoteBytes, &'static str> {
+pub(in crate::raft) fn decode(bytes: &[u8]) -> Result<VoteBytes, &'static str> {
     codec::decode(files::strip_checksum(bytes)?).map_err(|_| "it is not a vote")
 }

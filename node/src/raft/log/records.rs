@@ -1,6 +1,7 @@
-//! The types that raft-log stores, and their bytes.
+//! The records that raft-log stores, and their encoding: entries, log ids, the vote and the log's owner.
 
-use super::types::{self, Entry, VoteBytes};
+use crate::raft::entry_format;
+use crate::raft::types::{self, Entry, VoteBytes};
 use platform::SyncCallback;
 use raft_log::codeq::{Decode, Encode};
 use state::LogId;
@@ -49,7 +50,7 @@ impl raft_log::Types for StoredTypes {
     }
 
     fn payload_size(payload: &StoredEntry) -> u64 {
-        types::entry_size(&payload.0) as u64
+        entry_format::entry_size(&payload.0) as u64
     }
 }
 
@@ -122,14 +123,14 @@ impl Decode for StoredVote {
     }
 }
 
-/// A log entry. See `types::write_entry`.
+/// A log entry, in the encoding of `entry_format`.
 #[derive(Clone, Debug)]
 pub struct StoredEntry(pub(super) Entry);
 
 impl Encode for StoredEntry {
     fn encode<W: io::Write>(&self, mut to: W) -> io::Result<usize> {
         let mut head = Vec::new();
-        let batch = types::write_head(&self.0, &mut head);
+        let batch = entry_format::write_head(&self.0, &mut head);
         to.write_all(&head)?;
         to.write_all(batch)?;
         Ok(head.len() + batch.len())
@@ -138,6 +139,6 @@ impl Encode for StoredEntry {
 
 impl Decode for StoredEntry {
     fn decode<R: io::Read>(from: R) -> io::Result<Self> {
-        types::read_entry(from).map(StoredEntry)
+        entry_format::read_entry(from).map(StoredEntry)
     }
 }
