@@ -62,7 +62,7 @@ impl DerefMut for Cluster {
     }
 }
 
-/// The id of the node that is created at this place.
+/// The id of the node that is created at this index.
 fn node_id(node_index: usize) -> u64 {
     PROVINCES[node_index % PROVINCES.len()] * 1_000_000 + 1 + (node_index / PROVINCES.len()) as u64
 }
@@ -108,7 +108,7 @@ impl Cluster {
         Cluster { base, retired: BTreeSet::new(), processes: Processes::default(), folder: Some(folder) }
     }
 
-    /// Creates one more node, and returns its place.
+    /// Creates one more node, and returns its index.
     pub fn add_node(&mut self) -> usize {
         let id = node_id(self.nodes.len());
         self.base.add_node(id)

@@ -36,7 +36,9 @@ pub fn files(folder: &Path) -> Vec<(PathBuf, u64)> {
             found.extend(files(&path));
         } else {
             let length = entry.metadata().map_or(0, |metadata| metadata.len());
-            found.extend((length > 0).then_some((path, length)));
+            if length > 0 {
+                found.push((path, length));
+            }
         }
     }
     found.sort();
@@ -50,8 +52,8 @@ pub fn pick_file<'a>(files: &'a [(PathBuf, u64)], rng: &mut impl RngExt) -> &'a 
     picked.expect("a file that is not empty")
 }
 
-/// Inverts all bits of one byte in one of these files, and returns its place. Avoids zero bytes if it
-/// can, because they are mostly unused space.
+/// Inverts all bits of one byte in one of these files, and returns its path and offset. Avoids zero
+/// bytes if it can, because they are mostly unused space.
 pub fn flip_byte(files: &[(PathBuf, u64)], rng: &mut StdRng) -> (PathBuf, usize) {
     let (path, _) = pick_file(files, rng).clone();
     let mut bytes = std::fs::read(&path).unwrap_or_else(|error| panic!("read {}: {error}", path.display()));

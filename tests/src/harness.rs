@@ -1,4 +1,5 @@
-//! The frame of every test: a printed seed, a turn on the machine, a time limit, and waiting for conditions.
+//! The harness of every test: a printed seed, a lock on the machine, a timeout, and waiting for
+//! conditions.
 
 use crate::sim::command::PROFILE_FLAG;
 use futures::FutureExt;
@@ -96,14 +97,16 @@ pub fn number_from_env(name: &str, default: u64) -> u64 {
 
 /// The other test settings in the environment, as they stand in a command line.
 fn other_settings() -> String {
-    let set = std::env::vars_os().filter_map(|(name, value)| {
-        let name = name.into_string().ok()?;
-        let value = value.into_string().ok()?;
-        let is_setting = name.starts_with("GONGJI_TEST_")
-            && !["GONGJI_TEST_SEED", "GONGJI_TEST_SKIP_NONE"].contains(&&*name);
-        is_setting.then(|| format!("{name}={value} "))
-    });
-    set.collect()
+    let mut settings = String::new();
+    for (name, value) in std::env::vars_os() {
+        let Some(name) = name.to_str() else { continue };
+        let Some(value) = value.to_str() else { continue };
+        if name.starts_with("GONGJI_TEST_") && !["GONGJI_TEST_SEED", "GONGJI_TEST_SKIP_NONE"].contains(&name)
+        {
+            settings += &format!("{name}={value} ");
+        }
+    }
+    settings
 }
 
 /// Returns the seed from the environment, or a fresh one.
@@ -117,12 +120,12 @@ pub fn rng(seed: u64, stream: u64) -> StdRng {
     StdRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(stream))
 }
 
-/// Waits until no test on this machine runs alone. The turn ends when the file is dropped.
+/// Waits until no test on this machine runs alone. The lock is released when the file is dropped.
 pub fn lock_shared() -> File {
     lock_machine(File::lock_shared)
 }
 
-/// Waits until no other test on this machine runs, and keeps them waiting in turn.
+/// Waits until no other test on this machine runs. Others then wait until the file is dropped.
 pub fn lock_exclusive() -> File {
     lock_machine(File::lock)
 }
@@ -134,12 +137,12 @@ fn lock_machine(lock: fn(&File) -> std::io::Result<()>) -> File {
         let file = file.and_then(|file| lock(&file).map(|()| file));
         file.unwrap_or_else(|error| panic!("lock {}: {error}", path.display()))
     };
-    // Whoever waits holds the queue. So later tests cannot keep out one that wants to be alone.
+    // A waiting test holds the queue's lock, so that later tests cannot starve one that must run alone.
     let _queue = locked("gongji-tests.queue", File::lock);
     locked("gongji-tests.lock", lock)
 }
 
-/// Calls `look` until it returns something. Panics with `what` when the limit has passed.
+/// Calls `probe` until it returns a value. Panics with `what` when the limit has passed.
 pub async fn wait_for<T, F, Fut>(limit: Duration, what: impl Display, probe: F) -> T
 where
     F: FnMut() -> Fut,

@@ -1,18 +1,18 @@
 //! Tests of the whole system.
 //!
-//! Real processes under load:
-//! * [`harness`]: seeds, time limits and waiting, for every test.
-//! * [`testbed`]: clusters, test data, histories and their checks, as in `gongji demo`.
-//! * [`program`]: the binary under test. [`cluster`]: nodes that are also copied and replaced.
-//! * [`recorder`], [`traffic`]: a random load with the answers that are expected.
-//! * [`replay`], [`read_values`]: a reference ledger in memory.
-//! * [`scenario`]: a cluster, its load and all checks together.
-//! * [`corruption`], [`attack`]: damaged files, and a hostile client.
-//! * [`chaos`]: every fault on real processes. [`power`]: power cuts of a real node.
+//! With real processes under a workload:
+//! * [`harness`] has the seeds, timeouts and waiting of every test.
+//! * [`testbed`] has clusters, fixtures, histories and their checkers, as in `gongji demo`.
+//! * [`program`] is the binary under test. [`cluster`] also copies and replaces nodes.
+//! * [`recorder`] and [`traffic`] make a random workload with the answers that are expected.
+//! * [`replay`] and [`read_values`] compare the nodes with the oracle, a reference ledger in memory.
+//! * [`scenario`] joins a cluster, its workload and all checkers.
+//! * [`corruption`] damages files, and [`attack`] is a hostile client.
+//! * [`chaos`] injects every fault into real processes. [`power`] cuts the power of a real node.
 //!
 //! Without processes:
-//! * [`sim`]: whole clusters in one thread, from a seed.
-//! * [`storage`]: the log and the state after crashes and flipped bits.
+//! * [`sim`] is the deterministic simulation of whole clusters.
+//! * [`storage`] checks the log and the state after crashes and flipped bits.
 
 pub mod attack;
 pub mod chaos;

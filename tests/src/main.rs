@@ -1,4 +1,4 @@
-//! Tests that are run by hand.
+//! The command line of the long tests: the simulation, chaos and power cuts.
 
 use clap::{Parser, Subcommand};
 use std::process::ExitCode;

@@ -22,6 +22,8 @@ use std::time::{Duration, Instant};
 
 /// The exit code of a skipped run.
 const EXIT_SKIPPED: u8 = 77;
+/// The exit code after Ctrl-C.
+const EXIT_INTERRUPTED: u8 = 130;
 /// The time limit of a run without its cuts.
 const RUN_TIMEOUT: Duration = Duration::from_secs(300);
 /// The time limit of each cut.
@@ -117,12 +119,12 @@ impl Power {
         runtime.block_on(async {
             // Ctrl-C drops everything in good order.
             tokio::select! {
-                // The panic has told the reason and the folder.
+                // The panic has printed the reason and the folder.
                 result = run => result.unwrap_or_else(|_| {
                     println!("FAILED; {replay}");
                     ExitCode::FAILURE
                 }),
-                _ = tokio::signal::ctrl_c() => ExitCode::from(130),
+                _ = tokio::signal::ctrl_c() => ExitCode::from(EXIT_INTERRUPTED),
             }
         })
     }
@@ -144,6 +146,7 @@ impl Power {
                 return ExitCode::from(EXIT_SKIPPED);
             }
         };
+
         let started = Instant::now();
         // Declared after the disk, so that the processes end before it is unmounted.
         let options = Options { voters: 1, snapshot_entries: 150, keep_entries: 30, ..Options::default() };
@@ -155,6 +158,7 @@ impl Power {
             scenario.cluster.terminate(0).await;
             scenario.cluster.start_node(0).await;
         }
+
         let mut random = rng(seed, 77);
         let load = scenario.load(0, &LoadConfig::default());
         let mut start_failure = None;
@@ -176,6 +180,7 @@ impl Power {
             }
             println!("cut {cut} after {} calls", scenario.history.sent());
         }
+
         let violations = match start_failure {
             Some(violation) => vec![violation],
             None => {
@@ -186,6 +191,7 @@ impl Power {
                 report.violations
             }
         };
+
         let cuts = self.cuts;
         let seconds = started.elapsed().as_secs_f64();
         if self.lie {

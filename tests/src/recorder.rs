@@ -1,4 +1,4 @@
-//! A client that records every call, and the families whom the load knows.
+//! A client that records every call in the history, and the fixture of a workload.
 
 use client::{Call, Caller, Client, Error, Outcome, Verb};
 use country::{Family, Plan, Request, transaction};

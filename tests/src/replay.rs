@@ -1,4 +1,4 @@
-//! Replays the journal of a stopped node into a reference ledger in memory.
+//! The oracle: a reference ledger in memory, into which the journal of a stopped node is replayed.
 
 use ledger::digest::Digest;
 use ledger::{At, State};
@@ -147,8 +147,8 @@ mod tests {
         journal(script, StateSettings::default())
     }
 
-    fn hex(root: [u8; 32]) -> String {
-        root.iter().map(|byte| format!("{byte:02x}")).collect()
+    fn hex(digest: [u8; 32]) -> String {
+        digest.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
     #[test]
@@ -159,7 +159,7 @@ mod tests {
             let replayed = replay_data(folder.path(), until, |_, _| {}).expect("replayed");
             assert_eq!(replayed.violations, Vec::<String>::new());
             assert_eq!(replayed.audit(), Vec::<String>::new());
-            assert_eq!(replayed.digest(), hex(script.step(until).root), "at {until}");
+            assert_eq!(replayed.digest(), hex(script.step(until).digest), "at {until}");
             assert_eq!(content_digest(&replayed.state), script.step(until).content, "at {until}");
         }
     }
@@ -201,14 +201,15 @@ mod tests {
     fn money_without_a_source_is_found() {
         let mut replayed = replay_data(whole(&script()).path(), ENTRIES, |_, _| {}).expect("replayed");
         assert_eq!(replayed.audit(), Vec::<String>::new());
-        let before = (replayed.digest(), content_digest(&replayed.state));
+        let digest_before = replayed.digest();
+        let content_before = content_digest(&replayed.state);
         let employee = replayed.state.persons.iter().find(|(_, record)| record.account.is_some());
         let employee = *employee.expect("an employee").0;
         let person = replayed.state.persons.find(employee).expect("the same one");
         let account = replayed.state.persons[person].account.as_mut().expect("an account");
         account.available = Fen::new(1).expect("a fen");
         assert!(
-            before.0 == replayed.digest() && before.1 != content_digest(&replayed.state),
+            digest_before == replayed.digest() && content_before != content_digest(&replayed.state),
             "the history is the same, the records are not"
         );
         let violations = replayed.audit();

@@ -1,4 +1,4 @@
-//! A cluster with test data, a load and all checks.
+//! A scenario: a cluster of real nodes with its fixture, a workload, and all checkers.
 
 use crate::cluster::{Cluster, Options};
 use crate::harness::{assert_clean, rng, wait_for};
@@ -50,12 +50,12 @@ pub struct CheckReport {
 }
 
 impl Scenario {
-    /// Starts a cluster, creates the test data, and starts to follow the entries.
+    /// Starts a cluster, creates the fixture, and starts to watch the entries.
     pub async fn start(seed: u64, options: Options) -> Scenario {
         Scenario::with_cluster(seed, Cluster::start(options).await).await
     }
 
-    /// Creates the test data in a cluster, and starts to follow the entries.
+    /// Creates the fixture in a cluster, and starts to watch the entries.
     pub async fn with_cluster(seed: u64, cluster: Cluster) -> Scenario {
         let started = Instant::now();
         let history = History::new();
@@ -70,7 +70,7 @@ impl Scenario {
         Scenario { seed, cluster, history, fixture, setup_index, rng: rng(seed, 2), watcher }
     }
 
-    /// Starts a load on all nodes. Loads with different `part` use different random numbers.
+    /// Starts a workload on all nodes. Each `stream` has its own random numbers.
     pub fn load(&self, stream: u64, config: &LoadConfig) -> Load {
         let clients: Vec<Client> =
             (0..self.cluster.nodes.len()).map(|node_index| self.cluster.client(node_index)).collect();
@@ -112,26 +112,19 @@ impl Scenario {
         let index = report.index;
 
         // Keeps one stream in memory, and compares the others with it one by one.
-        let mut complete = None;
-        for node_index in self.cluster.running() {
-            let stream = stream_of(&self.cluster, node_index, index).await;
-            if stream.from <= 1 {
-                complete = Some((node_index, stream));
-                break;
-            }
-        }
-        let (full_journal_node, complete) = complete.expect("a node with a complete journal");
-        let reference = (format!("node {full_journal_node}"), complete);
-        report.add("stream in order", checker::stream_in_order(&reference.0, &reference.1.entries));
+        let (full_journal_node, stream) = self.complete_stream(index).await;
+        let reference = NamedStream { name: format!("node {full_journal_node}"), stream };
+        report.add("stream in order", checker::stream_in_order(&reference.name, &reference.stream.entries));
         for node_index in
             self.cluster.running().into_iter().filter(|node_index| *node_index != full_journal_node)
         {
             let stream = stream_of(&self.cluster, node_index, index).await;
-            report.compare(&reference, &(format!("node {node_index}"), stream));
+            report.compare(&reference, &NamedStream { name: format!("node {node_index}"), stream });
         }
-        report.compare(&reference, &("the follower".into(), self.watcher.entries(index).await));
+        let stream = self.watcher.entries(index).await;
+        report.compare(&reference, &NamedStream { name: "the watcher".into(), stream });
         let ops = self.history.ops();
-        let entries = &reference.1.entries;
+        let entries = &reference.stream.entries;
         report.add("acknowledged once", checker::acknowledged_once(&ops, entries));
         report.add("only client requests", checker::only_client_requests(&ops, entries));
         report.add("all known", checker::all_known(&ops));
@@ -142,6 +135,30 @@ impl Scenario {
             "not vacuous",
             checker::not_vacuous(entries, self.setup_index, transactions, REQUIRED_EVENTS),
         );
+        self.check_logs(&mut report);
+        report.transactions = entries.iter().map(|entry| entry.decisions.len() as u64).sum();
+
+        drop(reference);
+        let mut read_checker = ReadValueChecker::new(reads);
+        report
+            .add("reference ledger", self.replay(full_journal_node, index, &digest, &mut read_checker).await);
+        report.add("read values", read_checker.violations);
+        report
+    }
+
+    /// Finds a running node whose journal has no gap. Returns it with its entries up to an index.
+    async fn complete_stream(&self, index: u64) -> (usize, EntryStream) {
+        for node_index in self.cluster.running() {
+            let stream = stream_of(&self.cluster, node_index, index).await;
+            if stream.from <= 1 {
+                return (node_index, stream);
+            }
+        }
+        panic!("no node has a complete journal");
+    }
+
+    /// Checks that no node's log names a person.
+    fn check_logs(&self, report: &mut CheckReport) {
         let families = self.fixture.families.iter();
         let persons: Vec<&str> =
             families.flat_map(|family| [family.donor.as_str(), &family.beneficiary]).collect();
@@ -154,14 +171,6 @@ impl Scenario {
                 checker::no_person_in_log(&format!("node {node_index}"), &log, &persons),
             );
         }
-        report.transactions = entries.iter().map(|entry| entry.decisions.len() as u64).sum();
-
-        drop(reference);
-        let mut read_checker = ReadValueChecker::new(reads);
-        report
-            .add("reference ledger", self.replay(full_journal_node, index, &digest, &mut read_checker).await);
-        report.add("read values", read_checker.violations);
-        report
     }
 
     /// Replays a node's journal in a reference ledger, and compares the results.
@@ -215,13 +224,19 @@ impl Drop for Scenario {
     }
 }
 
+/// Entries with the name of their source, for the messages of violations.
+struct NamedStream {
+    name: String,
+    stream: EntryStream,
+}
+
 impl CheckReport {
     /// Checks a stream, and compares it with a complete one.
-    fn compare(&mut self, complete: &(String, EntryStream), other: &(String, EntryStream)) {
-        let ours = (complete.0.as_str(), &complete.1.entries[..]);
-        let theirs = (other.0.as_str(), &other.1.entries[..]);
-        self.add("stream in order", checker::stream_in_order(theirs.0, theirs.1));
-        self.add("streams equal", checker::streams_equal(ours, theirs, other.1.from));
+    fn compare(&mut self, complete: &NamedStream, other: &NamedStream) {
+        let expected = (complete.name.as_str(), &complete.stream.entries[..]);
+        let actual = (other.name.as_str(), &other.stream.entries[..]);
+        self.add("stream in order", checker::stream_in_order(&other.name, &other.stream.entries));
+        self.add("streams equal", checker::streams_equal(expected, actual, other.stream.from));
     }
 
     /// Adds the violations of one check: the first few, and the number of the others.
@@ -259,27 +274,35 @@ pub async fn stream_of(cluster: &Cluster, node_index: usize, index: u64) -> Entr
 #[derive(Debug)]
 pub struct Watcher {
     task: JoinHandle<()>,
-    received: watch::Receiver<(u64, Vec<Entry>)>,
+    received: watch::Receiver<Received>,
+}
+
+/// The progress of a [`Watcher`].
+#[derive(Debug, Default)]
+struct Received {
+    /// All entries before this index were received.
+    next_index: u64,
+    entries: Vec<Entry>,
 }
 
 impl Watcher {
     /// Starts with the first entry.
     pub fn start(client: &Client) -> Watcher {
         let mut watch = client.watch(1).with_transactions();
-        let (sender, received) = watch::channel((0, Vec::new()));
+        let (sender, received) = watch::channel(Received::default());
         let task = tokio::spawn(async move {
             loop {
                 let result = tokio::time::timeout(Duration::from_millis(50), watch.next()).await;
                 let next = watch.next_index().unwrap_or_default();
                 match result {
-                    Ok(Ok(entry)) => sender.send_modify(|(reached, entries)| {
-                        *reached = next;
-                        entries.push(entry);
+                    Ok(Ok(entry)) => sender.send_modify(|received| {
+                        received.next_index = next;
+                        received.entries.push(entry);
                     }),
-                    Err(_) => sender.send_modify(|(reached, _)| *reached = next),
+                    Err(_) => sender.send_modify(|received| received.next_index = next),
                     // The entries so far will be too few, and fail the checks.
                     Ok(Err(error)) => {
-                        eprintln!("the follower failed: {error}");
+                        eprintln!("the watcher failed: {error}");
                         return;
                     }
                 }
@@ -292,7 +315,7 @@ impl Watcher {
     /// it is behind.
     pub fn ahead_ms(&self) -> Option<i64> {
         let received = self.received.borrow();
-        let time = received.1.last()?.time;
+        let time = received.entries.last()?.time;
         let now = SystemTime::now();
         let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
         Some(time.duration_since(now).map_or_else(|lag| -ms(lag.duration()), ms))
@@ -300,21 +323,25 @@ impl Watcher {
 
     /// The violations of [`checker::not_vacuous`] so far, after an index.
     fn missing_activity(&self, after_index: u64, transactions: usize) -> Violations {
-        checker::not_vacuous(&self.received.borrow().1, after_index, transactions, REQUIRED_EVENTS)
+        checker::not_vacuous(&self.received.borrow().entries, after_index, transactions, REQUIRED_EVENTS)
     }
 
     /// Waits for all entries up to an index.
     pub async fn entries(&self, index: u64) -> EntryStream {
         let mut received = self.received.clone();
         let reached =
-            tokio::time::timeout(STREAM_TIMEOUT, received.wait_for(|(reached, _)| *reached > index)).await;
+            tokio::time::timeout(STREAM_TIMEOUT, received.wait_for(|received| received.next_index > index))
+                .await;
         match reached {
             Ok(Ok(received)) => {
-                let entries = received.1.iter().filter(|entry| entry.index <= index).cloned().collect();
+                let entries = received.entries.iter().filter(|entry| entry.index <= index).cloned().collect();
                 EntryStream { from: 1, entries }
             }
             Ok(Err(_)) | Err(_) => {
-                panic!("the follower did not reach index {index}: it is at {}", self.received.borrow().0)
+                panic!(
+                    "the watcher did not reach index {index}: it is at {}",
+                    self.received.borrow().next_index
+                )
             }
         }
     }

@@ -1,4 +1,5 @@
-//! A random load from a seed: many concurrent callers, and the expected answer of every call.
+//! The workload of real clusters: many concurrent callers, and the expected answer of every call. It
+//! follows from a seed.
 
 use crate::recorder::{FAMILIES, Fixture, Recorder};
 use client::v1::transaction::Call;
@@ -117,21 +118,26 @@ impl Worker {
                 90..92 => self.reuse_id().await,
                 _ => {
                     let (request, reason) = self.traffic.invalid_request(SystemTime::now());
-                    self.recorder.submit(request, Expect::Refused(reason)).await.1.ok();
+                    // The history keeps the reply, and a checker judges it.
+                    let (_op, _reply) = self.recorder.submit(request, Expect::Refused(reason)).await;
                 }
             }
         }
     }
 
-    /// Makes the next request of the people. Somebody pays, most of the time.
+    /// Sends the next request of the traffic, which is mostly a payment.
     async fn send_next(&mut self) {
-        let request = self.traffic.next_request(SystemTime::now());
-        let (is_payment, expect) = match &request.1 {
-            Call::Settle(share) if share.all_or_nothing => (true, Expect::Either(&[Reason::NotCovered])),
-            call => (matches!(call, Call::Settle(_)), Expect::Done),
+        let (caller, call) = self.traffic.next_request(SystemTime::now());
+        let is_payment = matches!(call, Call::Settle(_));
+        let expect = match &call {
+            Call::Settle(settle) if settle.all_or_nothing => Expect::Either(&[Reason::NotCovered]),
+            _ => Expect::Done,
         };
-        let (op, reply) = self.recorder.submit(request, expect).await;
-        self.payments.extend(is_payment.then_some(op));
+
+        let (op, reply) = self.recorder.submit((caller, call), expect).await;
+        if is_payment {
+            self.payments.push(op);
+        }
         if let Ok(Outcome::Done(receipt)) = reply {
             let sent = self.recorder.history.transaction(op);
             self.traffic.record_done(&sent, receipt.index, receipt.place);

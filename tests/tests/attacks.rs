@@ -46,7 +46,7 @@ impl Target {
     }
 
     fn memory(&self) -> u64 {
-        testbed::process::memory(self.scenario.cluster.pid(self.node_index)).1
+        testbed::process::memory(self.scenario.cluster.pid(self.node_index)).current
     }
 
     fn files(&self) -> usize {

@@ -21,6 +21,15 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// A machine without a node.
 const OFFICE: &str = "10.0.90.1";
 
+/// A transaction that the ledger has decided.
+#[derive(Debug, PartialEq)]
+struct Acknowledged {
+    /// Its line of JSON, with the request id.
+    line: Value,
+    /// Its log index and offset, such as "17-0".
+    position: String,
+}
+
 /// The machines that the page names, simulated on this one.
 struct Machines {
     folder: tempfile::TempDir,
@@ -126,7 +135,7 @@ impl Machines {
     }
 
     /// Submits transactions to a node. Returns them with their ids and log positions.
-    fn submit(&self, to: &str, lines: &[Value]) -> Vec<(Value, String)> {
+    fn submit(&self, to: &str, lines: &[Value]) -> Vec<Acknowledged> {
         let input: String = lines.iter().map(|line| format!("{line}\n")).collect();
         let output = self.gongji(&format!("submit --addr {to}:7701"), &input);
         assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
@@ -134,13 +143,14 @@ impl Machines {
         let with_id = |(line, result): (&Value, Value)| {
             let mut line = line.clone();
             line["request_id"] = result["request_id"].clone();
-            (line, format!("{}-{}", result["index"].as_str().expect("an index"), result["place"]))
+            let position = format!("{}-{}", result["index"].as_str().expect("an index"), result["place"]);
+            Acknowledged { line, position }
         };
         lines.iter().zip(results).map(with_id).collect()
     }
 
     /// Credits an account so many times, with one call each.
-    fn credit(&self, to: &str, count: usize) -> Vec<(Value, String)> {
+    fn credit(&self, to: &str, count: usize) -> Vec<Acknowledged> {
         let mut call = line(
             r#"{"caller":{"agency":"320500"},"credit_account":{"person":"PERSON","amount":"1.00","period":"2026-12"}}"#,
         );
@@ -161,16 +171,16 @@ impl Machines {
     }
 
     /// Submits acknowledged transactions again. Each must have its old log position.
-    fn assert_decided(&self, at: &str, acknowledged: &[(Value, String)]) {
-        let lines: Vec<Value> = acknowledged.iter().map(|(line, _)| line.clone()).collect();
+    fn assert_decided(&self, at: &str, acknowledged: &[Acknowledged]) {
+        let lines: Vec<Value> = acknowledged.iter().map(|transaction| transaction.line.clone()).collect();
         let again = self.submit(at, &lines);
         assert_eq!(again, acknowledged, "an acknowledged transaction is missing, or has another position");
     }
 }
 
 /// The log index of the first transaction.
-fn index_of(decided: &[(Value, String)]) -> u64 {
-    let index = decided[0].1.split('-').next().expect("an index and a place");
+fn index_of(decided: &[Acknowledged]) -> u64 {
+    let index = decided[0].position.split('-').next().expect("an index and a place");
     index.parse().expect("a number")
 }
 
@@ -256,7 +266,7 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         machines.assert_decided(voters[0], &acknowledged);
         assert_eq!(machines.repeated(voters[0]), [true, true]);
         let new = machines.credit(voters[0], 1);
-        assert!(index_of(&new) > lost, "an id may be given out twice: {} after {lost}", new[0].1);
+        assert!(index_of(&new) > lost, "an id may be given out twice: {} after {lost}", new[0].position);
         acknowledged.extend(new);
         machines.run_block_ok("Afterwards: the other nodes", 0).await;
         machines.run_block_ok("Afterwards: the other nodes", 1).await;

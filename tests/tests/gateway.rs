@@ -58,10 +58,16 @@ fn message_time() -> String {
 
 /// Sends a message without a signature.
 async fn send(gateway: &Gateway, message: &str) -> String {
-    let head = Request::post("/").body(()).expect("a request").into_parts().0;
+    let head = unsigned();
     let answer = gateway.answer(&head, message.to_owned().into()).await.into_body();
     let answer = axum::body::to_bytes(answer, 1 << 20).await.expect("a body");
     String::from_utf8(answer.to_vec()).expect("a text")
+}
+
+/// The head of an HTTP request without a signature.
+fn unsigned() -> Parts {
+    let (head, ()) = Request::post("/").body(()).expect("a request").into_parts();
+    head
 }
 
 /// The head of an HTTP request that is signed by a family.
@@ -81,9 +87,10 @@ async fn assert_no_personal_data(cluster: &Cluster, client: &Client) {
     let mut folders = vec![cluster.settings.folder.clone()];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).expect("a folder").map(|entry| entry.expect("an entry").path()) {
-            match entry.is_dir() {
-                true => folders.push(entry),
-                false => texts.push(fs::read(&entry).unwrap_or_default()),
+            if entry.is_dir() {
+                folders.push(entry);
+            } else {
+                texts.push(fs::read(&entry).unwrap_or_default());
             }
         }
     }

@@ -1,6 +1,6 @@
-//! A cluster on hosts with delays and thin lines, which `scripts/hosts.sh` makes. Payments come at a fixed rate through
-//! all provinces, and the leader is killed again and again. No acknowledged payment may be lost, and every node must catch
-//! up. The test also measures the bytes of a payment on the lines.
+//! A cluster on hosts with latency and slow links, which `scripts/hosts.sh` makes. Payments come at a
+//! fixed rate through all provinces, and the leader is killed again and again. No acknowledged payment may
+//! be lost, and every node must catch up. The test also measures the bytes of a payment on the network.
 
 use client::v1::{NodeStatus, Role};
 use country::{Kind, Mix, Plan, Traffic, TrafficProfile};
@@ -19,12 +19,16 @@ use tests::recorder::{AREAS, Recorder};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// The time for which a caller waits for its answer.
+/// The timeout of a call, and of each of its attempts.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Settings with which 32 nodes fit on one machine, and restart quickly.
 const FLAGS: &str = "--state-memory 256MiB --state-checkpoint-transactions 100000";
-/// The most time for a node to catch up after the load, and the pause between two looks at it.
-const CATCH_UP: (Duration, Duration) = (Duration::from_secs(3_600), Duration::from_secs(3));
+/// The most time for a node to catch up after the load.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3_600);
+const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_secs(3);
+/// The directions in the result of [`bytes`].
+const RECEIVED: usize = 0;
+const SENT: usize = 1;
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs hosts: run scripts/hosts.sh"]
@@ -60,7 +64,7 @@ async fn nothing_is_lost_on_hosts_with_delays() {
         TrafficProfile { mix, max_amount: 30_000, all_or_nothing_ratio: 0.0, unusual_ratio: 0.0 },
         seed,
     );
-    // All nodes share one machine. If it falls seconds behind, callers who send again too soon keep it there.
+    // All nodes share one machine. If it lags by seconds, early retries would keep it overloaded.
     let client_of =
         |node_index: &usize| cluster.client(*node_index).within(CALL_TIMEOUT).attempting(CALL_TIMEOUT);
     let callers = fast.iter().map(|node_index| Recorder::new(&client_of(node_index), &history));
@@ -69,7 +73,7 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     let payments = (round * kills * rate).as_secs();
     let load = tokio::spawn(pay(callers.collect(), traffic, rate, payments));
     for kill in 0..kills {
-        // The bytes are counted between the failures, while no node with a wide line has to catch up.
+        // The bytes are counted between the kills, while no node with a fast link has to catch up.
         sleep_until(started + round * kill + round / 4).await;
         let first = leader(&cluster).await;
         let measured =
@@ -201,9 +205,9 @@ async fn leader(cluster: &Cluster) -> usize {
 /// Waits until a node has applied an index. Returns the index that it had at first.
 async fn catch_up(cluster: &Cluster, node_index: usize, index: u64) -> u64 {
     let applied = async || cluster.status(node_index).await.map(|status| status.applied_index);
-    let first = wait_for(CONVERGE_TIMEOUT, "a status over the thin line", applied).await;
-    wait_for(CATCH_UP.0, format!("host {} to catch up", node_index + 1), async || {
-        sleep(CATCH_UP.1).await;
+    let first = wait_for(CONVERGE_TIMEOUT, "a status over the slow link", applied).await;
+    wait_for(CATCH_UP_TIMEOUT, format!("host {} to catch up", node_index + 1), async || {
+        sleep(CATCH_UP_POLL_INTERVAL).await;
         applied().await.filter(|applied| *applied >= index)
     })
     .await;
@@ -245,17 +249,20 @@ async fn measure(
         followers.iter().map(|node_index| per_payment(*node_index, direction)).sum::<f64>()
             / followers.len() as f64
     };
-    let memory: u64 =
-        cluster.running().into_iter().map(|node_index| process::memory(cluster.pid(node_index)).1).sum();
+    let memory: u64 = cluster
+        .running()
+        .into_iter()
+        .map(|node_index| process::memory(cluster.pid(node_index)).current)
+        .sum();
     format!(
         "{:.0} payments a second; bytes a payment: the leader sends {:.0} ({:.0} a follower) and receives {:.0}, \
          a follower receives {:.0} and sends {:.0}; all nodes take {} MiB",
         payments / seconds,
-        per_payment(leader, 1),
-        per_payment(leader, 1) / (after.len() - 1) as f64,
-        per_payment(leader, 0),
-        mean(0),
-        mean(1),
+        per_payment(leader, SENT),
+        per_payment(leader, SENT) / (after.len() - 1) as f64,
+        per_payment(leader, RECEIVED),
+        mean(RECEIVED),
+        mean(SENT),
         memory >> 20
     )
 }

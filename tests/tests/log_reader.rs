@@ -3,7 +3,7 @@
 use std::io::PipeReader;
 use std::time::Duration;
 use testbed::cluster::CONVERGE_TIMEOUT;
-use tests::chaos::disk::Strace;
+use tests::chaos::strace::Strace;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{report_skipped, run, wait_for};
 use tests::program::{self, CommandOutput};

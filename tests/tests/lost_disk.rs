@@ -35,7 +35,7 @@ enum DiskLoss {
     Reverted,
 }
 
-/// Restores all files except those that identify the data directory.
+/// Reverts all files to a copy, except those that identify the data directory.
 fn revert_files(copy: &Path, data: &Path) {
     for entry in fs::read_dir(copy).expect("the copy is there") {
         let from = entry.expect("an entry").path();
@@ -81,7 +81,7 @@ async fn check_disk_loss(voters: usize, loss: DiskLoss, leader_hangs: bool) {
     }
     let paid = credit(&recorder).await;
 
-    // All nodes that decided it go down, and one of them forgets it.
+    // All nodes that committed it go down, and one of them loses it with its disk.
     let all = cluster.running();
     for node_index in all {
         if node_index == leader && leader_hangs {

@@ -2,7 +2,7 @@
 
 use client::v1::consistency::Level;
 use client::v1::query_client::QueryClient;
-use client::v1::{Consistency as Wanted, GetPersonRequest};
+use client::v1::{Consistency as ProtoConsistency, GetPersonRequest};
 use client::{Caller, Client, Consistency, Error, Outcome, Prepared, Reason, Receipt};
 use country::{hospital, yuan};
 use futures::future::join_all;
@@ -32,12 +32,21 @@ async fn credit(scenario: &Scenario, through: &Client) -> Receipt {
     recorder.expect_done(&agency, |client| client.credit_account(&family.donor, yuan(1), "2026-10")).await
 }
 
-/// Reads the credits of the first donor. Returns the amount, the index and the node.
-async fn credited(scenario: &Scenario, client: &Client) -> Result<(u64, u64, u64), client::Error> {
+/// A read of the sum that was credited to an account.
+struct Credited {
+    /// The sum, in fen.
+    amount: u64,
+    index: u64,
+    /// The node that answered.
+    node: u64,
+}
+
+/// Reads the credits of the first donor.
+async fn credited(scenario: &Scenario, client: &Client) -> Result<Credited, client::Error> {
     let read = client.person(&scenario.fixture.families[0].donor).await?;
     let account = read.value.account.expect("a donor has an account");
     let amount: client::Yuan = account.credited.parse().expect("an amount");
-    Ok((amount.fen(), read.index, read.node))
+    Ok(Credited { amount: amount.fen(), index: read.index, node: read.node })
 }
 
 #[test]
@@ -45,7 +54,7 @@ fn every_read_level_holds_on_every_node() {
     run(async |seed| {
         let mut scenario = Scenario::start(seed, with_learner()).await;
         let clients: Vec<Client> = NODES.map(|node_index| scenario.cluster.client_of(node_index)).to_vec();
-        let (start, _, _) = credited(&scenario, &clients[0]).await.expect("an answer");
+        let Credited { amount: start, .. } = credited(&scenario, &clients[0]).await.expect("an answer");
         let mut seen_locally = [0; NODES.len()];
         for round in 1..=24 {
             // Every node accepts writes, and forwards them.
@@ -53,11 +62,11 @@ fn every_read_level_holds_on_every_node() {
             let wanted = start + 2 * round as u64 - 1;
             let level =
                 if round % 2 == 0 { Consistency::Linearizable } else { Consistency::AtLeast(receipt.index) };
-            // The reads follow the answer at once, so a node that is behind must wait.
+            // The reads follow the answer at once, so a node that lags must wait.
             let fresh: Vec<Client> = clients.iter().map(|client| client.reading(level)).collect();
             let answers = join_all(fresh.iter().map(|client| credited(&scenario, client))).await;
             for (node_index, answer) in answers.into_iter().enumerate() {
-                let (amount, index, node) = answer.expect("an answer");
+                let Credited { amount, index, node } = answer.expect("an answer");
                 let id = scenario.cluster.nodes[node_index].id;
                 assert_eq!((amount, node), (wanted, id), "{level:?} at node {node_index} in round {round}");
                 assert!(index >= receipt.index, "{level:?} shows {index}, behind {}", receipt.index);
@@ -67,7 +76,7 @@ fn every_read_level_holds_on_every_node() {
             let wanted = wanted + 1;
             for node_index in NODES {
                 let local = clients[node_index].reading(Consistency::Local);
-                let (amount, index, node) = credited(&scenario, &local).await.expect("an answer");
+                let Credited { amount, index, node } = credited(&scenario, &local).await.expect("an answer");
                 assert_eq!(node, scenario.cluster.nodes[node_index].id, "another node answered");
                 let old = amount < seen_locally[node_index] || amount > wanted;
                 assert!(
@@ -97,7 +106,7 @@ fn a_future_index_is_an_error_and_receipts_are_found() {
             async move {
                 let channel =
                     Endpoint::from_shared(address).expect("an address").connect().await.expect("a node");
-                let consistency = Some(Wanted { level: Some(Level::AtLeast(1 << 40)) });
+                let consistency = Some(ProtoConsistency { level: Some(Level::AtLeast(1 << 40)) });
                 QueryClient::new(channel).get_person(GetPersonRequest { person, consistency }).await
             }
         });
@@ -158,7 +167,7 @@ fn a_paused_leader_serves_no_stale_reads() {
             let paused = scenario.cluster.leader().await;
             // This read opens the connection. The SDK sends nothing over a new one until the node has answered there.
             let old = scenario.cluster.client_of(paused).within(CONVERGE_TIMEOUT);
-            let before = credited(&scenario, &old).await.expect("an answer").0;
+            let before = credited(&scenario, &old).await.expect("an answer").amount;
             scenario.cluster.pause(paused);
             let others: Vec<usize> = NODES.into_iter().filter(|node_index| *node_index != paused).collect();
             let leader = wait_for(CONVERGE_TIMEOUT, "another leader", async || {
@@ -183,8 +192,9 @@ fn a_paused_leader_serves_no_stale_reads() {
                 .await;
                 scenario.cluster.resume(paused);
             };
-            for answer in futures::join!(reads, wake).0 {
-                let (amount, index, _) =
+            let (answers, ()) = futures::join!(reads, wake);
+            for answer in answers {
+                let Credited { amount, index, .. } =
                     answer.unwrap_or_else(|error| panic!("round {round}: no answer: {error}"));
                 assert_eq!(
                     amount,

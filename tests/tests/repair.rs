@@ -1,4 +1,4 @@
-//! Nodes mend damaged files without a person, while they run and when they start.
+//! Nodes repair corrupt files without an operator, while they run and when they start.
 
 use client::v1::NodeStatus;
 use rand::RngExt;
@@ -22,7 +22,8 @@ fn flip(path: &Path, offset: u64) -> std::io::Result<()> {
     file.write_all_at(&[byte[0] ^ 1 << (offset % 8)], offset)
 }
 
-/// The files of a node whose paths have these words, with their lengths. A running node may remove some meanwhile.
+/// The files of a node whose paths contain this pattern, with their lengths. A running node may remove
+/// some meanwhile.
 fn files_with(cluster: &Cluster, node_index: usize, pattern: &str) -> Vec<(PathBuf, u64)> {
     let data = &cluster.nodes[node_index].data;
     let has =
@@ -30,7 +31,7 @@ fn files_with(cluster: &Cluster, node_index: usize, pattern: &str) -> Vec<(PathB
     files(data).into_iter().filter(|(path, _)| has(path)).collect()
 }
 
-/// Waits for a whole round of the scrubber that began after now, and found nothing that stays.
+/// Waits for a whole round of the scrubber that began after now, and left no damage unrepaired.
 async fn wait_for_scrub(cluster: &mut Cluster, node_index: usize, what: &str) -> NodeStatus {
     let mut ends = Vec::new();
     loop {
@@ -56,7 +57,8 @@ fn assert_audited(cluster: &Cluster) {
 
 #[test]
 fn bits_flip_under_load_and_no_node_needs_a_person() {
-    // Each kind in turn, because the journal and the log have most of the bytes. The empty word stands for any file.
+    // Each kind of file in turn, because the journal and the log have most of the bytes. The empty pattern
+    // matches any file.
     const KINDS: [&str; 12] = [
         "parts/", "pages/", ".keys", ".seg", ".wal", "LIST", "tree/", "MARK", "VERSION", "VOTE", "witness",
         "",
@@ -95,7 +97,7 @@ fn bits_flip_under_load_and_no_node_needs_a_person() {
     });
 }
 
-/// A cluster that has paid, with a snapshot behind the last payment on each node. Its scrubber is too slow to help.
+/// An idle cluster with a snapshot after the last payment on each node. Its scrubber is too slow to help.
 async fn idle_scenario(seed: u64) -> Scenario {
     let scenario = Scenario::start(seed, Options { keep_entries: 5, ..Options::default() }).await;
     let load = scenario.load(0, &LoadConfig { timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() });
@@ -107,7 +109,7 @@ async fn idle_scenario(seed: u64) -> Scenario {
     scenario
 }
 
-/// Flips a bit in a node's newest and largest file with these words. `at` gets its length.
+/// Flips a bit in the largest of a node's files with this pattern. `offset_in` gets the file's length.
 fn flip_in(cluster: &Cluster, node_index: usize, pattern: &str, offset_in: impl Fn(u64) -> u64) {
     let (path, length) = files_with(cluster, node_index, pattern)
         .into_iter()
@@ -159,7 +161,7 @@ fn a_node_that_was_damaged_while_it_was_stopped_repairs_itself_when_it_starts() 
             })
             .await;
             cluster.terminate(node_index).await;
-            // A snapshot has second names of some.
+            // A snapshot has hard links to some of these files, and a second flip would undo the first.
             let found = pattern.iter().flat_map(|pattern| files_with(cluster, node_index, pattern));
             for (path, length) in found.filter(|(path, _)| !path.to_string_lossy().contains(".pages/pages")) {
                 flip(&path, offset_in(length)).expect("flipped");

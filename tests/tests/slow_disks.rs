@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 use testbed::cluster::CONVERGE_TIMEOUT;
-use tests::chaos::disk::Strace;
+use tests::chaos::strace::Strace;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{has_program, run, wait_for};
 

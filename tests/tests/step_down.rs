@@ -1,5 +1,6 @@
-//! A leader that is of no use is replaced, although no election timeout has passed. The timeout is longer here than any
-//! test, or the leader's heartbeats go on. A node without a leader does not pass for current.
+//! A leader that cannot make progress steps down or is replaced, although no election timeout has passed:
+//! the timeout is longer here than any test, or the leader's heartbeats go on. A node without a leader
+//! reports that its data may be stale.
 
 use std::fs;
 use std::process::Stdio;
@@ -106,7 +107,7 @@ fn a_leader_that_nobody_can_call_hands_over() {
         let nation = cluster.client_of(1).acting_as(client::Caller::National);
         let outcome = nation.register_area("320900").send().await.expect("it is sent");
         assert!(matches!(outcome, client::Outcome::Done(_)), "{outcome:?}");
-        // The old leader hears of no election, but its status asks the others.
+        // The old leader receives nothing about the election, but its status asks the other nodes.
         wait_for(CONVERGE_TIMEOUT, "its status to name another leader".to_owned(), async || {
             let status = cluster.overview(0).await?;
             (![0, cluster.nodes[0].id].contains(&status.leader) && status.margin?.spare == 0).then_some(())

@@ -12,9 +12,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tests::corruption::{copy_folder, files, memory_folder as memory};
 use tests::harness::{lock_shared, number_from_env, replay_command, seed};
-use tests::sim::scheduler::rng;
+use tests::sim::random::rng;
 use tests::storage::check::{CheckError, CheckedStorage, check};
-use tests::storage::crash_host::{CrashHost, CrashImage, Promises};
+use tests::storage::crash_host::{CrashHost, CrashImage, Promises, SavedVote};
 use tests::storage::driver::{NODE, StorageDriver, entry, log_id};
 use tests::storage::flips::{FlipCounts, file_kind, flip_bits};
 use tests::storage::script::Script;
@@ -97,8 +97,8 @@ fn damage_state(image: &Path, rng: &mut SmallRng) {
     }
 }
 
-/// Checks a storage with a damaged state. Parts are read when they are needed, so the damage may be met after the start.
-/// Then the node starts once more, as the fault advises.
+/// Checks a storage with a damaged state. Parts are read on demand, so the damage may be found after the
+/// start. Then the node starts once more, as the fault advises.
 fn check_damaged(script: &Script, path: &Path, promises: &Promises) -> Result<CheckedStorage, CheckError> {
     match check(script, path, promises, false) {
         Err(CheckError::Reported { message, .. }) if message.contains("next: start the node again") => {
@@ -184,7 +184,7 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
     let quiet = CrashHost::new(sender.path(), image_folder.path(), 0, rng(seed, 5), Box::new(|_| {}))
         .expect("a crash host");
     let mut source = StorageDriver::begin(&script, quiet, sender.path());
-    source.vote((1, 1, true));
+    source.vote(SavedVote::committed(1, 1));
     source.append(30);
     source.apply();
     source.snapshot(0);
@@ -192,7 +192,7 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
     let sent = sent.as_single_file().expect("written");
     let (crash_host, counted) = checking_host(&script, root.path(), image_folder.path(), seed);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
-    driver.vote((1, 1, true));
+    driver.vote(SavedVote::committed(1, 1));
     for _ in 0..random.random_range(0..4) {
         driver.append(3);
         driver.apply();
@@ -259,7 +259,7 @@ fn overruled_entries_do_not_come_back() {
     let image_folder = memory();
     let (crash_host, counted) = checking_host(&script, root.path(), image_folder.path(), 1);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
-    driver.vote((1, 1, true));
+    driver.vote(SavedVote::committed(1, 1));
     driver.append(3);
     driver.apply();
     driver.append_and_truncate(2);
@@ -280,7 +280,7 @@ fn unsynced_log_data_is_synced_at_the_next_start() {
     let crash_host =
         CrashHost::new(root.path(), scratch.path(), 0, rng(1, 2), Box::new(|_| {})).expect("a crash host");
     let mut driver = StorageDriver::begin(&script, crash_host, root.path());
-    driver.vote((1, 1, true));
+    driver.vote(SavedVote::committed(1, 1));
     driver.append(5);
     drop(driver);
     std::fs::remove_file(root.path().join("VOTE")).expect("removed");
@@ -406,10 +406,10 @@ fn a_vote_lost_by_a_flipped_bit_is_noticed_by_its_copy() {
     let crash_host =
         CrashHost::new(root.path(), scratch.path(), 0, rng(1, 2), Box::new(|_| {})).expect("a crash host");
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
-    driver.vote((1, 1, true));
+    driver.vote(SavedVote::committed(1, 1));
     driver.append(5);
     driver.apply();
-    driver.vote((9, 1, false));
+    driver.vote(SavedVote::uncommitted(9, 1));
     drop(driver);
     let promises = crash_host.promises();
     let damaged = |name: &str| {

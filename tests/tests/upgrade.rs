@@ -233,8 +233,8 @@ fn run_without_timeout(program: &Path, arguments: &[&str]) -> String {
     text
 }
 
-/// The archived log names the digest to which its entries led. So the new program must decide those of before the
-/// upgrade by the old rules, and the later ones by the new rules.
+/// The archived log records the digest after its entries. So the new program must decide the entries from
+/// before the upgrade by the old rules, and the later ones by the new rules.
 #[test]
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn a_backup_from_before_the_upgrade_is_restored_with_the_log_behind_it() {

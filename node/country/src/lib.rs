@@ -1,8 +1,8 @@
-//! A small country to try the ledger with: its areas, hospitals and families, and what they ask for.
+//! A small country for workloads: its areas, hospitals and families, and their requests.
 //!
-//! Functions such as [`settle`] write one request each. [`Plan`] makes up the families, and [`Traffic`] their random
-//! requests. `gongji bench`, `gongji demo`, the simulation, chaos, and the tests of storage use the same ones. Everything
-//! follows from a seed. Nothing is sent from here, and no clock is read.
+//! Functions such as [`settle`] write one request each. [`Plan`] generates the families, and [`Traffic`]
+//! their random requests. `gongji bench`, `gongji demo`, the simulation, the chaos test and the storage
+//! tests share them. Everything follows from a seed. Nothing is sent from here, and no clock is read.
 
 mod traffic;
 
@@ -15,7 +15,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// A request, with the one who makes it.
+/// A call and its caller, without a request id.
 pub type Request = (Caller, Call);
 
 /// The transaction of a request, with an id of the SDK.
@@ -90,7 +90,7 @@ pub fn open(area: &str, from: SystemTime) -> Request {
 
 // ---- Money ----
 
-/// A small amount.
+/// Converts fen to yuan. An amount that is too large becomes the largest one.
 pub fn yuan(fen: u64) -> Yuan {
     Yuan::from_fen(fen).unwrap_or(Yuan::MAX)
 }
@@ -142,7 +142,9 @@ pub fn enrol(person: &str, insurance: Insurance, area: &str, fen: u64, now: Syst
         (Caller::agency(area), Call::EnrolPerson(enrolled)),
         (Caller::person(person), Call::ActivateWallet(v1::ActivateWallet { person: id })),
     ];
-    requests.extend((insurance == Insurance::Employee).then(|| credit(person, area, fen, now)));
+    if insurance == Insurance::Employee {
+        requests.push(credit(person, area, fen, now));
+    }
     requests
 }
 

@@ -1,4 +1,4 @@
-//! The random requests of people who pay, help one another, and change their minds.
+//! The random workload of a country: payments, refunds, holds, and changes of relations and quotas.
 
 use crate::{
     Family, Request, accept, credit, hospital, person, pharmacy, propose, reduce_quota, refund, release,
@@ -45,7 +45,7 @@ pub enum Kind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mix(pub Vec<(Kind, u32)>);
 
-/// The ways of the people.
+/// The shape of a workload.
 #[derive(Clone, Debug)]
 pub struct TrafficProfile {
     pub mix: Mix,
@@ -53,8 +53,8 @@ pub struct TrafficProfile {
     pub max_amount: u64,
     /// The share of payments that ask for all or nothing.
     pub all_or_nothing_ratio: f64,
-    /// The share of unusual requests: payments without the own account or far away, quotas that end soon, and whatever is
-    /// about new relations.
+    /// The share of unusual requests: payments without the own account or in another area, quotas that
+    /// expire soon, and requests about new relations.
     pub unusual_ratio: f64,
 }
 
@@ -62,12 +62,26 @@ pub struct TrafficProfile {
 #[derive(Clone, Debug)]
 pub struct RefundablePayment {
     pub payment: String,
-    /// The one who may refund it: the institution, or whoever has paid a premium.
+    /// The institution, or the person who has paid a premium.
     pub refunder: Caller,
     /// Its amount, in fen.
     pub fen: u64,
-    /// The part for which no refund was asked.
+    /// The part for which no refund was requested yet, in fen.
     refundable: u64,
+}
+
+/// A hold that can be confirmed or voided.
+#[derive(Clone, Debug)]
+struct Hold {
+    id: String,
+    institution: String,
+}
+
+/// A quota that the beneficiary may have to accept.
+#[derive(Clone, Debug)]
+struct Offer {
+    id: String,
+    relation: String,
 }
 
 /// The thing that a request creates if it is done, as far as later requests need it.
@@ -111,30 +125,35 @@ pub struct Traffic {
     payments: Vec<RefundablePayment>,
     /// Relations between people of different families.
     new_relations: VecDeque<Family>,
-    /// Holds with their institutions.
-    holds: VecDeque<(String, String)>,
-    /// Quotas that may have to be accepted, with their relations.
-    offers: VecDeque<(String, String)>,
+    holds: VecDeque<Hold>,
+    offers: VecDeque<Offer>,
 }
 
 impl Traffic {
     pub fn new(families: Arc<[Family]>, profile: TrafficProfile, seed: u64) -> Traffic {
-        let rng = SmallRng::seed_from_u64(seed);
-        let payments = Vec::new();
-        let (new_relations, holds, offers) = Default::default();
-        Traffic { families, rng, profile, payments, new_relations, holds, offers }
+        Traffic {
+            families,
+            rng: SmallRng::seed_from_u64(seed),
+            profile,
+            payments: Vec::new(),
+            new_relations: VecDeque::new(),
+            holds: VecDeque::new(),
+            offers: VecDeque::new(),
+        }
     }
 
     /// The next request. If there is nothing to refund, to confirm or to accept, somebody pays.
     pub fn next_request(&mut self, now: SystemTime) -> Request {
         let Traffic { families, rng, profile, payments, new_relations, holds, offers } = self;
-        let (kind, _) = *profile.mix.0.choose_weighted(rng, |(_, weight)| *weight).expect("a weight above 0");
+        let Mix(weights) = &profile.mix;
+        let (kind, _) = *weights.choose_weighted(rng, |(_, weight)| *weight).expect("a weight above 0");
         let [family, stranger] = [(); 2].map(|()| families.choose(rng).expect("a country with people"));
         let is_unusual = |rng: &mut SmallRng| rng.random_bool(profile.unusual_ratio);
         let newest = if is_unusual(rng) { new_relations.get(rng.random_range(0..MAX_RECENT)) } else { None };
         let family = newest.unwrap_or(family);
         let Family { donor, beneficiary, relation, .. } = family;
         let fen = rng.random_range(1..=profile.max_amount);
+
         match kind {
             // They have no relation yet.
             Kind::Accept | Kind::Release | Kind::SetQuota | Kind::ReduceQuota if relation.is_empty() => {
@@ -150,7 +169,7 @@ impl Traffic {
             }
             Kind::ReduceQuota => reduce_quota(donor, relation, fen),
             Kind::AcceptOffer if !offers.is_empty() => {
-                let (offer, relation) = offers.pop_front().expect("an offer");
+                let Offer { id: offer, relation } = offers.pop_front().expect("an offer");
                 let family =
                     new_relations.iter().chain(&families[..]).find(|family| family.relation == relation);
                 let beneficiary = &family.unwrap_or(stranger).beneficiary;
@@ -183,7 +202,7 @@ impl Traffic {
                 request
             }
             Kind::Confirm if !holds.is_empty() => {
-                let (hold, institution) = holds[rng.random_range(0..holds.len())].clone();
+                let Hold { id: hold, institution } = holds[rng.random_range(0..holds.len())].clone();
                 let amount = rng.random_bool(0.3).then(|| yuan(fen).to_string());
                 let call = match rng.random_range(0..3) {
                     0 => Call::VoidSpend(v1::VoidSpend { hold }),
@@ -230,6 +249,7 @@ impl Traffic {
         let unknown_person = person(rng);
         let other_area = families.iter().find(|other| other.donor_area != family.donor_area);
         let other_area = other_area.map_or(family.area, |other| other.donor_area);
+
         match (rng.random_range(0..5), payments.choose(rng)) {
             (0, Some(paid)) => (refund(paid, paid.fen + 1), Reason::RefundExceedsPayment),
             (1, _) => (settle(&unknown_person, &institution, 1), Reason::PersonUnknown),
@@ -241,20 +261,20 @@ impl Traffic {
         }
     }
 
-    /// Remembers what a request has created. Its id is the place of the request in the log.
+    /// Remembers what a request has created. Its id is the position of the request in the log.
     pub fn record_done(&mut self, transaction: &v1::Transaction, index: u64, place: u32) {
         self.record_creation(Creation::of(transaction.call.clone()), index, place);
     }
 
-    /// The same for a caller that has not kept the transaction.
+    /// Like [`Traffic::record_done`], for a caller that has not kept the transaction.
     pub fn record_creation(&mut self, creation: Creation, index: u64, place: u32) {
         let id = [itoa::Buffer::new().format(index), "-", itoa::Buffer::new().format(place)].concat();
         match creation {
             Creation::Payment { refunder, fen } => {
                 self.remember_payment(RefundablePayment { payment: id, refunder, fen, refundable: fen })
             }
-            Creation::Hold { institution } => push_recent(&mut self.holds, (id, institution)),
-            Creation::Offer { relation } => push_recent(&mut self.offers, (id, relation)),
+            Creation::Hold { institution } => push_recent(&mut self.holds, Hold { id, institution }),
+            Creation::Offer { relation } => push_recent(&mut self.offers, Offer { id, relation }),
             Creation::Relation { donor, beneficiary } => {
                 let mut of_donor =
                     Arc::make_mut(&mut self.families).iter_mut().filter(|family| family.donor == donor);
@@ -270,15 +290,17 @@ impl Traffic {
         }
     }
 
-    fn remember_payment(&mut self, remember_payment: RefundablePayment) {
-        match self.payments.len() < MAX_PAYMENTS {
-            true => self.payments.push(remember_payment),
-            false => self.payments[self.rng.random_range(0..MAX_PAYMENTS)] = remember_payment,
+    /// Adds a payment. Once there are enough, it replaces a random one.
+    fn remember_payment(&mut self, payment: RefundablePayment) {
+        if self.payments.len() < MAX_PAYMENTS {
+            self.payments.push(payment);
+        } else {
+            self.payments[self.rng.random_range(0..MAX_PAYMENTS)] = payment;
         }
     }
 }
 
-/// Keeps the newest things.
+/// Adds an item at the front, and evicts the oldest beyond [`MAX_RECENT`].
 fn push_recent<T>(recent: &mut VecDeque<T>, newest: T) {
     recent.truncate(MAX_RECENT - 1);
     recent.push_front(newest);

@@ -54,19 +54,19 @@ fn payment(rng: &mut SmallRng, persons: u64) -> Request {
 }
 
 /// A payment that a donor's quota pays.
-fn with_aid(mut request: Request) -> Request {
-    if let v1::transaction::Call::Settle(settle) = &mut request.1 {
+fn with_aid((caller, mut call): Request) -> Request {
+    if let v1::transaction::Call::Settle(settle) = &mut call {
         settle.quota_first = true;
     }
-    request
+    (caller, call)
 }
 
 /// The most memory that this process has had.
 fn peak_mib() -> u64 {
-    testbed::process::memory(std::process::id()).0 >> 20
+    testbed::process::memory(std::process::id()).peak >> 20
 }
 
-/// Does something, and says how long it took.
+/// Runs `work`, and prints its duration and the peak memory.
 fn timed<T>(what: &str, work: impl FnOnce() -> T) -> T {
     let started = Instant::now();
     let done = work();
@@ -193,7 +193,8 @@ fn open(dir: &Path, mib: u64) -> Result<State> {
     Ok(state)
 }
 
-/// Says how long calls took, and how long a payment took if a call had so many.
+/// Prints the percentiles of some latencies. With the number of payments in a call, it also prints the
+/// mean time of a payment.
 fn print_latencies(what: &str, mut latencies: Vec<Duration>, payments: Option<f64>) {
     latencies.sort_unstable();
     let sum = latencies.iter().sum::<Duration>();

@@ -1,4 +1,4 @@
-//! Checks of a history against the ledger and the nodes. Each check returns the violations that it
+//! Checkers that compare a history with the ledger and the nodes. Each returns the violations that it
 //! finds. A bad history in `checker/tests.rs` proves that it can find one.
 
 mod order;
@@ -16,10 +16,10 @@ use node::wire;
 use std::collections::{BTreeMap, HashMap};
 use std::time::{Duration, SystemTime};
 
-/// Descriptions of broken promises; empty if all were kept.
+/// Descriptions of violated invariants. It is empty if all of them hold.
 pub type Violations = Vec<String>;
 
-/// The identity of a transaction.
+/// The idempotency key of a transaction. Each caller has its own request ids.
 type Identity = (Caller, RequestId);
 
 /// The log index and offset at which a transaction was decided.
@@ -35,7 +35,10 @@ fn first_answer(outcome: &Outcome) -> Outcome {
         Outcome::Reversed { receipt, .. } => {
             outcome = Outcome::Done(Receipt { repeated: false, ..receipt.clone() });
         }
-        Outcome::Refused(refused) => (refused.repeated, refused.reversed_by) = (false, None),
+        Outcome::Refused(refused) => {
+            refused.repeated = false;
+            refused.reversed_by = None;
+        }
         Outcome::Unknown(_) => {}
     }
     outcome
@@ -58,7 +61,7 @@ pub fn is_repeated(outcome: &Outcome) -> bool {
     }
 }
 
-/// Returns true for a refusal that the ledger does not remember under the id.
+/// Returns true for a refusal that the ledger does not record under the request id.
 fn is_unrecorded_refusal(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Refused(refused) if refused.reason == Reason::RequestReused || !refused.is_final())
 }
@@ -116,22 +119,25 @@ pub fn no_person_in_log(node: &str, log: &str, persons: &[&str]) -> Violations {
     lines.map(|line| format!("{node} names a person in its log: {line}")).collect()
 }
 
-/// Checks that two nodes stream the same entries, from an index on that both have.
-pub fn streams_equal(first: (&str, &[Entry]), second: (&str, &[Entry]), from: u64) -> Violations {
+/// Checks that two named streams have the same entries, from an index on that both have.
+pub fn streams_equal(
+    (our_name, ours): (&str, &[Entry]),
+    (their_name, theirs): (&str, &[Entry]),
+    from: u64,
+) -> Violations {
     let start = |entries: &[Entry]| entries.partition_point(|entry| entry.index < from);
-    let ours = &first.1[start(first.1)..];
-    let theirs = &second.1[start(second.1)..];
+    let ours = &ours[start(ours)..];
+    let theirs = &theirs[start(theirs)..];
     if let Some((ours, theirs)) = ours.iter().zip(theirs).find(|(ours, theirs)| ours != theirs) {
-        return vec![format!("{} streams {ours:?}, {} streams {theirs:?}", first.0, second.0)];
+        return vec![format!("{our_name} streams {ours:?}, {their_name} streams {theirs:?}")];
     }
+
     if ours.len() != theirs.len() {
         let last = |entries: &[Entry]| entries.last().map_or(0, |entry| entry.index);
         return vec![format!(
-            "{} streams {} entries up to {}, {} streams {} up to {}",
-            first.0,
+            "{our_name} streams {} entries up to {}, {their_name} streams {} up to {}",
             ours.len(),
             last(ours),
-            second.0,
             theirs.len(),
             last(theirs)
         )];
@@ -140,7 +146,7 @@ pub fn streams_equal(first: (&str, &[Entry]), second: (&str, &[Entry]), from: u6
 }
 
 /// Returns true unless a decision shows that it is about another transaction. The journal has
-/// transactions in their shortest form: without fractions of a millisecond, for example.
+/// transactions in their canonical form: without fractions of a millisecond, for example.
 fn matches_transaction(decision: &Decision, sent: &Transaction) -> bool {
     let canonical = |sent| wire::transaction_from_proto(sent).map(|sent| wire::transaction_to_proto(&sent));
     decision
@@ -167,62 +173,84 @@ fn first_known(ops: &[Op]) -> BTreeMap<u64, Duration> {
     known
 }
 
+/// The decisions of a ledger, indexed for the comparison with a history.
+#[derive(Default)]
+struct Decisions<'a> {
+    /// Those that the ledger records under their request id.
+    recorded: HashMap<Identity, &'a Decision>,
+    /// Refusals that it does not record, which only their position identifies.
+    unrecorded: HashMap<Position, &'a Outcome>,
+    /// Requests that were reversed before they arrived, with the position of the reversal.
+    blocked: HashMap<Identity, Position>,
+}
+
+impl<'a> Decisions<'a> {
+    /// Indexes the entries, and reports requests that were decided twice or after their reversal.
+    fn index(entries: &'a [Entry], violations: &mut Violations) -> Decisions<'a> {
+        let mut decisions = Decisions::default();
+        for decision in entries.iter().flat_map(|entry| &entry.decisions) {
+            let Decision { caller, outcome, .. } = decision;
+            let Some(position) = position(outcome) else { continue };
+            if is_unrecorded_refusal(outcome) {
+                decisions.unrecorded.insert(position, outcome);
+                continue;
+            }
+            if let Some(original) = blocked_request(outcome) {
+                decisions.blocked.insert((caller.clone(), original), position);
+            }
+
+            let identity = (caller.clone(), outcome.request_id());
+            if decisions.blocked.contains_key(&identity) {
+                violations.push(format!(
+                    "{identity:?} was reversed before it arrived, and is decided: {outcome:?}"
+                ));
+            }
+            if let Some(first) = decisions.recorded.insert(identity, decision) {
+                violations.push(format!("{:?} is decided twice: {outcome:?}", first.outcome));
+            }
+        }
+        decisions
+    }
+
+    /// Returns true if the ledger has an answer that a client got. `recorded` is the outcome that
+    /// it has for the client's transaction.
+    fn contains(&self, identity: &Identity, recorded: Option<&Outcome>, answer: &Outcome) -> bool {
+        let position = position(answer);
+        if is_reversed_before_arrival(answer) {
+            return self.blocked.get(identity).copied() == position;
+        }
+        let stored = match position.and_then(|position| self.unrecorded.get(&position)) {
+            Some(refusal) if is_unrecorded_refusal(answer) => Some(*refusal),
+            _ => recorded,
+        };
+        stored.is_some_and(|stored| first_answer(stored) == *answer)
+    }
+}
+
 /// Checks that every acknowledged transaction is in the ledger exactly once with the acknowledged
 /// outcome. A transaction that was reported as not done must not be there.
 pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
     let mut violations = Violations::new();
-    let mut remembered: HashMap<Identity, &Decision> = HashMap::new();
-    let mut unrecorded: HashMap<Position, &Outcome> = HashMap::new();
-    let mut blocked: HashMap<Identity, Position> = HashMap::new();
-    for decision in entries.iter().flat_map(|entry| &entry.decisions) {
-        let caller = &decision.caller;
-        let outcome = &decision.outcome;
-        let Some(position) = position(outcome) else { continue };
-        if is_unrecorded_refusal(outcome) {
-            unrecorded.insert(position, outcome);
-            continue;
-        }
-        if let Some(original) = blocked_request(outcome) {
-            blocked.insert((caller.clone(), original), position);
-        }
-        let identity = (caller.clone(), outcome.request_id());
-        if blocked.contains_key(&identity) {
-            violations
-                .push(format!("{identity:?} was reversed before it arrived, and is decided: {outcome:?}"));
-        }
-        if let Some(first) = remembered.insert(identity, decision) {
-            violations.push(format!("{:?} is decided twice: {outcome:?}", first.outcome));
-        }
-    }
-    let known = first_known(ops);
+    let decisions = Decisions::index(entries, &mut violations);
+    let known_since = first_known(ops);
+
     for op in ops {
         let identity = (op.caller.clone(), op.request);
-        let decision =
-            remembered.get(&identity).filter(|decision| matches_transaction(decision, &op.transaction));
+        let recorded = decisions
+            .recorded
+            .get(&identity)
+            .filter(|decision| matches_transaction(decision, &op.transaction))
+            .map(|decision| &decision.outcome);
         for answer in op.answers().map(first_answer) {
-            let answer_position = position(&answer);
-            let is_in_ledger =
-                match answer_position.and_then(|answer_position| unrecorded.get(&answer_position)) {
-                    _ if is_reversed_before_arrival(&answer) => {
-                        blocked.get(&identity).copied() == answer_position
-                    }
-                    Some(recorded) if is_unrecorded_refusal(&answer) => first_answer(recorded) == answer,
-                    _ => decision.is_some_and(|decision| first_answer(&decision.outcome) == answer),
-                };
-            if !is_in_ledger {
-                let decision = decision.map(|decision| &decision.outcome);
+            if !decisions.contains(&identity, recorded, &answer) {
                 violations
-                    .push(format!("{} was answered {answer:?}, the ledger has {decision:?}", op.request));
+                    .push(format!("{} was answered {answer:?}, the ledger has {recorded:?}", op.request));
             }
         }
-        let Some((index, _)) = decision.and_then(|decision| position(&decision.outcome)) else { continue };
+
+        let Some((index, _)) = recorded.and_then(position) else { continue };
         let was_not_done = op.attempts.iter().any(|attempt| attempt.reply.is_err());
-        let others = op.attempts.iter().filter(|attempt| attempt.reply.is_ok());
-        // An attempt that was sent after somebody knew the entry did not cause it.
-        let is_explained = others.map(|attempt| attempt.invoked).min().is_some_and(|invoked| {
-            known.range(index..).next().is_none_or(|(_, first_known)| *first_known >= invoked)
-        });
-        if was_not_done && !is_explained && op.expect != Expect::Reused {
+        if was_not_done && op.expect != Expect::Reused && !has_possible_cause(op, index, &known_since) {
             violations
                 .push(format!("{} was reported as not done, and is in the ledger at {index}", op.request));
         }
@@ -230,29 +258,45 @@ pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
     violations
 }
 
+/// Returns true if an attempt that did not fail can have caused the entry at this index. One that was
+/// sent after a client knew the entry cannot.
+fn has_possible_cause(op: &Op, index: u64, known_since: &BTreeMap<u64, Duration>) -> bool {
+    let candidates = op.attempts.iter().filter(|attempt| attempt.reply.is_ok());
+    let Some(invoked) = candidates.map(|attempt| attempt.invoked).min() else { return false };
+    known_since.range(index..).next().is_none_or(|(_, known)| *known >= invoked)
+}
+
 /// Checks that every decision was requested by a client, except those of the cluster itself.
 pub fn only_client_requests(ops: &[Op], entries: &[Entry]) -> Violations {
-    let mut candidates: HashMap<Identity, Vec<&Transaction>> = HashMap::new();
+    let mut sent: HashMap<Identity, Vec<&Transaction>> = HashMap::new();
     for op in ops {
-        candidates.entry((op.caller.clone(), op.request)).or_default().push(&op.transaction);
+        sent.entry((op.caller.clone(), op.request)).or_default().push(&op.transaction);
     }
-    let is_internal = |Decision { caller, outcome, transaction }: &Decision| match (caller, outcome) {
-        (Caller::Node, _) => {
-            transaction.as_ref().is_none_or(|transaction| matches!(transaction.call, Some(Call::Tick(_))))
+
+    let mut violations = Violations::new();
+    for decision in entries.iter().flat_map(|entry| &entry.decisions) {
+        let identity = (decision.caller.clone(), decision.outcome.request_id());
+        let mut candidates = sent.get(&identity).into_iter().flatten();
+        if !is_internal(decision) && !candidates.any(|sent| matches_transaction(decision, sent)) {
+            violations.push(format!("no client sent {decision:?}"));
         }
+    }
+    violations
+}
+
+/// Returns true for a transaction that the cluster submits itself: a tick, or a step of its genesis.
+fn is_internal(decision: &Decision) -> bool {
+    match (&decision.caller, &decision.outcome) {
+        (Caller::Node, _) => decision
+            .transaction
+            .as_ref()
+            .is_none_or(|transaction| matches!(transaction.call, Some(Call::Tick(_)))),
         (Caller::National, Outcome::Done(receipt)) => receipt.events.iter().all(|event| {
             use Kind::{LedgerBegun, ProvinceRegistered, RulesActivated};
             matches!(event.kind, Some(LedgerBegun(_) | ProvinceRegistered(_) | RulesActivated(_)))
         }),
         _ => false,
-    };
-    let decisions = entries.iter().flat_map(|entry| &entry.decisions);
-    let unrequested = decisions.filter(|decision| {
-        let candidates = candidates.get(&(decision.caller.clone(), decision.outcome.request_id()));
-        !is_internal(decision)
-            && !candidates.is_some_and(|asked| asked.iter().any(|asked| matches_transaction(decision, asked)))
-    });
-    unrequested.map(|decision| format!("no client sent {decision:?}")).collect()
+    }
 }
 
 /// Checks that every outcome is known.
@@ -320,8 +364,8 @@ pub fn digests_equal(nodes: &[NodeStatus]) -> Violations {
     violations
 }
 
-/// Checks that the load did something after log index `behind`: clients had at least so many
-/// transactions decided, and each kind of event happened. The setup of the test and the nodes' own
+/// Checks that the workload did something after `after_index`: at least so many transactions of
+/// clients were decided, and each kind of event happened. The setup of the test and the nodes' own
 /// transactions do not count.
 pub fn not_vacuous(
     entries: &[Entry],

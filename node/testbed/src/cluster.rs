@@ -24,10 +24,12 @@ use tonic::transport::Channel;
 pub const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most time a cluster may take to elect a leader, and its nodes to catch up.
 pub const CONVERGE_TIMEOUT: Duration = Duration::from_secs(60);
-/// The most time a node may take to stop in good order.
+/// The most time a node may take to drain and exit.
 pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of one status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time between two attempts to initialise a cluster.
+const INIT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Settings of a cluster.
 #[derive(Clone, Debug)]
@@ -60,8 +62,8 @@ pub struct Node {
     pub clients: String,
     /// Its address for browsers.
     pub console: String,
-    /// The addresses that others use (peer, client), if they are not the node's own.
-    pub proxy_addresses: Option<(String, String)>,
+    /// The addresses that others use, if the node stands behind a proxy.
+    pub proxy_addresses: Option<ProxyAddresses>,
     /// Flags of this node only.
     pub flags: Vec<String>,
     /// A command that runs the program with its arguments, such as `strace`. Usually empty.
@@ -71,10 +73,17 @@ pub struct Node {
     server: Option<Server>,
 }
 
+/// The addresses of a proxy in front of a node.
+#[derive(Clone, Debug)]
+pub struct ProxyAddresses {
+    pub peers: String,
+    pub clients: String,
+}
+
 /// A cluster of processes. Dropping it kills them.
 #[derive(Debug)]
 pub struct Cluster {
-    /// The nodes, voters first. Functions take a node's index in this list as `place`.
+    /// The nodes, voters first. Methods take a node's index in this list as `node_index`.
     pub nodes: Vec<Node>,
     /// The cluster's id, once it is formed.
     pub id: String,
@@ -95,8 +104,11 @@ impl Cluster {
         }
         if !cluster.settings.insecure {
             let certs = cluster.settings.folder.join("certs");
-            let hosts =
-                cluster.nodes.iter().filter_map(|node| Some(node.clients.split_once(':')?.0.to_owned()));
+            let hosts = cluster
+                .nodes
+                .iter()
+                .filter_map(|node| node.clients.split_once(':'))
+                .map(|(host, _)| host.to_owned());
             node::trust::issue::for_this_machine(
                 &certs,
                 &cluster.settings.nodes,
@@ -241,9 +253,12 @@ impl Cluster {
     /// A node's entry in the membership.
     pub fn member(&self, node_index: usize) -> Member {
         let node = &self.nodes[node_index];
-        let (peer_address, api_address) =
-            node.proxy_addresses.clone().unwrap_or_else(|| (node.peers.clone(), node.clients.clone()));
-        Member { node: node.id, peer_address, api_address }
+        let proxy = node.proxy_addresses.as_ref();
+        Member {
+            node: node.id,
+            peer_address: proxy.map_or(&node.peers, |proxy| &proxy.peers).clone(),
+            api_address: proxy.map_or(&node.clients, |proxy| &proxy.clients).clone(),
+        }
     }
 
     /// Forms a cluster of the running nodes, and waits until all have the same state.
@@ -253,43 +268,54 @@ impl Cluster {
     pub async fn form(&mut self) -> Result<(), Error> {
         let members: Vec<Member> = (0..self.nodes.len()).map(|node_index| self.member(node_index)).collect();
         let (voters, learners) = members.split_at(self.settings.voters);
+        self.id = self.init(voters).await?;
+        for learner in learners {
+            self.add_learner(learner).await?;
+        }
+
+        let timed_out = Error::Timeout { what: "all nodes at one index", limit: CONVERGE_TIMEOUT };
+        self.converged().await.ok_or(timed_out).map(drop)
+    }
+
+    /// Initialises the cluster with its voters, and returns its id.
+    async fn init(&self, voters: &[Member]) -> Result<String, Error> {
         let request = InitRequest { voters: voters.to_vec(), ..InitRequest::default() };
         let started = Instant::now();
         let mut is_retry = false;
-        self.id = loop {
+        loop {
             let timed_out = Error::Timeout { what: "the cluster to be formed", limit: CONVERGE_TIMEOUT };
             let mut stub = self.stub(0);
             let call = tokio::time::timeout(CONVERGE_TIMEOUT, stub.init(request.clone()));
-            match call.await.map_err(|_| timed_out)? {
-                Ok(formed) => break formed.into_inner().cluster,
+            let status = match call.await.map_err(|_| timed_out)? {
+                Ok(response) => return Ok(response.into_inner().cluster),
+                Err(status) => status,
+            };
+
+            match proto::status::reason_of(&status) {
                 // An election came in between. The request may still be running, or be done.
-                Err(status) => match proto::status::reason_of(&status) {
-                    Some(Reason::NoLeader | Reason::OutcomeUnknown)
-                        if started.elapsed() < CONVERGE_TIMEOUT => {}
-                    Some(Reason::AlreadyFormed) if is_retry => {
-                        break self.overview(0).await.map(|overview| overview.cluster).unwrap_or_default();
-                    }
-                    _ => return Err(Error::NotFormed(status)),
-                },
+                Some(Reason::NoLeader | Reason::OutcomeUnknown) if started.elapsed() < CONVERGE_TIMEOUT => {}
+                Some(Reason::AlreadyFormed) if is_retry => {
+                    return Ok(self.overview(0).await.map(|overview| overview.cluster).unwrap_or_default());
+                }
+                _ => return Err(Error::NotFormed(status)),
             }
             is_retry = true;
-            tokio::time::sleep(Duration::from_millis(100)).await;
-        };
-        for learner in learners {
-            let request = AddLearnerRequest { member: Some(learner.clone()), wait: false };
-            let client = self.client(0);
-            let added = poll(CONVERGE_TIMEOUT, async || {
-                let add_learner = |mut stub: ClusterClient<Channel>| {
-                    let asked = request.clone();
-                    async move { stub.add_learner(asked).await }
-                };
-                client.operate(add_learner).await.ok()
-            });
-            let timed_out = Error::Timeout { what: "a learner to be added", limit: CONVERGE_TIMEOUT };
-            added.await.ok_or(timed_out)?;
+            tokio::time::sleep(INIT_BACKOFF).await;
         }
-        let timed_out = Error::Timeout { what: "all nodes at one index", limit: CONVERGE_TIMEOUT };
-        self.converged().await.ok_or(timed_out).map(drop)
+    }
+
+    async fn add_learner(&self, learner: &Member) -> Result<(), Error> {
+        let request = AddLearnerRequest { member: Some(learner.clone()), wait: false };
+        let client = self.client(0);
+        let added = poll(CONVERGE_TIMEOUT, async || {
+            let call = |mut stub: ClusterClient<Channel>| {
+                let request = request.clone();
+                async move { stub.add_learner(request).await }
+            };
+            client.operate(call).await.ok()
+        });
+        let timed_out = Error::Timeout { what: "a learner to be added", limit: CONVERGE_TIMEOUT };
+        added.await.ok_or(timed_out).map(drop)
     }
 
     fn connect(&self, addresses: impl Iterator<Item = String>) -> Client {
@@ -373,8 +399,12 @@ impl Cluster {
 
     /// Kills all nodes at once. Every signal is sent before the first exit is awaited.
     pub fn kill_all(&mut self) {
-        self.running().into_iter().for_each(|node_index| self.signal(node_index, Signal::KILL));
-        self.running().into_iter().for_each(|node_index| self.kill(node_index));
+        for node_index in self.running() {
+            self.signal(node_index, Signal::KILL);
+        }
+        for node_index in self.running() {
+            self.kill(node_index);
+        }
     }
 
     /// Waits until a node ends by itself.
@@ -408,7 +438,7 @@ impl Cluster {
         Some(call.await.ok()?.ok()?.into_inner())
     }
 
-    /// Waits for a leader that knows of its role and is followed by a majority of the voters.
+    /// Waits for a node that leads and is followed by a quorum of the voters.
     pub async fn leader(&self) -> Option<usize> {
         let quorum = self.settings.voters / 2 + 1;
         poll(CONVERGE_TIMEOUT, async || {
@@ -423,9 +453,9 @@ impl Cluster {
                     leading = Some((node_index, status.node));
                 }
             }
-            leading
-                .filter(|(_, id)| followers.get(id).is_some_and(|count| *count >= quorum))
-                .map(|(node_index, _)| node_index)
+            let (node_index, id) = leading?;
+            let has_quorum = followers.get(&id).is_some_and(|count| *count >= quorum);
+            has_quorum.then_some(node_index)
         })
         .await
     }

@@ -1,7 +1,7 @@
-//! Distance between the nodes of one machine: a relay in front of a node, which holds all bytes back.
+//! Network latency between the nodes of one machine: a relay in front of a node delays all bytes.
 //!
-//! It needs no rights. Each connection still has the windows of the loopback, so it shows the delay of a line, and not its
-//! width.
+//! It needs no privileges. Each connection still has the TCP windows of the loopback interface, so a
+//! relay simulates the latency of a link, but not its bandwidth.
 
 use std::io;
 use std::net::SocketAddr;
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 /// The most bytes that are read at once.
 const MAX_CHUNK_BYTES: usize = 256 << 10;
-/// The most pieces on their way in one direction.
+/// The most chunks in flight in one direction.
 const MAX_CHUNKS_IN_FLIGHT: usize = 1_024;
 
 /// Relays. They end when this is dropped.
@@ -44,12 +44,15 @@ impl Relays {
 async fn relay(inbound: TcpStream, target: SocketAddr, delay: Duration) -> io::Result<()> {
     let outbound = TcpStream::connect(target).await?;
     inbound.set_nodelay(true).and(outbound.set_nodelay(true))?;
-    let inbound = inbound.into_split();
-    let outbound = outbound.into_split();
-    tokio::try_join!(forward(inbound.0, outbound.1, delay), forward(outbound.0, inbound.1, delay)).map(drop)
+
+    let (client_read, client_write) = inbound.into_split();
+    let (target_read, target_write) = outbound.into_split();
+    let requests = forward(client_read, target_write, delay);
+    let responses = forward(target_read, client_write, delay);
+    tokio::try_join!(requests, responses).map(drop)
 }
 
-/// Passes on each piece at its own time, so that the delays of several do not add up.
+/// Forwards each chunk at its own deadline, so that the delays of several do not add up.
 async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Duration) -> io::Result<()> {
     let (sender, mut chunks) = mpsc::channel(MAX_CHUNKS_IN_FLIGHT);
     let read = async move {

@@ -1,4 +1,5 @@
-//! Every call and reply of a test, with times. The checkers compare it with the ledger.
+//! The history of a test: every call and reply, with the times of its invocation and its return. The
+//! checkers compare it with the ledger.
 
 use crate::Error as StepError;
 use client::{BATCH_MAX, Caller, Client, Error, Outcome, Prepared, Reason, RequestId, v1};
@@ -114,10 +115,10 @@ impl History {
 
     /// The transaction of a request, with an id of the cluster's time.
     pub(crate) fn with_id(&self, request: country::Request) -> v1::Transaction {
-        match self.clock_lag.is_zero() {
-            true => country::transaction(request),
-            false => country::numbered_transaction(request, self.now(), self.ops.lock().len() as u64),
+        if self.clock_lag.is_zero() {
+            return country::transaction(request);
         }
+        country::numbered_transaction(request, self.now(), self.ops.lock().len() as u64)
     }
 
     /// Records a transaction before it is first sent.
@@ -154,8 +155,8 @@ impl History {
         reply
     }
 
-    /// Sends recorded transactions in batches, again and again until every outcome is known.
-    /// Returns the outcomes.
+    /// Sends recorded transactions in batches, and retries until every outcome is known. Returns the
+    /// outcomes.
     ///
     /// # Errors
     /// A transaction is rejected, or its outcome stays unknown.

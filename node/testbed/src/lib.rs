@@ -1,15 +1,16 @@
-//! A cluster of real nodes on this machine, and checks of every promise.
+//! A cluster of real nodes on this machine, and Jepsen-style checkers for the promises of the system.
 //!
 //! `gongji demo`, `gongji bench` and the tests of the whole system share this package:
-//! * [`cluster`]: nodes that are started, killed and started again, each a process of the program
-//!   `gongji`. [`server`] has a single process, and [`process`] what it costs. [`delay`] keeps nodes apart.
-//! * [`setup`]: creates areas, institutions and families in a cluster.
-//! * [`history`]: every call and reply, with times. [`entries`]: the ledger as a node streams it.
-//! * [`checker`]: compares the history with the ledger.
+//! * [`cluster`] starts, kills and restarts nodes, each a process of the program `gongji`. [`server`]
+//!   is a single process, [`process`] reads its CPU time and memory, and [`delay`] adds network latency.
+//! * [`setup`] creates the fixture: areas, institutions and families.
+//! * [`history`] records every call and reply with its times. [`entries`] reads the ledger as a node
+//!   streams it.
+//! * [`checker`] compares the history with the ledger.
 //!
-//! A test or a demo starts a cluster, creates a country, makes calls through a [`History`], does
-//! harm to the cluster, and checks the history at the end. Everything returns errors instead of
-//! panicking, because the program shows them to users.
+//! A test or a demo starts a cluster, creates the fixture, makes calls through a [`History`], injects
+//! faults, and checks the history at the end. Everything returns errors instead of panicking, because
+//! the program shows them to users.
 //!
 //! [`History`]: history::History
 
@@ -26,7 +27,7 @@ use client::Outcome;
 use server::Exit;
 use std::time::{Duration, Instant};
 
-/// Pause between two checks of a condition.
+/// The time between two checks of a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The reason why a step failed.
@@ -62,7 +63,7 @@ pub enum Error {
     },
 }
 
-/// Calls `look` until it returns something. Returns none when the limit has passed.
+/// Calls `probe` until it returns a value. Returns none when the limit has passed.
 pub async fn poll<T, F, Fut>(limit: Duration, mut probe: F) -> Option<T>
 where
     F: FnMut() -> Fut,

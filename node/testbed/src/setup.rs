@@ -1,4 +1,4 @@
-//! Creates a country in a cluster.
+//! Creates the fixture in a cluster: open areas, their institutions, and families with quotas.
 
 use crate::history::{Expect, History, OpId};
 use crate::{Error, poll};
@@ -7,8 +7,8 @@ use country::{Family, Plan, Request};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-/// The first distance of an area's opening date from now. It doubles with every try, because the
-/// ledger refuses a date that has passed.
+/// The first delay until an area opens. It doubles with every attempt, because the ledger refuses a
+/// date that has passed.
 const FIRST_OPENING_DELAY: Duration = Duration::from_millis(300);
 const MAX_OPENING_ATTEMPTS: u32 = 8;
 
@@ -74,7 +74,7 @@ pub async fn register(
             .map(|(area, _)| area)
             .collect();
         if closed.is_empty() {
-            // A leader's clock may be a little behind.
+            // The leader's clock may lag a little.
             let opened = from + Duration::from_millis(50);
             poll(2 * FIRST_OPENING_DELAY * (1 << MAX_OPENING_ATTEMPTS), async || {
                 (now(history) > opened).then_some(())
@@ -89,7 +89,7 @@ pub async fn register(
     })
 }
 
-/// The number of transactions that create so many families.
+/// The number of transactions that create one family.
 pub const TRANSACTIONS_PER_FAMILY: usize = 8;
 
 /// Creates families in open areas: enrols them, credits their accounts, and binds them.

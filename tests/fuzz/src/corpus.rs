@@ -1,4 +1,4 @@
-//! Inputs that are kept in a folder for each format, and printed if they broke a rule.
+//! The corpus: a folder of saved inputs for each format, which every run tries first.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};

@@ -51,9 +51,9 @@ const MAX_POOLED_BYTES: usize = 8 << 10;
 pub enum Decoded {
     /// It was refused for this reason.
     Refused(String),
-    /// It was accepted. These are the bytes of its value, and no others may stand for it.
+    /// It was accepted. These bytes encode its value, and no other input may decode to that value.
     Canonical(Vec<u8>),
-    /// It was accepted. These are the bytes of its value, and others may stand for it too.
+    /// It was accepted. These bytes encode its value, and other inputs may decode to that value too.
     Equivalent(Vec<u8>),
 }
 
@@ -169,18 +169,21 @@ pub fn explore(
         check(format, &sample, &decode, &mut stats)?;
         pool.push(sample);
     }
+
     let mut interesting: BTreeMap<String, Vec<u8>> = BTreeMap::new();
     while stats.tried < inputs {
         // Each input has its own random numbers.
         let mut rng = SmallRng::seed_from_u64(seed ^ stats.tried.wrapping_mul(0x9E37_79B9_7F4A_7C15));
         let mut input = Mutator { pool: &pool, dictionary: format.dictionary }.mutate(&mut rng);
-        if let Some(fix_checksums) = format.fix_checksums.filter(|_| rng.random()) {
+        if let Some(fix_checksums) = format.fix_checksums
+            && rng.random()
+        {
             fix_checksums(&mut input);
         }
         let kind = match check(format, &input, &decode, &mut stats)? {
             Decoded::Refused(reason) => normalise_reason(&reason),
             Decoded::Canonical(_) | Decoded::Equivalent(_) => {
-                format!("accepted {}", input.len().ilog2_or_zero())
+                format!("accepted {}", input.len().checked_ilog2().unwrap_or(0))
             }
         };
         stats.trace = corpus::hash(stats.trace, &input);
@@ -190,6 +193,7 @@ pub fn explore(
             interesting.insert(kind, input);
         }
     }
+
     stats.reasons = reasons.iter().filter(|kind| !kind.starts_with("accepted")).count();
     if std::env::var_os("FUZZ_KEEP").is_some() {
         corpus::save_some(corpus, &format.samples, interesting.into_values());
@@ -217,6 +221,7 @@ fn check(
     }
     stats.slowest = stats.slowest.max(elapsed);
     stats.peak_bytes = stats.peak_bytes.max(memory.bytes_max);
+
     let Some(Ok(decoded)) = decoded else { return violation("the decoder panics".into()) };
     if input.len() < SMALL_INPUT_BYTES
         && memory.bytes_max > MAX_ALLOCATED_BYTES + format.memory_per_byte * input.len() as u64
@@ -243,16 +248,6 @@ fn check(
 fn normalise_reason(reason: &str) -> String {
     let unquoted = reason.split(['"', '`']).step_by(2).flat_map(str::chars);
     unquoted.filter(|c| !c.is_ascii_digit()).take(60).collect()
-}
-
-trait Log2 {
-    fn ilog2_or_zero(self) -> u32;
-}
-
-impl Log2 for usize {
-    fn ilog2_or_zero(self) -> u32 {
-        self.checked_ilog2().unwrap_or(0)
-    }
 }
 
 fn seed() -> u64 {

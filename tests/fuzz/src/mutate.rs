@@ -37,9 +37,10 @@ pub struct Mutator<'a> {
 impl Mutator<'_> {
     /// Returns an input of the pool with one to five changes or a flood, or a few random bytes.
     pub fn mutate(&self, rng: &mut SmallRng) -> Vec<u8> {
-        let mut input = match self.pool.is_empty() || rng.random_ratio(1, 64) {
-            true => (0..rng.random_range(0..64)).map(|_| rng.random()).collect(),
-            false => self.pick(rng).to_vec(),
+        let mut input = if self.pool.is_empty() || rng.random_ratio(1, 64) {
+            (0..rng.random_range(0..64)).map(|_| rng.random()).collect()
+        } else {
+            self.pick(rng).to_vec()
         };
         if rng.random_ratio(1, FLOOD_ONE_IN) {
             flood(&mut input, rng);
@@ -109,11 +110,12 @@ impl Mutator<'_> {
     }
 }
 
-/// Fills an input with copies of a short piece. An empty item of a list has few bytes, and may take much memory.
+/// Fills an input with copies of a short pattern. An empty item of a list has few bytes, and may take
+/// much memory.
 fn flood(input: &mut Vec<u8>, rng: &mut SmallRng) {
     let offset = rng.random_range(0..=input.len());
     let mut pattern = input[offset..].to_vec();
-    // The piece is what follows, and zeros from some byte on.
+    // The pattern is the bytes that follow, with zeros from a random byte on.
     let max = if rng.random() { 4 } else { 64 };
     let length = rng.random_range(1..=max);
     pattern.truncate(rng.random_range(0..=length));
@@ -123,7 +125,9 @@ fn flood(input: &mut Vec<u8>, rng: &mut SmallRng) {
     }
     let times = MAX_INPUT_BYTES.saturating_sub(input.len()) / length;
     // A list may begin with its length.
-    if let Some(before) = input[..offset].last_chunk_mut().filter(|_| rng.random()) {
+    if let Some(before) = input[..offset].last_chunk_mut()
+        && rng.random()
+    {
         *before = (times as u64).to_le_bytes();
     }
     drop(input.splice(offset..offset, pattern.repeat(times)));

@@ -3,6 +3,7 @@
 
 use super::fault::Fault;
 use super::nemesis::Nemesis;
+use crate::cluster::Cluster;
 use crate::sim::coverage::Phase;
 use client::v1::{HandOverRequest, Member, MoveRequest, MoveResponse, Role, StatusRequest};
 use std::time::Duration;
@@ -12,7 +13,7 @@ use tonic::Status;
 
 /// The time limit for bringing the cluster into a phase. Not every fault allows every phase.
 const PHASE_TIMEOUT: Duration = Duration::from_secs(8);
-/// Pause between two checks of a condition.
+/// The time between two checks of a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Writes an IPv4 address as an IPv6 one, or back. It stays the same address.
@@ -24,18 +25,22 @@ fn respell(address: &str) -> String {
 }
 
 /// A paused node. Dropping this continues it.
-struct PausedNode<'a>(&'a Nemesis, usize);
+struct PausedNode<'a> {
+    cluster: &'a Cluster,
+    node_index: usize,
+}
 
 impl<'a> PausedNode<'a> {
     fn new(nemesis: &'a Nemesis, node_index: usize) -> PausedNode<'a> {
-        nemesis.scenario.cluster.pause(node_index);
-        PausedNode(nemesis, node_index)
+        let cluster = &nemesis.scenario.cluster;
+        cluster.pause(node_index);
+        PausedNode { cluster, node_index }
     }
 }
 
 impl Drop for PausedNode<'_> {
     fn drop(&mut self) {
-        self.0.scenario.cluster.resume(self.1);
+        self.cluster.resume(self.node_index);
     }
 }
 
@@ -92,7 +97,7 @@ impl Nemesis {
         None
     }
 
-    /// Has the leader hand over to another of these nodes.
+    /// Has the leader transfer its leadership to another of these nodes.
     async fn hand_over(&self, among: &[usize]) {
         let Some(leader) = self.leader_among(among).await else { return };
         for node_index in among.iter().copied().filter(|node_index| *node_index != leader) {

@@ -65,21 +65,24 @@ impl Chaos {
                 if faults.is_empty() { String::new() } else { format!(" --only {}", names.join(",")) };
             let replay = format!("seed {seed}; replay: scripts/chaos.sh {seed}{only_flag}");
             eprintln!("{replay}");
+
             // A timeout ends in a panic, so that the nodes' files are kept.
             let report = match AssertUnwindSafe(Nemesis::run(seed, &faults)).catch_unwind().await {
                 Ok(report) => report,
-                // The panic has told the reason.
+                // The panic has printed the reason.
                 Err(_) => {
                     println!("FAILED; {replay}");
                     return false;
                 }
             };
+
             passes += 1;
             transactions += report.report.transactions;
             reads += report.reads;
             elapsed += report.elapsed;
             leaderless = leaderless.max(report.leaderless);
             coverage.add(&report.coverage);
+
             if started.elapsed() >= Duration::from_secs(60 * self.minutes) {
                 let missed = coverage.missed();
                 if !self.strict
@@ -96,6 +99,7 @@ impl Chaos {
             }
             seed = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(1);
         }
+
         println!("{coverage}");
         let minutes = elapsed.as_secs_f64() / 60.0;
         println!(
@@ -112,6 +116,7 @@ impl Chaos {
         if self.only.is_empty() && !missed.is_empty() {
             println!("{} cells of the table are empty: {missed:?}", missed.len());
         }
-        !(self.strict && self.only.is_empty() && !missed.is_empty())
+        let needs_full_coverage = self.strict && self.only.is_empty();
+        !needs_full_coverage || missed.is_empty()
     }
 }

@@ -8,7 +8,7 @@ use std::net::SocketAddrV4;
 /// The holder of a connection's socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dialer {
-    /// The node at this place.
+    /// The node at this index.
     Node(usize),
     /// No known node.
     Unknown,

@@ -1,4 +1,4 @@
-//! The faults, and the table of the phases that they met.
+//! The faults of the chaos test, and their coverage: the phases of the cluster that each has met.
 
 use crate::sim::coverage::{PHASES, Phase};
 use clap::ValueEnum;
@@ -76,7 +76,7 @@ pub enum Fault {
     Removed,
 }
 
-/// Counts of faults and phases.
+/// Counts the injections of each fault, and its effects in each phase.
 #[derive(Clone, Debug, Default)]
 pub struct FaultCoverage {
     injected: BTreeMap<Fault, u64>,
@@ -135,12 +135,12 @@ impl FaultCoverage {
     /// Faults and the phases that they never met, without skipped faults.
     pub fn missed(&self) -> Vec<(Fault, Phase)> {
         let cells = Fault::value_variants().iter().flat_map(|fault| PHASES.map(|phase| (*fault, phase)));
-        let empty = |(fault, phase): &(Fault, Phase)| {
+        let is_empty = |(fault, phase): &(Fault, Phase)| {
             // A fault that took effect once is possible here.
             let is_excused = self.skipped.contains_key(fault) && self.hits(*fault) == 0;
             !is_excused && !self.effects.contains_key(&(*fault, *phase))
         };
-        cells.filter(empty).collect()
+        cells.filter(is_empty).collect()
     }
 }
 

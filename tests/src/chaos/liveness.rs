@@ -1,5 +1,5 @@
-//! The check of liveness: while a sound majority can talk, each payment is answered within a bound. Overload is here, too,
-//! because it harms nothing but the time of an answer.
+//! The liveness check: while a healthy quorum can talk, each payment is answered within a bound.
+//! The fault `Overload` is here too, because it harms nothing but latency.
 
 use super::fault::Fault;
 use super::nemesis::{FaultResult, Nemesis};
@@ -17,14 +17,14 @@ use tokio::time::{sleep, timeout};
 const LIVENESS_BOUND: Duration = Duration::from_secs(40);
 /// The pause before each attempt.
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
-/// The callers of an overload, the size of their batches, and its shortest duration.
+/// The number of concurrent callers during an overload.
 const BULK_CALLERS: usize = 24;
 const BULK_BATCH_SIZE: usize = 500;
 const MIN_OVERLOAD_DURATION: Duration = Duration::from_secs(2);
 
 impl Nemesis {
-    /// Makes one payment after another at these sound nodes while `work` runs, and one more after it. Panics if one is
-    /// not answered within the bound.
+    /// Makes one payment after another at these healthy nodes while `work` runs, and one more after it.
+    /// Panics if one is not answered within the bound.
     pub(super) async fn check_liveness(
         &self,
         fault: Fault,
@@ -53,7 +53,7 @@ impl Nemesis {
                     paid.is_ok(),
                     "[liveness] a payment has no answer after {LIVENESS_BOUND:?} under {fault:?}, although the nodes {healthy:?} are sound"
                 );
-                count = count + 1;
+                count += 1;
                 slowest = slowest.max(started.elapsed());
             }
             eprintln!("{fault:?}: {count} payments were answered, the slowest in {slowest:.1?}");

@@ -37,7 +37,7 @@ impl Nemesis {
 
     /// Promotes or demotes a node with a command at a follower, and kills the leader in the middle
     /// of the change. Links are slow meanwhile. A change that ends too early is undone and made
-    /// again. Returns the asked node and the active fault.
+    /// again. Returns the node that got the command, and the active fault.
     async fn command_while_leader_dies(
         &mut self,
         fault: Fault,
@@ -45,13 +45,15 @@ impl Nemesis {
         should_vote: bool,
     ) -> (usize, ActiveFault) {
         let id = self.scenario.cluster.nodes[node_index].id.to_string();
-        let (command, undo) = if should_vote { ("promote", "demote") } else { ("demote", "promote") };
+        let command = if should_vote { "promote" } else { "demote" };
+        let undo = if should_vote { "demote" } else { "promote" };
         for attempt in 1..=MAX_ATTEMPTS {
             self.wait_until_serving().await;
             let phases = self.monitor.phases();
             let (leader, others) = self.leader_and_others().await;
             let contact = others[0];
             let all = self.scenario.cluster.running();
+
             // Doubles the delay from the second attempt on, for changes that are too quick to be
             // seen.
             self.proxy.set(&from_to(&all, &all), Rule::Delay(CHANGE_DELAY * attempt.min(2)));
@@ -61,15 +63,17 @@ impl Nemesis {
                 (half_done.is_some() || running.is_finished()).then_some(half_done)
             })
             .await;
+
             let was_killed = half_done.is_some();
             if was_killed {
                 self.scenario.cluster.kill(leader);
             }
             self.proxy.clear_rules();
             let output = running.await.expect("a command ends");
+
             // A command that succeeded had its answer before the leader died.
             let active = half_done.filter(|_| output.code != Some(0)).map(|status| {
-                // A leader that is demoted hands over first.
+                // A leader that is demoted transfers its leadership first.
                 if status.role() == Role::Leader {
                     self.monitor.coverage().hit(Fault::KillLeader, Phase::Changing, 1);
                 }
@@ -118,6 +122,7 @@ impl Nemesis {
             None
         })
         .await;
+
         let _active = self.monitor.activate(Fault::LearnerAdded, phases);
         self.background_faults(Fault::LearnerAdded, &others).await;
         let mut output = adding.await.expect("a command ends");
@@ -132,7 +137,7 @@ impl Nemesis {
         node_index
     }
 
-    /// Makes a voter forget all that it acknowledged, or the latest. It must take no part, and
+    /// Deletes a voter's disk, or reverts it to an older copy. The voter must refuse to take part, and
     /// another machine replaces it.
     pub(super) async fn lose_data(&mut self, fault: Fault) -> FaultResult {
         let node_index = self.random_follower().await;
@@ -157,11 +162,13 @@ impl Nemesis {
             Ok(()) => cluster.wait_for_exit(node_index).await,
         };
         assert_eq!(exit.code, Some(9), "a voter that has lost its data takes part:\n{}", exit.stderr);
+
         let active = self.monitor.activate(fault, phases);
         self.wait_for_answers(50, "without the voter that has lost its data").await;
         let others = self.scenario.cluster.running();
         self.background_faults(fault, &others).await;
         drop(active);
+
         self.readers.remove(node_index);
         let lost = self.scenario.cluster.nodes[node_index].id.to_string();
         self.scenario.cluster.replace_machine(node_index);
@@ -203,7 +210,7 @@ impl Nemesis {
         .await;
     }
 
-    /// Switches off a removed node.
+    /// Switches off a removed node, and stops watching it.
     fn retire(&mut self, node_index: usize) {
         self.monitor.remove(&self.scenario.cluster.nodes[node_index].clients);
         self.readers.remove(node_index);
@@ -263,6 +270,7 @@ impl Nemesis {
         let node_index = self.join_learner().await;
         let id = self.scenario.cluster.nodes[node_index].id;
         let node = id.to_string();
+
         // A voter cannot be removed by mistake.
         self.wait_until_voter(node_index, true, FULL_JOURNAL_NODE, "promote").await;
         // Without a leader the command fails for another reason.
@@ -275,6 +283,7 @@ impl Nemesis {
         let others = self.scenario.cluster.others(node_index);
         self.proxy.set(&between(&[node_index], &others), Rule::Refuse);
         self.wait_until_voter(node_index, false, FULL_JOURNAL_NODE, "demote").await;
+
         // The removal is a single log entry, so no status shows it half done. The leader dies at a
         // random moment near it.
         let leader = self.scenario.cluster.leader().await;
@@ -288,6 +297,7 @@ impl Nemesis {
         self.scenario.cluster.start_node(leader).await;
         self.scenario.cluster.leader().await;
         self.wait_until_removed(node_index, contact).await;
+
         // A removed node does not count for the phase of the cluster.
         self.monitor.remove(&self.scenario.cluster.nodes[node_index].clients);
         let active = self.monitor.activate(Fault::Removed, self.monitor.phases());

@@ -1,13 +1,13 @@
-//! Every fault on real processes. One seed determines the order and the details.
+//! The chaos test: a Jepsen-style nemesis injects every fault into real processes under a workload.
+//! One seed determines the order of the faults and their details.
 //!
-//! * [`command`]: the command line.
-//! * [`nemesis`]: one pass over all faults.
-//! * [`fault`]: the faults, and the table of the phases that they met.
-//! * [`net`], [`process`], [`disk`], [`membership`]: the implementation of each fault.
-//! * [`liveness`]: payments that must be answered during a fault, and overload.
-//! * [`background`]: elections, paused nodes and membership changes during a fault.
-//! * [`proxy`], [`dialer`]: the proxy in front of every node.
-//! * [`monitor`]: the phase of the cluster. [`readers`]: linearizable reads at every node.
+//! * [`command`] is the command line, and [`nemesis`] runs one pass over all faults.
+//! * [`fault`] lists the faults, and counts the phases of the cluster that they met.
+//! * [`net`], [`process`], [`disk`] and [`membership`] inject them. [`strace`] tampers with syncs.
+//! * [`liveness`] makes the payments that must be answered during a fault, and causes overload.
+//! * [`background`] adds elections, paused nodes and membership changes during a fault.
+//! * [`proxy`] stands in front of every node, and [`dialer`] tells it which node has connected.
+//! * [`monitor`] watches the phase of the cluster. [`readers`] make linearizable reads at every node.
 
 pub mod background;
 pub mod command;
@@ -22,3 +22,4 @@ pub mod net;
 pub mod process;
 pub mod proxy;
 pub mod readers;
+pub mod strace;

@@ -14,11 +14,11 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 use tonic::transport::{Channel, Endpoint};
 
-/// Pause between two polls.
+/// The time between two polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The timeout of a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
-/// A node that lacks more entries is behind.
+/// The cluster counts as recovering while a node lags by more entries.
 const MAX_LAG_ENTRIES: u64 = 200;
 
 /// Polls the nodes until it is dropped.
@@ -88,13 +88,16 @@ impl Monitor {
         let before = *self.shared.active_fault.lock();
         let succeeded = change.await.is_ok();
         let now = *self.shared.active_fault.lock();
-        if let Some(fault) = before.filter(|_| succeeded && before == now) {
+        if let Some(fault) = before
+            && succeeded
+            && before == now
+        {
             self.shared.coverage.lock().hit(fault, Phase::Changing, 1);
         }
         succeeded
     }
 
-    /// The current activity. Read it before injecting a fault, because dead and paused nodes report
+    /// The current phases. Read them before injecting a fault, because dead and paused nodes report
     /// nothing.
     pub fn phases(&self) -> ClusterPhases {
         *self.shared.phases.lock()
@@ -151,8 +154,10 @@ impl MonitorState {
             (Phase::Recovering, phases.recovering),
             (Phase::Changing, phases.changing),
         ];
-        for (phase, _) in flags.into_iter().filter(|(_, now)| *now) {
-            coverage.hit(fault, phase, 1);
+        for (phase, applies) in flags {
+            if applies {
+                coverage.hit(fault, phase, 1);
+            }
         }
     }
 }
@@ -176,19 +181,21 @@ async fn poll(shared: Arc<MonitorState>) {
     }
 }
 
-/// Determines the activity from the nodes' status; none is a node without an answer. `term` is the
+/// Determines the phases from the nodes' status; none is a node without an answer. `term` is the
 /// highest term so far. A higher one shows that there was an election.
 fn detect_phases(nodes: &[Option<NodeStatus>], term: &mut u64) -> ClusterPhases {
     let answered: Vec<&NodeStatus> = nodes.iter().flatten().collect();
     let newest = answered.iter().map(|node| node.term).max().unwrap_or(0);
     let elected = newest > *term && *term > 0;
     *term = newest.max(*term);
+
     let mut followers: BTreeMap<u64, usize> = BTreeMap::new();
     for node in &answered {
         *followers.entry(node.leader).or_default() += 1;
     }
     let leaders: Vec<u64> = followers.keys().copied().filter(|leader| *leader != 0).collect();
     let followed = followers.iter().any(|(leader, count)| *leader != 0 && *count * 2 > nodes.len());
+
     let last = answered.iter().map(|node| node.last_log_index).max().unwrap_or(0);
     let lags = answered.iter().any(|node| node.applied_index + MAX_LAG_ENTRIES < last);
     ClusterPhases {

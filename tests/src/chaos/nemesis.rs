@@ -1,4 +1,5 @@
-//! One pass over all faults, on a new cluster under constant load.
+//! The nemesis: one pass over all faults, on a new cluster under a constant workload. After each fault
+//! the cluster must recover, and at the end the checkers must accept the history.
 
 use super::fault::{Fault, FaultCoverage};
 use super::monitor::Monitor;
@@ -14,6 +15,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use std::future::Future;
 use std::time::{Duration, Instant};
+use testbed::cluster::ProxyAddresses;
 
 /// The number of voters at the start.
 pub const VOTERS: usize = 5;
@@ -21,7 +23,7 @@ pub const VOTERS: usize = 5;
 const MIN_HEALTHY_RATE: f64 = 30.0;
 /// The time over which the rate is measured.
 const RATE_WINDOW: Duration = Duration::from_secs(1);
-/// Pause between two looks at the proxy's effects.
+/// The time between two checks whether a rule of the proxy has taken effect.
 const EFFECT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The time limit of a fault, including recovery.
 const FAULT_TIMEOUT: Duration = Duration::from_secs(600);
@@ -32,11 +34,15 @@ pub const SERVE_TIMEOUT: Duration = Duration::from_secs(60);
 pub const KEEP_ENTRIES: u64 = 100;
 /// The node that always has a complete journal, because it is never away for long.
 pub const FULL_JOURNAL_NODE: usize = 0;
+/// The fewest transactions of a valid pass.
+const MIN_TRANSACTIONS: usize = 1_000;
+/// A node has caught up when it lags the leader by at most so many entries.
+const CAUGHT_UP_LAG_ENTRIES: u64 = 100;
 
 /// An error is the reason why the fault is impossible here.
 pub type FaultResult = Result<(), String>;
 
-/// A cluster under test with its proxy and watchers.
+/// Injects faults into a cluster under test.
 pub struct Nemesis {
     pub scenario: Scenario,
     pub proxy: Proxy,
@@ -64,6 +70,7 @@ impl Nemesis {
         let mut nemesis = Nemesis::begin(seed).await;
         let load = nemesis.scenario.load(0, &LoadConfig::default());
         let started = Instant::now();
+
         let mut order = Fault::value_variants().to_vec();
         order.retain(|fault| only.is_empty() || only.contains(fault));
         order.shuffle(&mut nemesis.rng);
@@ -72,12 +79,14 @@ impl Nemesis {
             result.unwrap_or_else(|_| panic!("{fault:?} did not end within {} s", FAULT_TIMEOUT.as_secs()));
         }
         let elapsed = started.elapsed();
+
         nemesis.proxy.clear_rules();
-        nemesis.scenario.stop(load, 1_000).await;
+        nemesis.scenario.stop(load, MIN_TRANSACTIONS).await;
         let reads = nemesis.readers.stop();
-        let mut report = nemesis.scenario.check_with_reads(1_000, &reads).await;
+        let mut report = nemesis.scenario.check_with_reads(MIN_TRANSACTIONS, &reads).await;
         report.add("no panic", nemesis.panics());
         report.assert_clean("all faults");
+
         let leaderless = nemesis.monitor.leaderless();
         let coverage = nemesis.monitor.coverage().clone();
         PassReport { report, coverage, reads: reads.len(), leaderless, elapsed }
@@ -92,6 +101,7 @@ impl Nemesis {
             start_behind_proxy(&mut cluster, &proxy, &monitor, node_index).await;
         }
         cluster.form().await;
+
         let scenario = Scenario::with_cluster(seed, cluster).await;
         let mut readers = Readers::new(seed, &scenario.history, &scenario.fixture);
         for node_index in 0..VOTERS {
@@ -107,6 +117,7 @@ impl Nemesis {
         let before = self.scenario.history.answered();
         let hits_before = self.monitor.coverage().hits(fault);
         self.monitor.coverage().count_injection(fault);
+
         let result = self.inject(fault).await;
         let duration = started.elapsed();
         let rate_during = (self.scenario.history.answered() - before) as f64 / duration.as_secs_f64();
@@ -116,13 +127,15 @@ impl Nemesis {
             self.monitor.coverage().skip(fault, reason);
             return;
         }
+
         let hits = self.monitor.coverage().hits(fault) - hits_before;
         assert!(hits > 0, "{fault:?} was never active, so the run proves nothing");
+
         let fault_ended = Instant::now();
         self.scenario.cluster.leader().await;
         self.wait_for_answers(20, "after the fault").await;
         let recovery_time = fault_ended.elapsed();
-        // The load does not notice a follower that is left behind, or that answers nobody.
+        // The workload does not notice a follower that lags, or that answers nobody.
         for node_index in self.scenario.cluster.running() {
             self.wait_until_caught_up(node_index).await;
             self.wait_for_read(node_index).await;
@@ -244,7 +257,7 @@ impl Nemesis {
                 let leader = cluster.nodes.iter().position(|node| node.id == status.leader)?;
                 let leader_status = cluster.status(leader).await?;
                 (leader_status.role() == Role::Leader
-                    && status.applied_index + 100 >= leader_status.applied_index)
+                    && status.applied_index + CAUGHT_UP_LAG_ENTRIES >= leader_status.applied_index)
                     .then_some(())
             },
         )
@@ -254,14 +267,15 @@ impl Nemesis {
     /// Returns the panics of all nodes. Panics of sled about damaged files do not count, because a
     /// special thread catches them. Then the node reports the repair, or ends.
     fn panics(&self) -> Vec<String> {
-        let node_indexes = 0..self.scenario.cluster.nodes.len();
-        let logs = node_indexes.map(|node_index| (node_index, self.scenario.cluster.stderr_path(node_index)));
-        logs.filter_map(|(node_index, path)| {
-            let text = std::fs::read_to_string(path).unwrap_or_default();
-            let line = text.lines().find(|line| is_panic(line))?.to_owned();
-            Some(format!("node {node_index}: {line}"))
-        })
-        .collect()
+        let mut panics = Vec::new();
+        for node_index in 0..self.scenario.cluster.nodes.len() {
+            let log =
+                std::fs::read_to_string(self.scenario.cluster.stderr_path(node_index)).unwrap_or_default();
+            if let Some(line) = log.lines().find(|line| is_panic(line)) {
+                panics.push(format!("node {node_index}: {line}"));
+            }
+        }
+        panics
     }
 }
 
@@ -279,7 +293,7 @@ pub async fn start_behind_proxy(cluster: &mut Cluster, proxy: &Proxy, monitor: &
     let peers = proxy.listen_for(node_index, &node.peers, true).await;
     let clients = proxy.listen_for(node_index, &node.clients, false).await;
     monitor.add(&node.clients);
-    cluster.nodes[node_index].proxy_addresses = Some((peers, clients));
+    cluster.nodes[node_index].proxy_addresses = Some(ProxyAddresses { peers, clients });
 }
 
 /// The file with the offset of a node's clock.

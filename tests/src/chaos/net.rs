@@ -1,8 +1,8 @@
-//! Faults of the links between nodes.
+//! Network faults: partitions, latency, low bandwidth, broken connections and corrupt bytes.
 
 use super::fault::Fault;
 use super::nemesis::{FULL_JOURNAL_NODE, FaultResult, KEEP_ENTRIES, Nemesis, SERVE_TIMEOUT};
-use super::proxy::{LinkEnd, Rule};
+use super::proxy::{Link, LinkEnd, Rule};
 use crate::harness::wait_for;
 use client::Error;
 use rand::RngExt;
@@ -15,16 +15,20 @@ pub(super) const FAULT_DURATION: Duration = Duration::from_secs(3);
 /// The number of times that a link is cut and restored.
 const FLAPS: usize = 6;
 
-/// All directions from one group of nodes to another.
-pub(super) fn from_to(senders: &[usize], receivers: &[usize]) -> Vec<(LinkEnd, LinkEnd)> {
-    let links = senders
-        .iter()
-        .flat_map(|from| receivers.iter().map(move |to| (LinkEnd::Node(*from), LinkEnd::Node(*to))));
-    links.filter(|(from, to)| from != to).collect()
+/// All links from one group of nodes to another.
+pub(super) fn from_to(senders: &[usize], receivers: &[usize]) -> Vec<Link> {
+    let mut links = Vec::new();
+    for &from in senders {
+        for &to in receivers.iter().filter(|to| **to != from) {
+            links.push(Link { from: LinkEnd::Node(from), to: LinkEnd::Node(to) });
+        }
+    }
+    links
 }
 
-pub(super) fn between(senders: &[usize], receivers: &[usize]) -> Vec<(LinkEnd, LinkEnd)> {
-    [from_to(senders, receivers), from_to(receivers, senders)].concat()
+/// All links between two groups of nodes, in both directions.
+pub(super) fn between(left: &[usize], right: &[usize]) -> Vec<Link> {
+    [from_to(left, right), from_to(right, left)].concat()
 }
 
 impl Nemesis {
@@ -126,7 +130,7 @@ impl Nemesis {
             self.proxy.set(&links, Rule::Hold);
             self.with_network_fault(Fault::OneWay, async {
                 sleep(FAULT_DURATION).await;
-                // A leader that reaches the others but does not hear them decides nothing.
+                // A leader that reaches the others but gets no responses commits nothing.
                 if !is_inbound {
                     self.background_faults(Fault::OneWay, &others).await;
                 }
@@ -154,8 +158,7 @@ impl Nemesis {
 
     pub(super) async fn flapping(&mut self) -> FaultResult {
         let (leader, others) = self.leader_and_others().await;
-        // If the leader kept a voter because a learner is cut off instead, it would keep its
-        // majority.
+        // Only voters are cut off. With a learner in place of one, the leader would keep its quorum.
         let voters = self.voters_of(&others).await;
         for flap in 1..=FLAPS {
             let rule = self.random_partition_rule();
@@ -196,7 +199,7 @@ impl Nemesis {
         let victim = self.random_follower().await;
         let others = self.scenario.cluster.others(victim);
         let mut links = between(&[victim], &others);
-        links.extend([(LinkEnd::Outside, LinkEnd::Node(victim)), (LinkEnd::Node(victim), LinkEnd::Outside)]);
+        links.extend([Link::from_outside(victim), Link::from_outside(victim).reversed()]);
         // Either new connections open too but transfer nothing, or the existing ones hang.
         let lose = self.rng.random_bool(0.5);
         self.proxy.set(&links, if lose { Rule::Drop } else { Rule::Hold });
@@ -215,8 +218,8 @@ impl Nemesis {
     pub(super) async fn broken_frame(&mut self) -> FaultResult {
         let all = self.scenario.cluster.running();
         let mut links = from_to(&all, &all);
-        links.extend(all.iter().map(|node_index| (LinkEnd::Outside, LinkEnd::Node(*node_index))));
-        links.extend(all.iter().map(|node_index| (LinkEnd::Node(*node_index), LinkEnd::Outside)));
+        links.extend(all.iter().map(|node_index| Link::from_outside(*node_index)));
+        links.extend(all.iter().map(|node_index| Link::from_outside(*node_index).reversed()));
         self.proxy.set(&links, Rule::Truncate(200));
         self.hold_fault(Fault::BrokenFrame, &all).await;
         Ok(())
@@ -236,6 +239,7 @@ impl Nemesis {
         let others = self.scenario.cluster.others(victim);
         self.wait_until_serving().await;
         let phases = self.monitor.phases();
+
         // An open connection would keep the log entries that are being sent.
         self.proxy.set(&between(&[victim], &others), Rule::Refuse);
         let last_index =
@@ -257,11 +261,13 @@ impl Nemesis {
             })
             .await;
         }
+
         let active = self.monitor.activate(Fault::LongAbsence, phases);
         self.background_faults(Fault::LongAbsence, &others).await;
         drop(active);
         self.proxy.clear_rules();
         self.wait_until_caught_up(victim).await;
+
         // The node never received the entries in between, because it got a snapshot. Allow for a
         // few entries that arrived before it was cut off.
         let mut watch = self.scenario.cluster.client_of(victim).watch(last_index + KEEP_ENTRIES);

@@ -1,4 +1,5 @@
-//! Faults of processes and their clocks.
+//! Process faults: kills, restarts and pauses, exhausted file descriptors, a stuck log reader, and
+//! clock skew.
 
 use super::fault::Fault;
 use super::membership::CHANGE_DELAY;
@@ -25,7 +26,8 @@ const MAX_LEDGER_SKEW_MS: i64 = 60_000;
 fn process_state(pid: u32) -> Option<char> {
     let text = std::fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("stat")).ok()?;
     // The process name before it may contain any character, even brackets.
-    text.rsplit_once(") ")?.1.chars().next()
+    let (_, after_name) = text.rsplit_once(") ")?;
+    after_name.chars().next()
 }
 
 impl Nemesis {
@@ -186,6 +188,7 @@ impl Nemesis {
         })
         .await;
         self.wait_until_caught_up(victim).await;
+
         let active = self.monitor.activate(Fault::StuckLog, self.monitor.phases());
         let id = self.scenario.cluster.nodes[victim].id;
         wait_for(SERVE_TIMEOUT, "the node with the stuck log reader to lead", async || {
@@ -199,6 +202,7 @@ impl Nemesis {
         self.wait_for_answers(100, "while the leader's log reader is stuck").await;
         self.background_faults(Fault::StuckLog, &self.scenario.cluster.running()).await;
         drop(active);
+
         let exit = self.scenario.cluster.terminate(victim).await;
         assert_eq!(exit.code, Some(0), "a stuck log reader prevents a clean exit");
         self.scenario.cluster.nodes[victim].flags = flags;
@@ -225,8 +229,8 @@ impl Nemesis {
         self.skew_clock(Fault::ClockBack, -days * DAY_MS).await
     }
 
-    /// Sets the leader's clock off by days. Another node must lead, payments must go on, and ledger
-    /// time must stay right.
+    /// Skews the leader's clock by days. Another node must lead, payments must go on, and ledger time
+    /// must stay right.
     async fn skew_clock(&mut self, fault: Fault, ms: i64) -> FaultResult {
         let victim = self.scenario.cluster.leader().await;
         self.set_clock_ahead(victim, ms);
@@ -237,6 +241,7 @@ impl Nemesis {
             (is_off && status.leader != 0 && status.leader != status.node).then_some(())
         })
         .await;
+
         let active = self.monitor.activate(fault, self.monitor.phases());
         self.wait_for_answers(50, "with a wrong clock").await;
         self.background_faults(fault, &self.scenario.cluster.running()).await;
@@ -244,6 +249,7 @@ impl Nemesis {
         let ahead = self.scenario.watcher.ahead_ms().unwrap_or(0);
         assert!(ahead.abs() < MAX_LEDGER_SKEW_MS, "ledger time is {ahead} ms ahead");
         drop(active);
+
         self.set_clock_ahead(victim, 0);
         wait_for(SERVE_TIMEOUT, "a correct clock", async || {
             let status = self.scenario.cluster.status(victim).await?;

@@ -1,6 +1,7 @@
-//! A proxy in front of every node. All connections go through it, and each direction of each link
-//! has its own rule. A rule applies to all connections between two ends, whoever opened them. A bar
-//! applies to those that one end opens.
+//! A TCP proxy in front of every node, which causes partitions and other network faults.
+//!
+//! Each direction of each link has its own rule, which applies to all connections between the two
+//! ends, whoever opened them. A block applies only to the connections that one end opens.
 
 use super::dialer::{self, Dialer};
 use crate::cluster::Processes;
@@ -33,6 +34,24 @@ pub enum LinkEnd {
     Outside,
 }
 
+/// One direction between two ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Link {
+    pub from: LinkEnd,
+    pub to: LinkEnd,
+}
+
+impl Link {
+    /// The direction from clients and operators to a node.
+    pub fn from_outside(node_index: usize) -> Link {
+        Link { from: LinkEnd::Outside, to: LinkEnd::Node(node_index) }
+    }
+
+    pub fn reversed(self) -> Link {
+        Link { from: self.to, to: self.from }
+    }
+}
+
 /// The fate of the bytes from one end to another.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Rule {
@@ -43,7 +62,7 @@ pub enum Rule {
     Refuse,
     /// Hold them back while the rule applies. Connections open, but transfer nothing.
     Hold,
-    /// Lose them, and all later bytes of the same connection. It hangs for ever and never breaks.
+    /// Drop them, and all later bytes of the same connection. It hangs for ever and never breaks.
     Drop,
     /// Delay them.
     Delay(Duration),
@@ -62,14 +81,27 @@ pub struct Proxy {
     listeners: Arc<Mutex<JoinSet<()>>>,
 }
 
+/// Bytes that were read, and the time at which they are written.
+struct Chunk {
+    due: Instant,
+    bytes: Vec<u8>,
+}
+
+/// A connection that the proxy forwards.
+struct Connection {
+    /// The direction in which it was opened.
+    link: Link,
+    task: AbortHandle,
+}
+
 struct ProxyState {
     processes: Processes,
-    rules: Mutex<HashMap<(LinkEnd, LinkEnd), Rule>>,
-    /// Connections that transfer nothing, as (dialer, listener).
-    blocked: Mutex<Vec<(LinkEnd, LinkEnd)>>,
+    rules: Mutex<HashMap<Link, Rule>>,
+    /// The directions in which new connections transfer nothing.
+    blocked: Mutex<Vec<Link>>,
     changed: watch::Sender<()>,
     effects: AtomicU64,
-    open: Mutex<Vec<(LinkEnd, LinkEnd, AbortHandle)>>,
+    open: Mutex<Vec<Connection>>,
     rng: Mutex<StdRng>,
 }
 
@@ -88,7 +120,7 @@ impl Proxy {
         Proxy { shared: Arc::new(shared), listeners: Arc::default() }
     }
 
-    /// Opens a listener in front of a node's address, and returns its address. With `peers`,
+    /// Opens a listener in front of a node's address, and returns its address. With `peers_only`, it
     /// accepts connections from nodes only.
     pub async fn listen_for(&self, node_index: usize, address: &str, peers_only: bool) -> String {
         let target: SocketAddr = address.parse().expect("a node's address");
@@ -114,7 +146,7 @@ impl Proxy {
     }
 
     /// Sets the rule of these directions.
-    pub fn set(&self, links: &[(LinkEnd, LinkEnd)], rule: Rule) {
+    pub fn set(&self, links: &[Link], rule: Rule) {
         let mut rules = self.shared.rules.lock();
         rules.extend(links.iter().map(|link| (*link, rule)));
         drop(rules);
@@ -122,31 +154,33 @@ impl Proxy {
     }
 
     /// Breaks the open connections between these ends, and returns their number.
-    pub fn close_connections(&self, links: &[(LinkEnd, LinkEnd)]) -> usize {
+    pub fn close_connections(&self, links: &[Link]) -> usize {
         let mut closed = 0;
-        self.shared.open.lock().retain(|(from, to, connection)| {
-            let open = !connection.is_finished();
-            let hit = open && (links.contains(&(*from, *to)) || links.contains(&(*to, *from)));
-            if hit {
-                connection.abort();
-                closed += 1;
+        self.shared.open.lock().retain(|Connection { link, task }| {
+            if task.is_finished() {
+                return false;
             }
-            open && !hit
+            if !links.contains(link) && !links.contains(&link.reversed()) {
+                return true;
+            }
+            task.abort();
+            closed += 1;
+            false
         });
         closed
     }
 
-    /// Breaks the connections that the first end of a pair has opened to the second. New ones transfer nothing.
-    pub fn block(&self, calls: &[(LinkEnd, LinkEnd)]) {
-        self.shared.blocked.lock().extend(calls);
-        for (from, to, connection) in self.shared.open.lock().iter() {
-            if calls.contains(&(*from, *to)) {
-                connection.abort();
+    /// Breaks the connections that were opened in these directions. New ones transfer nothing.
+    pub fn block(&self, links: &[Link]) {
+        self.shared.blocked.lock().extend(links);
+        for connection in self.shared.open.lock().iter() {
+            if links.contains(&connection.link) {
+                connection.task.abort();
             }
         }
     }
 
-    /// Removes all rules and bars.
+    /// Heals the network: removes all rules and blocks.
     pub fn clear_rules(&self) {
         self.shared.blocked.lock().clear();
         self.shared.rules.lock().clear();
@@ -160,8 +194,8 @@ impl Proxy {
 }
 
 impl ProxyState {
-    fn rule(&self, from: LinkEnd, to: LinkEnd) -> Rule {
-        self.rules.lock().get(&(from, to)).copied().unwrap_or_default()
+    fn rule(&self, link: Link) -> Rule {
+        self.rules.lock().get(&link).copied().unwrap_or_default()
     }
 
     fn count_effect(&self) {
@@ -185,13 +219,14 @@ impl ProxyState {
         // Everybody dials a dead node again and again, and finding a dialer takes milliseconds of processor time.
         let Ok(mut upstream) = TcpStream::connect(target).await else { return };
         let Some(from) = self.find_dialer(&stream, listen_address, peers_only).await else { return };
-        let to = LinkEnd::Node(node_index);
-        if [self.rule(from, to), self.rule(to, from)].contains(&Rule::Refuse) {
+        let link = Link { from, to: LinkEnd::Node(node_index) };
+        if [self.rule(link), self.rule(link.reversed())].contains(&Rule::Refuse) {
             self.count_effect();
             return;
         }
+
         let mut changed = self.changed.subscribe();
-        let is_blocked = || self.blocked.lock().contains(&(from, to));
+        let is_blocked = || self.blocked.lock().contains(&link);
         if is_blocked() {
             drop(upstream);
             while is_blocked() {
@@ -201,6 +236,7 @@ impl ProxyState {
             let Ok(reconnected) = TcpStream::connect(target).await else { return };
             upstream = reconnected;
         }
+
         stream.set_nodelay(true).ok();
         upstream.set_nodelay(true).ok();
         let (client_read, client_write) = stream.into_split();
@@ -208,12 +244,12 @@ impl ProxyState {
         let shared = self.clone();
         let mut pumps = JoinSet::new();
         let handle = pumps.spawn(async move {
-            let outbound = shared.forward(from, to, client_read, upstream_write);
-            let inbound = shared.forward(to, from, upstream_read, client_write);
+            let outbound = shared.forward(link, client_read, upstream_write);
+            let inbound = shared.forward(link.reversed(), upstream_read, client_write);
             // An error in one direction ends both.
             tokio::try_join!(outbound, inbound).ok();
         });
-        self.open.lock().push((from, to, handle));
+        self.open.lock().push(Connection { link, task: handle });
         // The connection has ended or was broken.
         pumps.join_next().await;
     }
@@ -243,86 +279,100 @@ impl ProxyState {
         None
     }
 
-    /// Forwards one direction of a connection.
-    async fn forward(
+    /// Forwards one direction of a connection. A queue lies between reading and writing, so that the
+    /// delays of several chunks do not add up.
+    async fn forward(&self, link: Link, read: OwnedReadHalf, write: OwnedWriteHalf) -> io::Result<()> {
+        let (sender, queue) = mpsc::channel(MAX_CHUNKS_IN_FLIGHT);
+        tokio::try_join!(self.read_chunks(link, read, sender), self.write_chunks(link, queue, write))
+            .map(drop)
+    }
+
+    async fn read_chunks(
         &self,
-        from: LinkEnd,
-        to: LinkEnd,
+        link: Link,
         mut read: OwnedReadHalf,
+        queue: mpsc::Sender<Chunk>,
+    ) -> io::Result<()> {
+        loop {
+            let mut bytes = vec![0; MAX_CHUNK_BYTES];
+            let length = read.read(&mut bytes).await?;
+            if length == 0 {
+                return Ok(());
+            }
+            bytes.truncate(length);
+
+            let mut due = Instant::now();
+            if let Rule::Delay(delay) = self.rule(link) {
+                self.count_effect();
+                due += delay;
+            }
+            if queue.send(Chunk { due, bytes }).await.is_err() {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn write_chunks(
+        &self,
+        link: Link,
+        mut queue: mpsc::Receiver<Chunk>,
         mut write: OwnedWriteHalf,
     ) -> io::Result<()> {
-        let (sender, mut queue) = mpsc::channel::<(Instant, Vec<u8>)>(MAX_CHUNKS_IN_FLIGHT);
-        let reading = async move {
-            loop {
-                let mut chunk = vec![0; MAX_CHUNK_BYTES];
-                let length = read.read(&mut chunk).await?;
-                if length == 0 {
-                    return Ok(());
-                }
-                chunk.truncate(length);
-                let mut due = Instant::now();
-                if let Rule::Delay(delay) = self.rule(from, to) {
+        let mut changed = self.changed.subscribe();
+        while let Some(Chunk { due, mut bytes }) = queue.recv().await {
+            tokio::time::sleep_until(due).await;
+            self.wait_while_held(link, &mut changed).await?;
+
+            match self.rule(link) {
+                Rule::Drop => {
                     self.count_effect();
-                    due += delay;
-                }
-                if sender.send((due, chunk)).await.is_err() {
+                    while queue.recv().await.is_some() {}
                     return Ok(());
                 }
-            }
-        };
-        let writing = async move {
-            let mut changed = self.changed.subscribe();
-            while let Some((due, mut chunk)) = queue.recv().await {
-                tokio::time::sleep_until(due).await;
-                let mut held = false;
-                while {
-                    changed.borrow_and_update();
-                    self.rule(from, to) == Rule::Hold
-                } {
-                    if !held {
-                        self.count_effect();
-                    }
-                    held = true;
-                    changed.changed().await.map_err(io::Error::other)?;
+                Rule::Refuse => {
+                    self.count_effect();
+                    return Err(io::ErrorKind::ConnectionReset.into());
                 }
-                match self.rule(from, to) {
-                    Rule::Forward | Rule::Delay(_) | Rule::Hold => {}
-                    Rule::Drop => {
-                        self.count_effect();
-                        while queue.recv().await.is_some() {}
-                        return Ok(());
-                    }
-                    Rule::Refuse => {
-                        self.count_effect();
-                        return Err(io::ErrorKind::ConnectionReset.into());
-                    }
-                    Rule::Throttle(rate) => {
-                        self.count_effect();
-                        let seconds = chunk.len() as f64 / f64::from(rate);
-                        tokio::time::sleep(Duration::from_secs_f64(seconds)).await;
-                    }
-                    Rule::Truncate(one_in) => {
-                        if chunk.len() > 1 && self.one_in(one_in) {
-                            self.count_effect();
-                            write.write_all(&chunk[..chunk.len() / 2]).await?;
-                            return Err(io::ErrorKind::ConnectionReset.into());
-                        }
-                    }
-                    Rule::Corrupt(one_in) => {
-                        if self.one_in(one_in) {
-                            self.count_effect();
-                            let (offset, bit) = {
-                                let mut rng = self.rng.lock();
-                                (rng.random_range(0..chunk.len()), rng.random_range(0..8))
-                            };
-                            chunk[offset] ^= 1 << bit;
-                        }
-                    }
+                Rule::Throttle(bytes_per_second) => {
+                    self.count_effect();
+                    let seconds = bytes.len() as f64 / f64::from(bytes_per_second);
+                    tokio::time::sleep(Duration::from_secs_f64(seconds)).await;
                 }
-                write.write_all(&chunk).await?;
+                Rule::Truncate(one_in) if bytes.len() > 1 && self.one_in(one_in) => {
+                    self.count_effect();
+                    write.write_all(&bytes[..bytes.len() / 2]).await?;
+                    return Err(io::ErrorKind::ConnectionReset.into());
+                }
+                Rule::Corrupt(one_in) if self.one_in(one_in) => {
+                    self.count_effect();
+                    self.flip_bit(&mut bytes);
+                }
+                Rule::Forward | Rule::Delay(_) | Rule::Hold | Rule::Truncate(_) | Rule::Corrupt(_) => {}
             }
-            write.shutdown().await
-        };
-        tokio::try_join!(reading, writing).map(drop)
+            write.write_all(&bytes).await?;
+        }
+        write.shutdown().await
+    }
+
+    async fn wait_while_held(&self, link: Link, changed: &mut watch::Receiver<()>) -> io::Result<()> {
+        let mut is_counted = false;
+        loop {
+            // A change after this line ends the wait below.
+            changed.borrow_and_update();
+            if self.rule(link) != Rule::Hold {
+                return Ok(());
+            }
+            if !is_counted {
+                self.count_effect();
+                is_counted = true;
+            }
+            changed.changed().await.map_err(io::Error::other)?;
+        }
+    }
+
+    fn flip_bit(&self, bytes: &mut [u8]) {
+        let mut rng = self.rng.lock();
+        let offset = rng.random_range(0..bytes.len());
+        bytes[offset] ^= 1 << rng.random_range(0..8);
     }
 }

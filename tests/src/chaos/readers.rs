@@ -14,7 +14,7 @@ use testbed::checker::ReadTime;
 use testbed::history::History;
 use tokio::task::AbortHandle;
 
-/// Pause between two reads at a node.
+/// The time between two reads at a node.
 const READ_INTERVAL: Duration = Duration::from_millis(40);
 /// The timeout of a read.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -50,15 +50,12 @@ impl Readers {
             loop {
                 let family = &fixture.families[rng.random_range(0..fixture.families.len())];
                 let invoked = history.elapsed();
-                let read = match rng.random() {
-                    true => client
-                        .person(&family.donor)
-                        .await
-                        .map(|read| (read.node, read.index, ReadValue::Person(read.value))),
-                    false => client
-                        .relation(&family.relation)
-                        .await
-                        .map(|read| (read.node, read.index, ReadValue::Relation(read.value))),
+                let read = if rng.random() {
+                    let read = client.person(&family.donor).await;
+                    read.map(|read| (read.node, read.index, ReadValue::Person(read.value)))
+                } else {
+                    let read = client.relation(&family.relation).await;
+                    read.map(|read| (read.node, read.index, ReadValue::Relation(read.value)))
                 };
                 // A read without an answer proves nothing. Another check makes sure that every node
                 // answers after each fault.

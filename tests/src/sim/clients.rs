@@ -6,6 +6,7 @@ use crate::sim::checker::api;
 use crate::sim::config::SimConfig;
 use crate::sim::net::Net;
 use crate::sim::nodes::{START_TIME, SimNodes, read_state};
+use crate::sim::random::DurationRange;
 use crate::sim::trace::Trace;
 use crate::sim::workload::{Workload, to_ledger_transaction};
 use client::v1::{self, transaction::Call};
@@ -31,10 +32,14 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout of every third call. It is longer than the nodes' own, so that the client sees their
 /// answers to it.
 const LONG_CALL_TIMEOUT: Duration = Duration::from_secs(14);
-/// The most attempts to learn a transaction's outcome.
+/// The most attempts of a client to learn a transaction's outcome.
 const MAX_ATTEMPTS: usize = 6;
+/// The most attempts for each step of the setup.
+const MAX_SETUP_ATTEMPTS: usize = 40;
+/// The areas open so long after the setup begins, because the ledger refuses a date that has passed.
+const OPENING_DELAY_MS: u64 = 2_000;
 
-/// The state that all clients share.
+/// The simulated clients. They share one workload and one history.
 pub struct SimClients {
     pub nodes: Arc<SimNodes>,
     pub net: Arc<Net>,
@@ -52,19 +57,21 @@ impl SimClients {
 
     /// Sends transactions to a node, and records the replies.
     pub async fn send(&self, node: NodeId, ops: &[usize]) -> Option<Answers> {
-        self.send_within(node, ops, if ops[0].is_multiple_of(3) { LONG_CALL_TIMEOUT } else { CALL_TIMEOUT })
-            .await
+        let timeout = if ops[0].is_multiple_of(3) { LONG_CALL_TIMEOUT } else { CALL_TIMEOUT };
+        self.send_within(node, ops, timeout).await
     }
 
-    /// The same with this timeout.
+    /// Like [`SimClients::send`], with this timeout.
     pub async fn send_within(&self, node: NodeId, ops: &[usize], timeout: Duration) -> Option<Answers> {
         let recorded =
             |op: &usize| self.trace.history(|history| to_ledger_transaction(&history.ops[*op].transaction));
         let transactions: Vec<Transaction> = ops.iter().map(recorded).collect();
+
         let invoked = self.trace.now();
         let reply = tokio::time::timeout(timeout, self.submit(node, transactions.clone())).await;
         let reply = reply.unwrap_or(Err(ProposeError::Unknown));
         let returned = self.trace.now();
+
         for (offset, op) in ops.iter().enumerate() {
             let (reply, summary) = match &reply {
                 Ok(answers) => {
@@ -133,6 +140,7 @@ impl SimClients {
             note!(self.trace, "read by {id}: no answer");
             return false;
         };
+
         let time = ReadTime { invoked, returned: self.trace.now(), index };
         note!(self.trace, "read by {id} at {index}");
         let read = ObservedRead { node: id, time, value };
@@ -180,12 +188,13 @@ impl SimClients {
     /// Creates the ledger and the test data. Panics if a step fails.
     pub async fn create_ledger(&self, rng: &mut SmallRng, config: &SimConfig, cluster: [u8; 16]) {
         let now = self.now();
-        let opening = self.now().plus_ms(2_000);
+        let opening = self.now().plus_ms(OPENING_DELAY_MS);
         let genesis = self.workload.lock().begin(&config.policy, cluster, now, opening);
         self.submit_all(rng, genesis).await;
+
         let proposed = self.workload.lock().propose();
         self.submit_all(rng, proposed).await;
-        tokio::time::sleep(Duration::from_millis(2_100)).await;
+        tokio::time::sleep(Duration::from_millis(OPENING_DELAY_MS + 100)).await;
         let accepted = self.workload.lock().accept();
         self.submit_all(rng, accepted).await;
     }
@@ -194,7 +203,10 @@ impl SimClients {
         let transactions =
             requests.into_iter().map(|request| self.workload.lock().transaction(self.now(), request));
         let ops: Vec<usize> = transactions.map(|transaction| self.begin(transaction)).collect();
-        assert!(self.submit_until_known(rng, &ops, 40).await, "the setup of the ledger got no answer");
+        assert!(
+            self.submit_until_known(rng, &ops, MAX_SETUP_ATTEMPTS).await,
+            "the setup of the ledger got no answer"
+        );
         self.trace.history(|history| {
             for op in ops.iter().map(|op| &history.ops[*op]) {
                 let is_done = matches!(op.answers().last(), Some(Outcome::Done(_)));
@@ -204,13 +216,14 @@ impl SimClients {
     }
 
     /// Runs one client until the clients must stop.
-    pub async fn run_client(self: Arc<Self>, mut rng: SmallRng, think_time: (Duration, Duration)) {
+    pub async fn run_client(self: Arc<Self>, mut rng: SmallRng, think_time: DurationRange) {
         let mut past_ops: Vec<usize> = Vec::new();
         while !self.stopped.load(Ordering::Relaxed) {
-            tokio::time::sleep(rng.random_range(think_time.0..=think_time.1)).await;
+            tokio::time::sleep(think_time.sample(&mut rng)).await;
             let up = self.nodes.up();
             let Some(node) = up.choose(&mut rng).copied() else { continue };
             let earlier = past_ops.choose(&mut rng).copied();
+
             match (rng.random_range(0..100), earlier) {
                 (0..22, _) => {
                     let record = self.workload.lock().pick_record();

@@ -1,6 +1,7 @@
-//! `scripts/sim.sh`.
+//! The command `tests sim`, which `scripts/sim.sh` runs. It runs many seeds in parallel, and prints
+//! their violations and the coverage of faults.
 
-use crate::sim::coverage::format_table;
+use crate::sim::coverage::{empty_cells, format_table};
 use crate::sim::reduction::Reduction;
 use crate::sim::run::{SimReport, run_reduced};
 use crate::sim::shrink::shrink;
@@ -81,6 +82,7 @@ impl Sim {
         let deadline = self.minutes.map(|minutes| started + Duration::from_secs(minutes * 60));
         let trace_mode = if self.all { TraceMode::Print } else { TraceMode::Last };
         let jobs = if self.all { 1 } else { self.jobs.unwrap_or_else(processors) };
+
         let next_seed = AtomicU64::new(self.seed);
         let stopped = AtomicBool::new(false);
         let max_seeds = AtomicU64::new(if self.strict { 2 * self.seeds } else { self.seeds });
@@ -88,6 +90,7 @@ impl Sim {
         let mut totals = Totals::default();
         let (done, all_done) = mpsc::channel::<()>();
         let running = Mutex::new(BTreeMap::new());
+
         thread::scope(|scope| {
             let running = &running;
             scope.spawn(move || self.watchdog(running, &all_done));
@@ -112,9 +115,10 @@ impl Sim {
                     }
                 });
             }
+
             for report in reports {
                 totals.add(&report);
-                if self.strict && format_table(&totals.sum.faults).1 == 0 {
+                if self.strict && empty_cells(&totals.sum.faults) == 0 {
                     max_seeds.store(self.seeds, Ordering::Relaxed);
                 }
                 if self.seeds == 1 {
@@ -126,12 +130,14 @@ impl Sim {
             }
             drop(done);
         });
-        let empty_cells = totals.print(started.elapsed(), cpu_time().saturating_sub(cpu_before));
+
+        totals.print(started.elapsed(), cpu_time().saturating_sub(cpu_before));
         let is_vacuous = totals.seeds >= MIN_SEEDS_FOR_LIVENESS && totals.liveness_seeds * 4 < totals.seeds;
         if is_vacuous {
             println!("the check of liveness applied to less than a quarter of the seeds");
         }
-        let passed = totals.failed.is_empty() && !is_vacuous && (empty_cells == 0 || !self.strict);
+        let passed =
+            totals.failed.is_empty() && !is_vacuous && (empty_cells(&totals.sum.faults) == 0 || !self.strict);
         if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 
@@ -212,8 +218,9 @@ impl Totals {
         }
     }
 
-    fn print(&self, elapsed: Duration, cpu: Duration) -> usize {
-        let (table, empty_cells) = format_table(&self.sum.faults);
+    fn print(&self, elapsed: Duration, cpu: Duration) {
+        let table = format_table(&self.sum.faults);
+        let empty_cells = empty_cells(&self.sum.faults);
         let faults: u64 = self.sum.faults.values().sum();
         let per_cpu_second = |count: u64| count as f64 / cpu.as_secs_f64().max(0.001);
         println!("{table}");
@@ -246,6 +253,5 @@ impl Totals {
             self.sum.liveness.slowest.as_secs_f64(),
             self.slowest_seed
         );
-        empty_cells
     }
 }

@@ -20,7 +20,7 @@ pub enum FaultEffect {
     Partition,
     /// A message was lost at a partition that cuts one direction.
     OneWay,
-    /// A call went nowhere, because calls are barred in this direction.
+    /// A call was dropped, because calls are blocked in this direction.
     BarredCall,
     /// A process was killed.
     Kill,
@@ -48,7 +48,7 @@ pub enum FaultEffect {
     SlowDisk,
     /// A sync of the log waited for a disk that hangs.
     HungLog,
-    /// A task stood still, because it had synced another file on a disk that hangs.
+    /// A task was blocked, because it had synced another file on a disk that hangs.
     HungState,
     /// One of many batches that were sent at once was decided.
     Overload,
@@ -56,13 +56,13 @@ pub enum FaultEffect {
     ClockJump,
     /// A leader stamped an entry while its clock drifted.
     ClockDrift,
-    /// A leader lost its role because its clock was wrong.
+    /// A leader stepped down because its clock was skewed.
     ClockOff,
     LearnerAdded,
     Promoted,
     Demoted,
     Removed,
-    /// A leader handed over to another node.
+    /// A leader transferred its leadership.
     HandOver,
 }
 
@@ -74,7 +74,7 @@ pub enum Phase {
     Serving,
     /// The nodes know no leader, or more than one.
     Electing,
-    /// A node is down or far behind.
+    /// A node is down or lags.
     Recovering,
     /// A membership change or a leadership transfer is running.
     Changing,
@@ -138,24 +138,32 @@ impl Coverage {
     }
 }
 
-/// Formats the counts as a table. Returns it with the number of its empty cells.
-pub fn format_table(counts: &Counts) -> (String, usize) {
+/// Formats the counts as a table of effects and phases.
+pub fn format_table(counts: &Counts) -> String {
     let mut text = format!("{:<16}", "fault");
     for phase in PHASES {
         write!(text, "{:>12}", format!("{phase:?}").to_lowercase()).ok();
     }
     text.push('\n');
-    let mut empty_cells = 0;
+
     for fault in FaultEffect::value_variants() {
         write!(text, "{:<16}", format!("{fault:?}")).ok();
         for phase in PHASES {
-            let count = counts.get(&(*fault, phase)).copied().unwrap_or(0);
-            empty_cells += usize::from(count == 0);
-            write!(text, "{count:>12}").ok();
+            write!(text, "{:>12}", count(counts, *fault, phase)).ok();
         }
         text.push('\n');
     }
-    (text, empty_cells)
+    text
+}
+
+/// The number of pairs of an effect and a phase that never occurred.
+pub fn empty_cells(counts: &Counts) -> usize {
+    let cells = FaultEffect::value_variants().iter().flat_map(|fault| PHASES.map(|phase| (*fault, phase)));
+    cells.filter(|(fault, phase)| count(counts, *fault, *phase) == 0).count()
+}
+
+fn count(counts: &Counts, fault: FaultEffect, phase: Phase) -> u64 {
+    counts.get(&(fault, phase)).copied().unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -173,7 +181,7 @@ mod tests {
         coverage.hit(FaultEffect::Loss);
         let counts = coverage.counts();
         assert_eq!(counts.get(&(FaultEffect::Kill, Phase::Electing)), Some(&2));
-        let (text, empty_cells) = format_table(&counts);
-        assert_eq!(empty_cells, FaultEffect::value_variants().len() * PHASES.len() - 2, "{text}");
+        let text = format_table(&counts);
+        assert_eq!(empty_cells(&counts), FaultEffect::value_variants().len() * PHASES.len() - 2, "{text}");
     }
 }

@@ -17,6 +17,9 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+/// Removed files are closed whenever so many more files are open.
+const CLEANUP_INTERVAL_FILES: usize = 32;
+
 /// The durable part of a file. The open handle keeps its data if the file is removed.
 struct DurableFile {
     file: File,
@@ -99,7 +102,7 @@ impl Disk {
                 names.insert(name, fs::symlink_metadata(&path)?.ino());
             }
             self.names.insert(path.to_path_buf(), names);
-            if self.files.len() > self.files_after_cleanup + 32 {
+            if self.files.len() > self.files_after_cleanup + CLEANUP_INTERVAL_FILES {
                 self.close_removed();
             }
         } else {
@@ -157,13 +160,13 @@ impl Disk {
         Ok(())
     }
 
-    /// Copies the folder after a crash. With `gentle` only the process was killed, so written data
-    /// is not lost.
+    /// Copies the folder as a crash leaves it. With `process_only`, the process was killed and the
+    /// machine stayed up, so written data is not lost.
     pub fn crash_image(&self, to: &Path, process_only: bool, rng: &mut SmallRng) -> io::Result<Loss> {
         self.crash_image_with(to, if process_only { Unsynced::Kept } else { Unsynced::Random }, rng)
     }
 
-    /// Copies the folder, with this part of the unsynced data.
+    /// Copies the folder as a crash leaves it, with this part of the unsynced data.
     pub fn crash_image_with(&self, to: &Path, survival: Unsynced, rng: &mut SmallRng) -> io::Result<Loss> {
         let mut loss = Loss::default();
         self.copy_folder(&self.root.clone(), to, survival, rng, &mut loss)?;
@@ -185,10 +188,12 @@ impl Disk {
         let names: BTreeSet<&String> = durable.keys().chain(current.keys()).collect();
         let is_log = from.file_name().is_some_and(|name| name == "log");
         let folder_sync_failed = self.failed_syncs.contains(&fs::metadata(from)?.ino());
+
         // Data whose sync failed may be lost even by kill -9.
         let survival_of = |failed_syncs: bool| {
             if failed_syncs && survival == Unsynced::Kept { Unsynced::Random } else { survival }
         };
+
         // raft-log writes to a new file only after it has synced the previous one.
         let mut newest_written = None;
         for (name, path) in &current {
@@ -196,6 +201,7 @@ impl Disk {
                 newest_written = newest_written.max(Some(name));
             }
         }
+
         for name in names {
             let target = to.join(name);
             let new = match current.get(name) {
@@ -211,15 +217,17 @@ impl Disk {
             if !is_current {
                 loss.names += 1;
             }
+
             match (is_current, new, durable.get(name)) {
                 (true, Some((meta, path)), _) if meta.is_dir() => {
                     self.copy_folder(path, &target, survival, rng, loss)?;
                 }
                 (true, Some((meta, path)), _) => {
                     let bytes = fs::read(path)?;
-                    let durable_length = match newest_written > Some(name) {
-                        true => meta.len(),
-                        false => self.files.get(&meta.ino()).map_or(0, |durable| durable.length),
+                    let durable_length = if newest_written > Some(name) {
+                        meta.len()
+                    } else {
+                        self.files.get(&meta.ino()).map_or(0, |durable| durable.length)
                     };
                     let survival = survival_of(
                         self.failed_syncs.contains(&meta.ino()) || (is_log && folder_sync_failed),
@@ -227,7 +235,7 @@ impl Disk {
                     let bytes = if survival == Unsynced::Kept {
                         bytes
                     } else {
-                        tear(bytes, durable_length, (survival, is_log), rng, loss)
+                        tear(bytes, durable_length, survival, is_log, rng, loss)
                     };
                     fs::write(&target, bytes)?;
                 }
@@ -243,11 +251,12 @@ impl Disk {
     }
 }
 
-/// Returns a file's bytes after a crash, if the first `kept` of them are durable.
+/// Returns a file's bytes after a crash, if the first `durable_length` of them are durable.
 fn tear(
     mut bytes: Vec<u8>,
     durable_length: u64,
-    (survival, is_log): (Unsynced, bool),
+    survival: Unsynced,
+    is_log: bool,
     rng: &mut SmallRng,
     loss: &mut Loss,
 ) -> Vec<u8> {
@@ -267,9 +276,14 @@ fn tear(
     if !is_log && lost > 0 && rng.random_ratio(1, 4) {
         bytes[durable_length + surviving..].fill(0);
         loss.zeros += lost;
+        return bytes;
+    }
+
+    bytes.truncate(durable_length + surviving);
+    if is_log {
+        loss.log_bytes += lost;
     } else {
-        bytes.truncate(durable_length + surviving);
-        *(if is_log { &mut loss.log_bytes } else { &mut loss.other_bytes }) += lost;
+        loss.other_bytes += lost;
     }
     bytes
 }
@@ -296,7 +310,7 @@ pub fn list(folder: &Path) -> io::Result<Vec<(String, PathBuf)>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::scheduler::rng;
+    use crate::sim::random::rng;
 
     #[test]
     fn a_removed_file_stays_open_only_while_it_can_come_back() {
@@ -384,9 +398,10 @@ mod tests {
         let mut all = 0;
         for seed in 0..200 {
             let found = after_kill(&disk, seed);
-            assert!(found.0.starts_with(b"synced"), "{found:?}");
-            half += u32::from(found.0.len() < 15);
-            back += u32::from(found.1 == b"old");
+            let (a, b, _) = &found;
+            assert!(a.starts_with(b"synced"), "{found:?}");
+            half += u32::from(a.len() < 15);
+            back += u32::from(b == b"old");
             all += u32::from(found == whole);
         }
         assert!([half, back, all].iter().all(|count| *count > 0), "{half} {back} {all}");

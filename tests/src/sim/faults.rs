@@ -1,7 +1,8 @@
-//! The fault injector: one random fault after another.
+//! The nemesis of the simulation. It injects one random fault after another: crashes, partitions,
+//! full disks and clock skew.
 //!
-//! `damage` has the faults of disks, `membership` the changes of the members, and `lasting` the faults
-//! that last while every process runs.
+//! `damage` has the corruption and loss of disks, `membership` the membership changes, and `lasting`
+//! the faults that last while every process runs.
 
 mod damage;
 mod lasting;
@@ -13,7 +14,8 @@ use crate::note;
 use crate::sim::actions::{FaultAction, MEMBERSHIP_CHANGES};
 use crate::sim::config::SimConfig;
 use crate::sim::coverage::{Coverage, FaultEffect, Phase};
-use crate::sim::net::Net;
+use crate::sim::machine::CrashKind;
+use crate::sim::net::{Link, Net};
 use crate::sim::nodes::SimNodes;
 use crate::sim::scheduler;
 use crate::sim::trace::Trace;
@@ -24,6 +26,7 @@ use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -34,6 +37,8 @@ const CLOCK_JUMPS_MS: [i64; 8] =
     [-259_200_000, -3_600_000, -60_000, -2_000, 2_000, 60_000, 600_000, 259_200_000];
 /// The most scheduler rounds that a crash waits for. Handling a message takes fewer.
 const MAX_CRASH_ROUNDS: u32 = 40;
+/// The time between two steps of a drifting clock.
+const DRIFT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Injects faults into a running cluster.
 pub struct FaultInjector {
@@ -68,8 +73,7 @@ impl FaultInjector {
     /// Injects faults until `until`.
     pub async fn run(self: Arc<Self>, mut rng: SmallRng, deadline: Instant) {
         while Instant::now() < deadline {
-            tokio::time::sleep(rng.random_range(self.config.fault_interval.0..=self.config.fault_interval.1))
-                .await;
+            tokio::time::sleep(self.config.fault_interval.sample(&mut rng)).await;
             let Some(action) = self.pick(FaultAction::value_variants(), &mut rng) else { continue };
             self.inject(action, &mut rng).await;
         }
@@ -89,12 +93,13 @@ impl FaultInjector {
 
     /// Picks the leader four times out of five, else any node.
     fn leader_or_any(&self, rng: &mut SmallRng) -> Option<NodeId> {
-        let leader = self.nodes.leader().filter(|_| rng.random_ratio(4, 5));
-        leader.or_else(|| self.random_node(rng))
+        match self.nodes.leader() {
+            Some(leader) if rng.random_ratio(4, 5) => Some(leader),
+            _ => self.random_node(rng),
+        }
     }
 
     async fn inject(self: &Arc<Self>, action: FaultAction, rng: &mut SmallRng) {
-        let ms = |rng: &mut SmallRng, min: u64, max: u64| Duration::from_millis(rng.random_range(min..=max));
         if matches!(action, FaultAction::Kill | FaultAction::KillLeader | FaultAction::PowerCut) {
             // Timers fire in the first round of an instant. Work that messages cause happens in
             // later rounds.
@@ -102,6 +107,7 @@ impl FaultInjector {
                 scheduler::yield_round().await;
             }
         }
+
         // Membership changes are short, so rare faults would hardly ever hit one by chance.
         if !MEMBERSHIP_CHANGES.contains(&action)
             && rng.random_ratio(1, 10)
@@ -109,25 +115,26 @@ impl FaultInjector {
         {
             self.change_membership(change, rng);
         }
+
         match action {
             FaultAction::Kill => {
                 let Some(node) = self.random_node(rng) else { return };
-                self.take_down(node, true, ms(rng, 0, 3_000)).await;
+                self.take_down(node, CrashKind::Kill, millis(rng, 0..=3_000)).await;
             }
             FaultAction::KillLeader => {
                 let Some(node) = self.nodes.leader() else { return };
                 // Half of the time the leader is back before another node stands for election.
-                let downtime = if rng.random() { ms(rng, 0, 5) } else { ms(rng, 100, 4_000) };
-                self.take_down(node, true, downtime).await;
+                let downtime = if rng.random() { millis(rng, 0..=5) } else { millis(rng, 100..=4_000) };
+                self.take_down(node, CrashKind::Kill, downtime).await;
             }
             FaultAction::PowerCut => {
                 let Some(node) = self.leader_or_any(rng) else { return };
-                self.take_down(node, false, ms(rng, 0, 3_000)).await;
+                self.take_down(node, CrashKind::PowerCut, millis(rng, 0..=3_000)).await;
             }
             FaultAction::PowerCutAll => {
                 note!(self.trace, "all nodes lose their power");
                 for node in self.nodes.up() {
-                    self.take_down(node, false, ms(rng, 0, 1_000)).await;
+                    self.take_down(node, CrashKind::PowerCut, millis(rng, 0..=1_000)).await;
                 }
             }
             FaultAction::Split | FaultAction::OneWay | FaultAction::Isolate => self.partition(action, rng),
@@ -137,11 +144,12 @@ impl FaultInjector {
             }
             FaultAction::Absence => {
                 let Some(node) = self.random_node(rng) else { return };
-                self.take_down(node, rng.random(), ms(rng, 4_000, 9_000)).await;
+                let kind = if rng.random() { CrashKind::Kill } else { CrashKind::PowerCut };
+                self.take_down(node, kind, millis(rng, 4_000..=9_000)).await;
             }
             FaultAction::LoseCheckpoint => {
                 let Some(node) = self.random_node(rng) else { return };
-                self.take_down(node, true, ms(rng, 50, 500)).await;
+                self.take_down(node, CrashKind::Kill, millis(rng, 50..=500)).await;
                 self.lose_checkpoint(node, rng);
             }
             FaultAction::Flip => self.flip_bit(rng).await,
@@ -150,42 +158,10 @@ impl FaultInjector {
             FaultAction::Fill => {
                 let Some(node) = self.leader_or_any(rng) else { return };
                 note!(self.trace, "the disk of node {node} is full");
-                self.nodes.fill_disk(node, Instant::now() + ms(rng, 300, 3_000));
+                self.nodes.fill_disk(node, Instant::now() + millis(rng, 300..=3_000));
             }
-            FaultAction::Jump => {
-                let Some(node) = self.leader_or_any(rng) else { return };
-                let offset_ms = CLOCK_JUMPS_MS[rng.random_range(0..CLOCK_JUMPS_MS.len())];
-                note!(self.trace, "the clock of node {node} jumps to {offset_ms} ms ahead");
-                let is_off = node::raft::clocks::is_skewed(offset_ms);
-                if is_off {
-                    // A cluster tolerates one wrong clock. With two, nobody can tell which clock is
-                    // right.
-                    for other in self.nodes.all() {
-                        self.nodes.with_node(other, |sim_node| sim_node.clock.set_offset_ms(0));
-                    }
-                }
-                self.set_clock(
-                    node,
-                    offset_ms,
-                    if is_off { FaultEffect::ClockOff } else { FaultEffect::ClockJump },
-                );
-            }
-            FaultAction::Drift => {
-                let Some(node) = self.leader_or_any(rng) else { return };
-                let rate = rng.random_range(-40..=40) * 5;
-                let steps = rng.random_range(5..40);
-                note!(self.trace, "the clock of node {node} drifts by {rate} ms in 100");
-                let this = self.clone();
-                node::platform::spawn(async move {
-                    for step in 1..=steps {
-                        if this.is_over.load(Ordering::Relaxed) {
-                            return;
-                        }
-                        this.set_clock(node, rate * step, FaultEffect::ClockDrift);
-                        tokio::time::sleep(Duration::from_millis(100)).await;
-                    }
-                });
-            }
+            FaultAction::Jump => self.jump_clock(rng),
+            FaultAction::Drift => self.drift_clock(rng),
             FaultAction::Add
             | FaultAction::Promote
             | FaultAction::Demote
@@ -196,47 +172,54 @@ impl FaultInjector {
                 if rng.random_ratio(1, 3)
                     && let Some(second) = self.pick(&MEMBERSHIP_CHANGES, rng)
                 {
-                    tokio::time::sleep(ms(rng, 0, 20)).await;
+                    tokio::time::sleep(millis(rng, 0..=20)).await;
                     self.change_membership(second, rng);
                 }
             }
         }
     }
 
-    /// Takes a node down, and keeps it away for so long.
-    async fn take_down(&self, node: NodeId, process_only: bool, downtime: Duration) {
-        let how = if process_only { "killed" } else { "without power" };
+    /// Crashes a node, and keeps it down for so long.
+    async fn take_down(&self, node: NodeId, kind: CrashKind, downtime: Duration) {
+        let how = match kind {
+            CrashKind::Kill => "killed",
+            CrashKind::PowerCut => "without power",
+        };
         note!(self.trace, "node {node} is {how}, and stays down for {} ms", downtime.as_millis());
         self.nodes.with_node(node, |sim_node| sim_node.down_until = Some(Instant::now() + downtime));
+
         let phase = self.coverage.phase();
-        if self.nodes.crash(node, process_only).await.is_some() && process_only {
+        if self.nodes.crash(node, kind).await.is_some() && kind == CrashKind::Kill {
             self.coverage.hit_in(FaultEffect::Kill, phase);
         }
     }
 
+    /// Partitions the network into one side and the rest. This replaces an earlier partition.
     fn partition(&self, action: FaultAction, rng: &mut SmallRng) {
         let all = self.nodes.all();
         let side: BTreeSet<NodeId> = match action {
             FaultAction::Isolate => self.nodes.leader().into_iter().collect(),
             _ => all.iter().copied().filter(|_| rng.random_ratio(2, 5)).collect(),
         };
-        let one_way = match action {
-            FaultAction::OneWay => Some(rng.random::<bool>()),
+        // True cuts only the links out of the side, and false only those into it.
+        let one_way: Option<bool> = match action {
+            FaultAction::OneWay => Some(rng.random()),
             FaultAction::Isolate if rng.random_ratio(1, 3) => Some(rng.random()),
             _ => None,
         };
+
         let mut links = BTreeSet::new();
-        for from in &all {
-            for to in &all {
-                let from_inside = side.contains(from);
-                let to_inside = side.contains(to);
+        for &from in &all {
+            for &to in &all {
+                let is_outbound = side.contains(&from) && !side.contains(&to);
+                let is_inbound = !side.contains(&from) && side.contains(&to);
                 let is_cut = match one_way {
-                    None => from_inside != to_inside,
-                    Some(true) => from_inside && !to_inside,
-                    Some(false) => !from_inside && to_inside,
+                    None => is_outbound || is_inbound,
+                    Some(true) => is_outbound,
+                    Some(false) => is_inbound,
                 };
                 if is_cut {
-                    links.insert((*from, *to));
+                    links.insert(Link { from, to });
                 }
             }
         }
@@ -244,6 +227,43 @@ impl FaultInjector {
         self.net.set_cut_links(links);
     }
 
+    fn jump_clock(&self, rng: &mut SmallRng) {
+        let Some(node) = self.leader_or_any(rng) else { return };
+        let offset_ms = CLOCK_JUMPS_MS[rng.random_range(0..CLOCK_JUMPS_MS.len())];
+        note!(self.trace, "the clock of node {node} jumps to {offset_ms} ms ahead");
+        if !node::raft::clocks::is_skewed(offset_ms) {
+            self.set_clock(node, offset_ms, FaultEffect::ClockJump);
+            return;
+        }
+
+        // A cluster tolerates one skewed clock. With two, nobody can tell which clock is right.
+        for other in self.nodes.all() {
+            self.nodes.with_node(other, |sim_node| sim_node.clock.set_offset_ms(0));
+        }
+        self.set_clock(node, offset_ms, FaultEffect::ClockOff);
+    }
+
+    /// Lets a clock drift in the background.
+    fn drift_clock(self: &Arc<Self>, rng: &mut SmallRng) {
+        let Some(node) = self.leader_or_any(rng) else { return };
+        let ms_per_step = rng.random_range(-40..=40) * 5;
+        let steps = rng.random_range(5..40);
+        note!(self.trace, "the clock of node {node} drifts by {ms_per_step} ms in 100");
+
+        let this = self.clone();
+        node::platform::spawn(async move {
+            for step in 1..=steps {
+                if this.is_over.load(Ordering::Relaxed) {
+                    return;
+                }
+                this.set_clock(node, ms_per_step * step, FaultEffect::ClockDrift);
+                tokio::time::sleep(DRIFT_INTERVAL).await;
+            }
+        });
+    }
+
+    /// Sets a clock's offset. The change of a leader's clock is recorded, so that its effect can be
+    /// counted later.
     fn set_clock(&self, node: NodeId, offset_ms: i64, fault: FaultEffect) {
         self.nodes.with_node(node, |sim_node| sim_node.clock.set_offset_ms(offset_ms));
         if self.nodes.leader() == Some(node)
@@ -256,4 +276,9 @@ impl FaultInjector {
             self.clock_changes.lock().push(ClockChange { node, term, last_log, fault, phase });
         }
     }
+}
+
+/// Draws a duration in whole milliseconds.
+fn millis(rng: &mut SmallRng, range: RangeInclusive<u64>) -> Duration {
+    Duration::from_millis(rng.random_range(range))
 }

@@ -2,7 +2,8 @@
 
 use crate::sim::coverage::{Coverage, FaultEffect};
 use crate::sim::disk::{Disk, Loss};
-use crate::sim::scheduler::{MachineId, Scheduler, rng};
+use crate::sim::random::{DurationRange, rng, stream};
+use crate::sim::scheduler::{MachineId, Scheduler};
 use crate::sim::table;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -19,12 +20,43 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
+/// A slow sync takes so many times as long as a usual one.
+pub const SLOW_SYNC_FACTOR: u32 = 100;
+
+/// The way in which a node goes down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CrashKind {
+    /// The process is killed (SIGKILL). Data that it has written stays, even without a sync.
+    Kill,
+    /// The machine loses its power. Unsynced data may be lost.
+    PowerCut,
+}
+
+/// The disk with which a node's machine starts.
+pub struct DiskSetup<'a> {
+    /// Distinguishes a disk from its copies.
+    pub id: u64,
+    /// The folder with its contents.
+    pub root: &'a Path,
+    pub faults: DiskFaults,
+    /// Receives the machine's number when the power is cut during a write.
+    pub power_cuts: mpsc::UnboundedSender<MachineId>,
+    pub coverage: Coverage,
+}
+
+/// The failed log syncs of a machine.
+#[derive(Clone, Copy)]
+struct LogFailures {
+    first: Instant,
+    count: u32,
+}
+
 /// The behaviour of a disk.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DiskFaults {
-    /// The shortest and the longest time of a log sync.
-    pub sync_time: (Duration, Duration),
-    /// One sync in this number takes a hundred times as long; 0 for none.
+    /// The latency of a log sync.
+    pub sync_time: DurationRange,
+    /// One log sync in this number takes [`SLOW_SYNC_FACTOR`] times as long; 0 for none.
     pub slow_one_in: u32,
     /// The power is cut at one sync of state files in this number; 0 for none.
     pub power_cut_one_in: u32,
@@ -35,7 +67,7 @@ pub struct DiskFaults {
 pub enum DiskPart {
     /// No sync of the log ends.
     Log,
-    /// A task that syncs any other file stands still from its next await on.
+    /// A task that syncs any other file is blocked from its next await on.
     State,
     /// Both.
     Whole,
@@ -81,11 +113,11 @@ struct MachineDisk {
     log_failed: bool,
     /// Set once any sync has failed.
     was_full: bool,
-    /// The time of the first failed log sync, and the number of failures.
-    log_failures: Option<(Instant, u32)>,
+    log_failures: Option<LogFailures>,
     coverage: Coverage,
     /// The folder for the copy of the disk at a power cut.
     power_cut_folder: PathBuf,
+    /// Set when the power was cut during a write.
     power_cut: Option<Loss>,
     /// Receives the machine's number when the power is cut during a write.
     power_cuts: mpsc::UnboundedSender<MachineId>,
@@ -98,31 +130,24 @@ impl Machine {
             number: 0,
             scheduler: scheduler.clone(),
             this: this.clone(),
-            rng: Mutex::new(rng(seed, 1)),
+            rng: Mutex::new(rng(seed, stream::machine(0))),
             disk: None,
         })
     }
 
-    /// A machine whose disk holds the contents of a folder. Its other arguments are the disk's
-    /// behaviour, the receiver of power cuts during writes, and the counter of fault effects.
+    /// The machine of a node.
     pub fn with_disk(
         scheduler: &Arc<Scheduler>,
         number: MachineId,
         seed: u64,
-        disk_id: u64,
-        (root, disk_faults, power_cuts, coverage): (
-            &Path,
-            DiskFaults,
-            mpsc::UnboundedSender<MachineId>,
-            Coverage,
-        ),
+        setup: DiskSetup<'_>,
     ) -> io::Result<Arc<Machine>> {
         let machine_disk = MachineDisk {
-            id: disk_id,
-            disk: Disk::with_durable_contents(root)?,
-            root: root.to_path_buf(),
-            disk_faults,
-            rng: rng(seed, number << 8 | 2),
+            id: setup.id,
+            disk: Disk::with_durable_contents(setup.root)?,
+            root: setup.root.to_path_buf(),
+            disk_faults: setup.faults,
+            rng: rng(seed, stream::disk(number)),
             log_free_at: Instant::now(),
             log_lock: Arc::default(),
             hung_part: None,
@@ -131,16 +156,16 @@ impl Machine {
             log_failed: false,
             was_full: false,
             log_failures: None,
-            coverage,
-            power_cut_folder: root.with_extension("cut"),
+            coverage: setup.coverage,
+            power_cut_folder: setup.root.with_extension("cut"),
             power_cut: None,
-            power_cuts,
+            power_cuts: setup.power_cuts,
         };
         Ok(Arc::new_cyclic(|this| Machine {
             number,
             scheduler: scheduler.clone(),
             this: this.clone(),
-            rng: Mutex::new(rng(seed, number << 8 | 1)),
+            rng: Mutex::new(rng(seed, stream::machine(number))),
             disk: Some(Mutex::new(machine_disk)),
         }))
     }
@@ -161,24 +186,9 @@ impl Machine {
         result.await.ok()
     }
 
-    /// Cuts the power, or kills the process if `gentle`. Drops all tasks, and copies the disk to a
-    /// new folder.
-    pub async fn crash(&self, to: &Path, process_only: bool) -> Loss {
-        let loss = {
-            let mut machine_disk = self.machine_disk().lock();
-            let machine_disk = &mut *machine_disk;
-            match machine_disk.power_cut.take() {
-                // The power was cut earlier, during a write.
-                Some(loss) => {
-                    std::fs::rename(&machine_disk.power_cut_folder, to).expect("the copy is moved");
-                    loss
-                }
-                None => machine_disk
-                    .disk
-                    .crash_image(to, process_only, &mut machine_disk.rng)
-                    .expect("the disk is copied"),
-            }
-        };
+    /// Drops all tasks, and copies what is left of the disk to a new folder.
+    pub async fn crash(&self, to: &Path, kind: CrashKind) -> Loss {
+        let loss = self.machine_disk().lock().write_crash_image(to, kind);
         self.scheduler.crash(self.number).await;
         let root = self.machine_disk().lock().root.clone();
         std::fs::remove_dir_all(root).ok();
@@ -188,10 +198,12 @@ impl Machine {
     /// Fills the disk partly or completely, or frees its space.
     pub fn set_full(&self, full: bool) {
         let mut machine_disk = self.machine_disk().lock();
-        machine_disk.space = match full {
-            true if machine_disk.rng.random() => DiskSpace::Scarce,
-            true => DiskSpace::Full,
-            false => DiskSpace::Enough,
+        machine_disk.space = if !full {
+            DiskSpace::Enough
+        } else if machine_disk.rng.random() {
+            DiskSpace::Scarce
+        } else {
+            DiskSpace::Full
         };
     }
 
@@ -212,15 +224,14 @@ impl Machine {
     }
 
     /// Returns true if the node goes on although its log syncs have failed for a while. A few
-    /// failures are allowed, because a failed purge does no harm. A disk that hangs may keep them from the node.
+    /// failures are allowed, because a failed purge does no harm. If the disk has hung, the node may
+    /// not have seen the failures yet.
     pub fn ignores_sync_errors(&self) -> bool {
         const GRACE_PERIOD: Duration = Duration::from_secs(2);
         const MIN_FAILURES: u32 = 4;
         let machine_disk = self.machine_disk().lock();
-        !machine_disk.has_hung
-            && machine_disk
-                .log_failures
-                .is_some_and(|(since, times)| times >= MIN_FAILURES && since.elapsed() > GRACE_PERIOD)
+        let Some(failures) = machine_disk.log_failures else { return false };
+        !machine_disk.has_hung && failures.count >= MIN_FAILURES && failures.first.elapsed() > GRACE_PERIOD
     }
 
     pub fn set_disk_faults(&self, disk_faults: DiskFaults) {
@@ -232,13 +243,46 @@ impl Machine {
     }
 }
 
+/// A log sync that has begun.
+struct LogSync {
+    ends_at: Instant,
+    is_slow: bool,
+    fails: bool,
+}
+
 impl MachineDisk {
-    /// Records a failed sync.
+    /// Records a failed sync, and returns its error.
     fn fail_sync(&mut self, path: &Path) -> io::Error {
         self.was_full = true;
         self.coverage.hit(FaultEffect::DiskFull);
         self.disk.fail_sync(path);
         io::Error::from(io::ErrorKind::StorageFull)
+    }
+
+    fn write_crash_image(&mut self, to: &Path, kind: CrashKind) -> Loss {
+        if let Some(loss) = self.power_cut.take() {
+            // The power was cut earlier, during a write, and the image was taken then.
+            std::fs::rename(&self.power_cut_folder, to).expect("the copy is moved");
+            return loss;
+        }
+        self.disk.crash_image(to, kind == CrashKind::Kill, &mut self.rng).expect("the disk is copied")
+    }
+
+    /// Queues a log sync behind the earlier ones, and decides its latency and its result.
+    fn begin_log_sync(&mut self) -> LogSync {
+        let DiskFaults { sync_time, slow_one_in, .. } = self.disk_faults;
+        let mut latency = sync_time.sample(&mut self.rng);
+        let is_slow = slow_one_in > 0 && self.rng.random_ratio(1, slow_one_in);
+        if is_slow {
+            latency *= SLOW_SYNC_FACTOR;
+        }
+        self.log_free_at = self.log_free_at.max(Instant::now()) + latency;
+
+        self.log_failed |= self.space == DiskSpace::Full;
+        if self.log_failed {
+            self.log_failures.get_or_insert(LogFailures { first: Instant::now(), count: 0 }).count += 1;
+        }
+        LogSync { ends_at: self.log_free_at, is_slow, fails: self.log_failed }
     }
 }
 
@@ -287,30 +331,16 @@ impl SimulatedMachine for Machine {
     }
 
     fn sync_log(&self, folder: &Path, done: SyncCallback) {
-        let (due, slow, fails) = {
-            let mut machine_disk = self.machine_disk().lock();
-            let machine_disk = &mut *machine_disk;
-            let (min, max) = machine_disk.disk_faults.sync_time;
-            let mut latency = machine_disk.rng.random_range(min..=max);
-            let slow = machine_disk.disk_faults.slow_one_in > 0
-                && machine_disk.rng.random_ratio(1, machine_disk.disk_faults.slow_one_in);
-            if slow {
-                latency *= 100;
-            }
-            machine_disk.log_free_at = machine_disk.log_free_at.max(Instant::now()) + latency;
-            machine_disk.log_failed |= machine_disk.space == DiskSpace::Full;
-            if machine_disk.log_failed {
-                let (_, times) = machine_disk.log_failures.get_or_insert((Instant::now(), 0));
-                *times += 1;
-            }
-            (machine_disk.log_free_at, slow, machine_disk.log_failed)
-        };
+        let LogSync { ends_at, is_slow, fails } = self.machine_disk().lock().begin_log_sync();
+        // The sync covers what was written up to now.
         let lengths = Disk::log_lengths(folder);
         let this = self.this.upgrade().expect("its tasks hold it");
         let folder = folder.to_path_buf();
         let machine = this.clone();
         this.spawn(async move {
-            tokio::time::sleep_until(due).await;
+            tokio::time::sleep_until(ends_at).await;
+
+            // A disk that hangs holds this lock.
             let log_lock = {
                 let machine_disk = machine.machine_disk().lock();
                 if matches!(machine_disk.hung_part, Some(DiskPart::Log | DiskPart::Whole)) {
@@ -319,18 +349,19 @@ impl SimulatedMachine for Machine {
                 machine_disk.log_lock.clone()
             };
             let _guard = log_lock.lock().await;
-            let synced = {
+
+            let result = {
                 let mut machine_disk = machine.machine_disk().lock();
-                if slow {
+                if is_slow {
                     machine_disk.coverage.hit(FaultEffect::SlowDisk);
                 }
-                match (lengths, fails) {
-                    (Ok(_), true) => Err(machine_disk.fail_sync(&folder)),
-                    (Ok(lengths), false) => machine_disk.disk.log_synced(&folder, &lengths),
-                    (Err(error), _) => Err(error),
+                match lengths {
+                    Ok(_) if fails => Err(machine_disk.fail_sync(&folder)),
+                    Ok(lengths) => machine_disk.disk.log_synced(&folder, &lengths),
+                    Err(error) => Err(error),
                 }
             };
-            done(synced);
+            done(result);
         });
     }
 

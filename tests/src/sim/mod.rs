@@ -1,15 +1,21 @@
-//! Simulation of whole clusters in one thread, from one seed. The proposer, Raft, state machine,
-//! snapshots and recovery are real. The network, clocks and disks are simulated.
+//! Deterministic simulation of whole clusters in one thread, from one seed. The proposer, Raft, the
+//! state machine, snapshots and recovery are real. The network, clocks and disks are simulated.
 //!
-//! * [`scheduler`], [`machine`], [`disk`], [`table`]: the simulated machines.
-//! * [`net`]: the simulated network.
-//! * [`nodes`]: starts, crashes and damages nodes.
-//! * [`config`]: the settings that a seed determines.
-//! * [`faults`]: the fault injector, with its [`actions`]. [`coverage`]: the faults that took effect.
-//! * [`workload`], [`clients`]: the clients' calls. [`trace`]: their replies, and the trace.
-//! * [`checker`]: the checks.
-//! * [`run`]: a simulation from start to end. [`command`]: the command line.
-//! * [`shrink`]: reduces a failing seed by a [`reduction`].
+//! Begin with [`run`], which has a simulation from start to end.
+//!
+//! * [`config`] has the settings that a seed determines, and [`random`] its random streams.
+//! * [`scheduler`], [`machine`], [`disk`] and [`table`] are the simulated machines.
+//! * [`net`] is the simulated network.
+//! * [`nodes`] starts, crashes and restarts nodes.
+//! * [`faults`] is the nemesis, which injects the [`actions`]. [`coverage`] counts their effects.
+//! * [`clients`] send the [`workload`]. [`trace`] records their history and everything else that
+//!   happens.
+//! * [`checker`] has the invariants that only a simulation can check.
+//! * [`shrink`] finds the smallest [`reduction`] of a failing seed.
+//! * [`command`] is the command line.
+//!
+//! A seed replays exactly only while the order of random draws, spawned tasks and awaits stays the
+//! same.
 
 pub mod actions;
 pub mod checker;
@@ -22,6 +28,7 @@ pub mod faults;
 pub mod machine;
 pub mod net;
 pub mod nodes;
+pub mod random;
 pub mod reduction;
 pub mod run;
 pub mod scheduler;

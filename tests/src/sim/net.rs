@@ -12,7 +12,7 @@ mod pipe;
 
 use crate::sim::coverage::{Coverage, FaultEffect};
 use crate::sim::machine::Machine;
-use crate::sim::scheduler::rng;
+use crate::sim::random::{DurationRange, rng, stream};
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -37,8 +37,8 @@ use tonic::codegen::{Service, StdError, http};
 /// The behaviour of all links.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NetworkConfig {
-    /// The shortest and the longest delay in one direction.
-    pub delay: (Duration, Duration),
+    /// The delay in one direction.
+    pub delay: DurationRange,
     /// Lost messages per thousand.
     pub loss_per_mille: u32,
     /// Messages per thousand that are delivered twice.
@@ -53,6 +53,20 @@ const RETRANSMISSION_DELAY: Duration = Duration::from_millis(200);
 const NO_RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 const SNAPSHOT_METHOD: &str = "/InstallSnapshot";
 
+/// One direction between two nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Link {
+    pub from: NodeId,
+    pub to: NodeId,
+}
+
+impl Link {
+    pub fn reversed(self) -> Link {
+        Link { from: self.to, to: self.from }
+    }
+}
+
+/// The network between all nodes.
 pub struct Net {
     inner: Mutex<NetState>,
     coverage: Coverage,
@@ -62,21 +76,28 @@ struct NetState {
     rng: SmallRng,
     network: NetworkConfig,
     nodes: BTreeMap<NodeId, (PeerServer<PeerService>, Arc<Machine>)>,
-    /// Cut links, as (sender, receiver).
-    cut_links: BTreeSet<(NodeId, NodeId)>,
+    /// Links that a partition has cut.
+    cut_links: BTreeSet<Link>,
     /// True if some links are cut in one direction only.
     one_way: bool,
-    /// Calls that go nowhere, as (caller, callee). Answers to calls in the other direction pass.
-    blocked_calls: BTreeSet<(NodeId, NodeId)>,
+    /// Links on which no call can begin. Responses to calls in the other direction pass.
+    blocked_calls: BTreeSet<Link>,
     message_count: u64,
     stream_count: u64,
-    /// The number of the latest single message that arrived on each link.
-    latest: BTreeMap<(NodeId, NodeId), u64>,
+    /// The number of the latest unary message that arrived on each link.
+    latest: BTreeMap<Link, u64>,
     /// Snapshots that were sent, as (receiver, index).
     snapshots: BTreeSet<(NodeId, u64)>,
 }
 
-/// The fate of a message.
+impl NetState {
+    /// The effect of the present partition on a message that meets it.
+    fn partition_effect(&self) -> FaultEffect {
+        if self.one_way { FaultEffect::OneWay } else { FaultEffect::Partition }
+    }
+}
+
+/// The fate of a message, which is drawn when it is sent.
 enum Delivery {
     Lost,
     Arrives(Transit),
@@ -90,7 +111,7 @@ struct Transit {
     delay: Duration,
     /// True if the delay is much longer than usual.
     is_late: bool,
-    /// The delay of a second delivery of a single message.
+    /// The delay of the duplicate of a unary message, if there is one.
     duplicate_delay: Option<Duration>,
 }
 
@@ -98,7 +119,7 @@ impl Net {
     /// Creates a network without nodes.
     pub fn new(seed: u64, coverage: &Coverage) -> Arc<Net> {
         let inner = NetState {
-            rng: rng(seed, 3),
+            rng: rng(seed, stream::NETWORK),
             network: NetworkConfig::default(),
             nodes: BTreeMap::new(),
             cut_links: BTreeSet::new(),
@@ -128,18 +149,18 @@ impl Net {
     }
 
     /// Cuts exactly these links.
-    pub fn set_cut_links(&self, links: BTreeSet<(NodeId, NodeId)>) {
+    pub fn set_cut_links(&self, links: BTreeSet<Link>) {
         let mut inner = self.inner.lock();
-        inner.one_way = links.iter().any(|(from, to)| !links.contains(&(*to, *from)));
+        inner.one_way = links.iter().any(|link| !links.contains(&link.reversed()));
         inner.cut_links = links;
     }
 
-    /// Bars exactly these calls, as a firewall does that drops their packets.
-    pub fn set_blocked_calls(&self, calls: BTreeSet<(NodeId, NodeId)>) {
+    /// Blocks the calls on exactly these links, as a firewall does that drops their packets.
+    pub fn set_blocked_calls(&self, calls: BTreeSet<Link>) {
         self.inner.lock().blocked_calls = calls;
     }
 
-    fn is_blocked(&self, call: (NodeId, NodeId)) -> bool {
+    fn is_blocked(&self, call: Link) -> bool {
         let is_blocked = self.inner.lock().blocked_calls.contains(&call);
         if is_blocked {
             self.coverage.hit(FaultEffect::BarredCall);
@@ -172,44 +193,42 @@ impl Net {
             self.coverage.hit(FaultEffect::Loss);
             return None;
         }
-        let (min, max) = network.delay;
-        Some(inner.rng.random_range(min..=max))
+        Some(network.delay.sample(&mut inner.rng))
     }
 
-    fn draw_delivery(&self, from: NodeId, to: NodeId) -> Delivery {
+    fn draw_delivery(&self, link: Link) -> Delivery {
         let mut inner = self.inner.lock();
         let inner = &mut *inner;
         inner.message_count += 1;
         let network = inner.network;
-        let (min, max) = network.delay;
-        let mut delay = inner.rng.random_range(min..=max);
+
+        let mut delay = network.delay.sample(&mut inner.rng);
         let is_late = inner.rng.random_ratio(network.late_per_mille, 1_000);
         if is_late {
-            delay += max * inner.rng.random_range(5..40);
+            delay += network.delay.max * inner.rng.random_range(5..40);
         }
-        let lost = inner.rng.random_ratio(network.loss_per_mille, 1_000);
+        let is_lost = inner.rng.random_ratio(network.loss_per_mille, 1_000);
         let is_duplicated = inner.rng.random_ratio(network.duplicates_per_mille, 1_000);
-        let cut = inner.cut_links.contains(&(from, to));
-        if cut || lost {
+
+        let is_cut = inner.cut_links.contains(&link);
+        if is_cut || is_lost {
             // A message to a node that is down does not count as lost.
-            if inner.nodes.contains_key(&to) {
-                self.coverage.hit(match (cut, inner.one_way) {
-                    (true, true) => FaultEffect::OneWay,
-                    (true, false) => FaultEffect::Partition,
-                    (false, _) => FaultEffect::Loss,
-                });
+            if inner.nodes.contains_key(&link.to) {
+                self.coverage.hit(if is_cut { inner.partition_effect() } else { FaultEffect::Loss });
             }
             return Delivery::Lost;
         }
-        let duplicate_delay = is_duplicated.then(|| delay + max * inner.rng.random_range(0..20));
+
+        let duplicate_delay =
+            is_duplicated.then(|| delay + network.delay.max * inner.rng.random_range(0..20));
         Delivery::Arrives(Transit { number: inner.message_count, delay, is_late, duplicate_delay })
     }
 
-    /// Counts the effects on a single message that arrives.
-    fn count_arrival(&self, from: NodeId, to: NodeId, transit: Transit) {
+    /// Counts the effects on a unary message that arrives.
+    fn count_arrival(&self, link: Link, transit: Transit) {
         let overtaken = {
             let mut inner = self.inner.lock();
-            let latest = inner.latest.entry((from, to)).or_default();
+            let latest = inner.latest.entry(link).or_default();
             let overtaken = transit.number < *latest;
             *latest = transit.number.max(*latest);
             overtaken
@@ -226,23 +245,24 @@ impl Net {
         self.inner.lock().nodes.get(&to).cloned()
     }
 
-    fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
+    /// Returns true if a partition cuts this link, and counts that as an effect.
+    fn is_cut(&self, link: Link) -> bool {
         let inner = self.inner.lock();
-        let cut = inner.cut_links.contains(&(from, to));
-        let one_way = inner.one_way;
+        let is_cut = inner.cut_links.contains(&link);
+        let effect = inner.partition_effect();
         drop(inner);
-        if cut {
-            self.coverage.hit(if one_way { FaultEffect::OneWay } else { FaultEffect::Partition });
+        if is_cut {
+            self.coverage.hit(effect);
         }
-        cut
+        is_cut
     }
 
     /// Makes a unary call.
-    async fn call(self: Arc<Self>, from: NodeId, to: NodeId, request: GrpcRequest) -> GrpcResult {
+    async fn call(self: Arc<Self>, link: Link, request: GrpcRequest) -> GrpcResult {
         let (parts, body) = request.into_parts();
         let body = body.collect().await?.to_bytes();
-        let transit = match self.draw_delivery(from, to) {
-            Delivery::Arrives(transit) if !self.is_blocked((from, to)) => transit,
+        let transit = match self.draw_delivery(link) {
+            Delivery::Arrives(transit) if !self.is_blocked(link) => transit,
             Delivery::Arrives(_) | Delivery::Lost => {
                 tokio::time::sleep(NO_RESPONSE_TIMEOUT).await;
                 return Err(unavailable("no response"));
@@ -250,19 +270,20 @@ impl Net {
         };
         let message = |body: Bytes| {
             let mut request = http::Request::builder().uri(parts.uri.clone()).method(parts.method.clone());
-            request = request.extension(Identity::node(from));
+            request = request.extension(Identity::node(link.from));
             *request.headers_mut().expect("nothing is wrong with it") = parts.headers.clone();
             request.body(Body::new(Full::new(body))).expect("nothing is wrong with it")
         };
+
         let arrivals = Arc::new(AtomicU32::new(0));
         if let Some(duplicate_delay) = transit.duplicate_delay {
             let net = self.clone();
             let duplicate = message(body.clone());
             let arrivals = arrivals.clone();
-            if let Some((_, machine)) = self.target(to) {
+            if let Some((_, machine)) = self.target(link.to) {
                 machine.spawn(async move {
                     tokio::time::sleep(duplicate_delay).await;
-                    if let Some((mut service, _)) = net.target(to) {
+                    if let Some((mut service, _)) = net.target(link.to) {
                         net.count_duplicate(&arrivals);
                         // The response to the duplicate is dropped.
                         service.call(duplicate).await.ok();
@@ -270,12 +291,13 @@ impl Net {
                 });
             }
         }
+
         tokio::time::sleep(transit.delay).await;
         // The message reaches the process that runs now.
-        let Some((mut service, machine)) = self.target(to) else {
+        let Some((mut service, machine)) = self.target(link.to) else {
             return Err(unavailable("connection refused"));
         };
-        self.count_arrival(from, to, transit);
+        self.count_arrival(link, transit);
         self.count_duplicate(&arrivals);
         let request = message(body);
         let reply = machine.run(async move {
@@ -288,14 +310,15 @@ impl Net {
         let Some(Some((parts, body, trailers))) = reply.await else {
             return Err(unavailable("connection reset"));
         };
-        match self.draw_delivery(to, from) {
+
+        match self.draw_delivery(link.reversed()) {
             Delivery::Lost => {
                 tokio::time::sleep(NO_RESPONSE_TIMEOUT).await;
                 Err(unavailable("no response"))
             }
             Delivery::Arrives(transit) => {
                 tokio::time::sleep(transit.delay).await;
-                self.count_arrival(to, from, transit);
+                self.count_arrival(link.reversed(), transit);
                 let body = Full::new(body).with_trailers(futures::future::ready(trailers.map(Ok)));
                 Ok(http::Response::from_parts(parts, Body::new(body)))
             }
@@ -310,33 +333,35 @@ impl Net {
     }
 
     /// Opens a stream in each direction.
-    async fn stream(self: Arc<Self>, from: NodeId, to: NodeId, request: GrpcRequest) -> GrpcResult {
+    async fn stream(self: Arc<Self>, link: Link, request: GrpcRequest) -> GrpcResult {
         self.inner.lock().stream_count += 1;
         let (parts, body) = request.into_parts();
-        let Some((mut service, machine)) = self.target(to) else {
+        let Some((mut service, machine)) = self.target(link.to) else {
             return Err(unavailable("connection refused"));
         };
+
         // Establishes the connection first.
-        let transit = match self.draw_delivery(from, to) {
-            Delivery::Arrives(transit) if !self.is_blocked((from, to)) => transit,
+        let transit = match self.draw_delivery(link) {
+            Delivery::Arrives(transit) if !self.is_blocked(link) => transit,
             Delivery::Arrives(_) | Delivery::Lost => {
                 tokio::time::sleep(RETRANSMISSION_DELAY).await;
                 return Err(unavailable("no connection"));
             }
         };
         tokio::time::sleep(transit.delay).await;
+
         let snapshot = parts.uri.path().ends_with(SNAPSHOT_METHOD);
-        let request_body = self.pipe((from, to), (from, to), body, snapshot);
+        let request_body = self.pipe(link, link, body, snapshot);
         let (sender, reply) = oneshot::channel();
         let net = self.clone();
         machine.spawn(async move {
             let mut request = http::Request::builder().uri(parts.uri).method(parts.method);
-            request = request.extension(Identity::node(from));
+            request = request.extension(Identity::node(link.from));
             *request.headers_mut().expect("nothing is wrong with it") = parts.headers;
             let request = request.body(request_body).expect("nothing is wrong with it");
             let Ok(response) = service.call(request).await;
             let (parts, body) = response.into_parts();
-            let response_body = net.pipe((from, to), (to, from), body, false);
+            let response_body = net.pipe(link, link.reversed(), body, false);
             // The caller may have given up.
             sender.send(http::Response::from_parts(parts, response_body)).ok();
         });
@@ -366,9 +391,9 @@ impl Transport for SimTransport {
         };
         let path = request.uri().path();
         if path.ends_with("/AppendStream") || path.ends_with(SNAPSHOT_METHOD) {
-            net.stream(from, to, request).boxed()
+            net.stream(Link { from, to }, request).boxed()
         } else {
-            net.call(from, to, request).boxed()
+            net.call(Link { from, to }, request).boxed()
         }
     }
 }
@@ -391,15 +416,15 @@ mod tests {
         let coverage = Coverage::default();
         let net = Net::new(1, &coverage);
         for number in [1, 2, 4] {
-            net.count_arrival(1, 2, transit(number, false));
+            net.count_arrival(Link { from: 1, to: 2 }, transit(number, false));
         }
         // The other direction has an order of its own.
-        net.count_arrival(2, 1, transit(3, false));
+        net.count_arrival(Link { from: 2, to: 1 }, transit(3, false));
         assert_eq!(
             (counted(&coverage, FaultEffect::Reorder), counted(&coverage, FaultEffect::Delay)),
             (0, 0)
         );
-        net.count_arrival(1, 2, transit(3, true));
+        net.count_arrival(Link { from: 1, to: 2 }, transit(3, true));
         assert_eq!(
             (counted(&coverage, FaultEffect::Reorder), counted(&coverage, FaultEffect::Delay)),
             (1, 1)
@@ -415,17 +440,17 @@ mod tests {
     fn messages_to_missing_nodes_do_not_count() {
         let coverage = Coverage::default();
         let net = Net::new(1, &coverage);
-        let delay = (Duration::from_millis(1), Duration::from_millis(2));
+        let delay = DurationRange::from_millis(1, 2);
         net.set_config(NetworkConfig {
             delay,
             loss_per_mille: 500,
             duplicates_per_mille: 500,
             late_per_mille: 500,
         });
-        net.set_cut_links(BTreeSet::from([(1, 3), (3, 1)]));
+        net.set_cut_links(BTreeSet::from([Link { from: 1, to: 3 }, Link { from: 3, to: 1 }]));
         for _ in 0..100 {
-            net.draw_delivery(1, 2);
-            net.draw_delivery(1, 3);
+            net.draw_delivery(Link { from: 1, to: 2 });
+            net.draw_delivery(Link { from: 1, to: 3 });
         }
         assert!(coverage.counts().is_empty(), "{:?}", coverage.counts());
     }

@@ -1,4 +1,5 @@
-//! The simulated nodes: started, crashed, damaged and started again.
+//! The life cycle of the simulated nodes: they are created, started, crashed and restarted. `damage`
+//! judges whether damage to a disk explains that a node stops.
 
 mod damage;
 
@@ -9,7 +10,7 @@ use crate::note;
 use crate::sim::config::SimConfig;
 use crate::sim::coverage::{Coverage, FaultEffect, Phase};
 use crate::sim::disk::Loss;
-use crate::sim::machine::{DiskFaults, Machine};
+use crate::sim::machine::{CrashKind, DiskFaults, DiskSetup, Machine};
 use crate::sim::net::{Net, SimTransport};
 use crate::sim::scheduler::{MachineId, Scheduler};
 use crate::sim::trace::Trace;
@@ -32,6 +33,8 @@ pub const CLUSTER_ID: [u8; 16] = [0x67; 16];
 /// The start time of every simulation: 2026-12-01 10:00 in Beijing.
 pub const START_TIME: Stamp = Stamp(1_796_090_400_000);
 const PROVINCES: [u64; 6] = [32, 41, 37, 34, 44, 51];
+/// The cluster counts as recovering while a node lags by more entries.
+const MAX_LAG_ENTRIES: u64 = 30;
 
 /// An event that the fault injector did not order.
 #[derive(Debug)]
@@ -69,19 +72,20 @@ pub struct SimNode {
     disk_id: u64,
     /// An older copy of its files.
     old_copy: Option<PathBuf>,
-    /// True if it has forgotten its promises, so that it must not vote.
+    /// True if it has lost its vote or acknowledged entries with its disk, so that it must not vote.
     lost_data: bool,
     /// Damage to its files while it was down. It counts when the node starts.
     pub pending_damage: Vec<(FaultEffect, Phase)>,
-    /// The last index that its journal may lack because of a flipped bit: its end at the start that
-    /// has mended the damage.
+    /// The last index that its journal may lack because of a flipped bit. It is the end of the journal
+    /// after the start that repaired the damage.
     pub journal_gap_end: u64,
-    /// True from a start with a flipped bit until a start has ended.
+    /// True from a start with a flipped bit until a start has succeeded.
     is_repairing: bool,
     /// Faults that no damage to the disk explains.
     pub unexplained: Vec<String>,
 }
 
+/// All nodes of a simulation, whether they are up or down.
 pub struct SimNodes {
     scheduler: Arc<Scheduler>,
     net: Arc<Net>,
@@ -178,11 +182,9 @@ impl SimNodes {
     pub fn set_disk_faults(&self, disk_faults: DiskFaults) {
         let mut inner = self.inner.lock();
         inner.disk_faults = disk_faults;
-        inner
-            .nodes
-            .values()
-            .filter_map(|sim_node| sim_node.machine.as_ref())
-            .for_each(|machine| machine.set_disk_faults(disk_faults));
+        for machine in inner.nodes.values().filter_map(|sim_node| sim_node.machine.as_ref()) {
+            machine.set_disk_faults(disk_faults);
+        }
     }
 
     /// Starts a node. Returns false if it does not come up; the trace names the reason.
@@ -195,20 +197,21 @@ impl SimNodes {
             else {
                 return false;
             };
+
             inner.last_machine += 1;
-            let machine_disk =
-                (&*sim_node.folder, inner.disk_faults, self.power_cuts.clone(), self.coverage.clone());
-            let machine = Machine::with_disk(
-                &self.scheduler,
-                inner.last_machine,
-                self.config.seed,
-                sim_node.disk_id,
-                machine_disk,
-            )
-            .expect("a disk");
+            let disk = DiskSetup {
+                id: sim_node.disk_id,
+                root: &sim_node.folder,
+                faults: inner.disk_faults,
+                power_cuts: self.power_cuts.clone(),
+                coverage: self.coverage.clone(),
+            };
+            let machine = Machine::with_disk(&self.scheduler, inner.last_machine, self.config.seed, disk)
+                .expect("a disk");
             machine.set_full(sim_node.full_until.is_some_and(|until| Instant::now() < until));
             sim_node.machine = Some(machine.clone());
             sim_node.incarnation += 1;
+
             if !sim_node.lost_data && !sim_node.folder.join("VERSION").exists() {
                 // The power was cut while the directory was created, so no other node knows its id.
                 sim_node.instance = Instance::default();
@@ -220,6 +223,7 @@ impl SimNodes {
             }
             (machine, self.settings(id, sim_node), sim_node.incarnation)
         };
+
         note!(self.trace, "node {id} starts, incarnation {incarnation}");
         let transport = Arc::new(SimTransport(self.net.clone()));
         match machine.run(Node::start_simulated(settings, transport)).await {
@@ -232,7 +236,7 @@ impl SimNodes {
                 self.check_fault(id, &machine, &fault, "did not start");
                 // It may have been taken down and started again meanwhile.
                 if self.node_on(machine.number) == Some(id) {
-                    self.crash(id, true).await;
+                    self.crash(id, CrashKind::Kill).await;
                     self.follow_advice(id, &fault);
                 }
                 false
@@ -251,6 +255,7 @@ impl SimNodes {
         for repaired in node.state().recovery_notes() {
             note!(self.trace, "node {id}: {}", self.strip_folder(&repaired));
         }
+
         self.net.connect(id, node.peer_service(), machine.clone());
         let events = self.events.clone();
         let watched = node.clone();
@@ -259,6 +264,7 @@ impl SimNodes {
             let fault = watched.failed().await;
             events.send(NodeEvent::Stopped(id, number, fault)).ok();
         });
+
         if let Some(sim_node) = self.inner.lock().nodes.get_mut(&id) {
             if std::mem::take(&mut sim_node.is_repairing) {
                 let covered = node.state().journal_read(u64::MAX, 0).map_or(0, |page| page.covered);
@@ -295,39 +301,49 @@ impl SimNodes {
         }
     }
 
-    /// Kills a node's process if `gentle`, else cuts its power.
-    pub async fn crash(&self, id: NodeId, process_only: bool) -> Option<Loss> {
-        let (machine, to) = {
+    /// Crashes a node. Returns the data that it has lost, or none if it was down already.
+    pub async fn crash(&self, id: NodeId, kind: CrashKind) -> Option<Loss> {
+        let (machine, next_folder) = {
             let mut inner = self.inner.lock();
             let sim_node = inner.nodes.get_mut(&id)?;
             sim_node.node = None;
             let machine = sim_node.machine.take()?;
-            let to = self.folder.join(format!("{id}-{}", sim_node.incarnation));
-            sim_node.folder = to.clone();
-            (machine, to)
+            sim_node.folder = self.folder.join(format!("{id}-{}", sim_node.incarnation));
+            (machine, sim_node.folder.clone())
         };
         self.net.disconnect(id);
-        let loss = machine.crash(&to, process_only).await;
+        let loss = machine.crash(&next_folder, kind).await;
         note!(self.trace, "node {id} is down, lost {loss:?}");
-        let log_torn = loss.log_bytes > 0;
-        let others_torn = loss.other_bytes + loss.zeros + loss.names > 0;
-        // Without a power cut, only data that a full disk refused can be lost.
-        let torn = [
-            (log_torn && !process_only, FaultEffect::TornLog),
-            (others_torn && !process_only, FaultEffect::TornFile),
-            ((log_torn || others_torn) && process_only, FaultEffect::HalfWrite),
-        ];
-        for (_, fault) in torn.into_iter().filter(|(took_effect, _)| *took_effect) {
-            self.coverage.hit(fault);
-        }
+        self.count_loss(kind, loss);
         Some(loss)
+    }
+
+    fn count_loss(&self, kind: CrashKind, loss: Loss) {
+        let is_log_torn = loss.log_bytes > 0;
+        let is_file_torn = loss.other_bytes + loss.zeros + loss.names > 0;
+        match kind {
+            CrashKind::PowerCut => {
+                if is_log_torn {
+                    self.coverage.hit(FaultEffect::TornLog);
+                }
+                if is_file_torn {
+                    self.coverage.hit(FaultEffect::TornFile);
+                }
+            }
+            // Without a power cut, only data that a full disk refused can be lost.
+            CrashKind::Kill if is_log_torn || is_file_torn => self.coverage.hit(FaultEffect::HalfWrite),
+            CrashKind::Kill => {}
+        }
     }
 
     /// Drops all nodes at the end, because nodes and the network hold references to each other.
     pub fn drop_all(&self) {
         for id in self.all() {
             self.net.disconnect(id);
-            self.with_node(id, |sim_node| (sim_node.node, sim_node.machine) = (None, None));
+            self.with_node(id, |sim_node| {
+                sim_node.node = None;
+                sim_node.machine = None;
+            });
         }
     }
 
@@ -383,6 +399,16 @@ impl SimNodes {
             .map(|status| status.node)
     }
 
+    /// The leader and its machine.
+    pub fn leader_node(&self) -> Option<(Arc<Node>, Arc<Machine>)> {
+        self.node(self.leader()?)
+    }
+
+    /// Returns true if a node never comes back.
+    pub fn is_lost(&self, id: NodeId) -> bool {
+        self.with_node(id, |sim_node| sim_node.lost).unwrap_or(true)
+    }
+
     /// Fills a node's disk until then.
     pub fn fill_disk(&self, id: NodeId, until: Instant) {
         let mut inner = self.inner.lock();
@@ -422,10 +448,12 @@ impl SimNodes {
         if !agreed {
             return Phase::Electing;
         }
-        let applied = nodes.iter().map(|node| node.state().applied().index());
-        let (min, max) = applied.fold((u64::MAX, 0), |(min, max), status| (min.min(status), max.max(status)));
+
+        let applied: Vec<u64> = nodes.iter().map(|node| node.state().applied().index()).collect();
+        let newest = applied.iter().copied().max().unwrap_or(0);
+        let has_lagging_node = applied.iter().any(|index| newest - index > MAX_LAG_ENTRIES);
         let missing = inner.nodes.values().any(|sim_node| sim_node.node.is_none() && !sim_node.lost);
-        if missing || max - min.min(max) > 30 { Phase::Recovering } else { Phase::Serving }
+        if missing || has_lagging_node { Phase::Recovering } else { Phase::Serving }
     }
 
     /// The files that are not empty in a subfolder of a node.

@@ -1,5 +1,12 @@
-//! Runs one simulation. Clients make calls while faults occur. Then all faults end, and the cluster
-//! must recover, serve and agree, and serve on under one lasting fault. At the end all checks run.
+//! Runs one simulation, in five phases:
+//!
+//! 1. The cluster is formed, and the ledger gets its fixture.
+//! 2. Clients send the workload while the nemesis injects faults.
+//! 3. All faults are healed, and the cluster must recover (`recovery`).
+//! 4. It must stay live under one lasting fault (`liveness`).
+//! 5. The checkers compare the history, the log and all nodes with a reference ledger (`report`).
+//!
+//! The tasks in `observer` run beside all phases.
 
 mod liveness;
 mod observer;
@@ -19,13 +26,15 @@ use crate::sim::faults::FaultInjector;
 use crate::sim::machine::{DiskFaults, Machine};
 use crate::sim::net::{Net, NetworkConfig};
 use crate::sim::nodes::{CLUSTER_ID, SimNodes};
+use crate::sim::random::{rng, stream};
 use crate::sim::reduction::Reduction;
-use crate::sim::scheduler::{Scheduler, rng, run};
+use crate::sim::scheduler::{Scheduler, run};
 use crate::sim::trace::{Trace, TraceMode};
 use crate::sim::workload::Workload;
 use client::Entry;
 use node::raft::NodeId;
 use parking_lot::Mutex;
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -46,6 +55,10 @@ const MAX_VIOLATIONS_PER_CHECK: usize = 5;
 const SERVE_DURATION: Duration = Duration::from_secs(2);
 /// The size of a page when journals are read.
 const JOURNAL_PAGE_BYTES: usize = 1 << 20;
+/// The number of clients that watch the entries.
+const WATCHERS: usize = 2;
+/// The most attempts to add a learner to the new cluster.
+const MAX_JOIN_ATTEMPTS: usize = 200;
 
 /// The result of a simulation.
 #[derive(Clone, Debug, Default)]
@@ -92,6 +105,7 @@ pub fn run_reduced(seed: u64, mode: TraceMode, reduction: &Reduction) -> SimRepo
     let folder = memory_folder();
     let scheduler = Arc::new(Scheduler::default());
     let external = Machine::external(&scheduler, seed);
+
     let root = folder.path().to_path_buf();
     let task_scheduler = scheduler.clone();
     let shared_trace: Arc<Mutex<Option<Trace>>> = Arc::default();
@@ -110,11 +124,10 @@ pub fn run_reduced(seed: u64, mode: TraceMode, reduction: &Reduction) -> SimRepo
             simulated.unwrap_or_else(|_| panic!("no end after {} s", SIMULATION_TIMEOUT.as_secs()))
         })
     }));
+
     let trace = shared_trace.lock().take();
     let mut report = result.unwrap_or_else(|panic| {
-        let message = panic.downcast_ref::<String>().cloned();
-        let message = message.or_else(|| panic.downcast_ref::<&str>().map(|message| (*message).to_string()));
-        let message = message.unwrap_or_else(|| "a panic without a message".into());
+        let message = panic_message(&*panic);
         // Earlier violations may explain the panic.
         let mut violations = std::mem::take(&mut *violations.lock());
         violations.push(format!("[end] {message}"));
@@ -131,6 +144,13 @@ pub fn run_reduced(seed: u64, mode: TraceMode, reduction: &Reduction) -> SimRepo
     report
 }
 
+fn panic_message(panic: &(dyn Any + Send)) -> &str {
+    match panic.downcast_ref::<String>() {
+        Some(message) => message,
+        None => panic.downcast_ref::<&str>().copied().unwrap_or("a panic without a message"),
+    }
+}
+
 /// The entries that a watcher received, from one node after another.
 struct WatchedStream {
     /// All entries before this index were received.
@@ -142,7 +162,9 @@ struct WatchedStream {
 struct Simulation {
     clients: Arc<SimClients>,
     injector: Arc<FaultInjector>,
+    /// The committed entries, as the nodes' journals have shown them so far.
     log: Mutex<Log>,
+    /// The next index to read from each node's journal.
     cursors: Mutex<BTreeMap<NodeId, u64>>,
     digests: Mutex<Digests>,
     violations: Arc<Mutex<Violations>>,
@@ -167,17 +189,13 @@ async fn simulate(
     note!(trace, "{config:?}");
     let coverage = Coverage::default();
     let net = Net::new(seed, &coverage);
-    net.set_config(NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() });
     let (nodes, events, power_cuts) = SimNodes::new(&scheduler, &net, &trace, &coverage, &config, folder);
-    nodes.set_disk_faults(DiskFaults { sync_time: config.disk.sync_time, ..DiskFaults::default() });
-    let workload = Mutex::new(Workload::new(seed));
-    let stopped = AtomicBool::new(false);
     let clients = Arc::new(SimClients {
         nodes: nodes.clone(),
         net: net.clone(),
         trace: trace.clone(),
-        workload,
-        stopped,
+        workload: Mutex::new(Workload::new(seed)),
+        stopped: AtomicBool::new(false),
     });
     let injector = Arc::new(FaultInjector {
         nodes: nodes.clone(),
@@ -190,8 +208,8 @@ async fn simulate(
         clock_changes: Mutex::default(),
     });
     let simulation = Arc::new(Simulation {
-        clients,
-        injector,
+        clients: clients.clone(),
+        injector: injector.clone(),
         log: Mutex::default(),
         cursors: Mutex::default(),
         digests: Mutex::default(),
@@ -202,54 +220,55 @@ async fn simulate(
         ignoring_sync_errors: Mutex::default(),
         stopped: AtomicBool::new(false),
     });
+
+    // 1. Form the cluster, and create the fixture.
+    simulation.disable_random_faults();
     node::platform::spawn(simulation.clone().supervise(events, power_cuts));
     node::platform::spawn(simulation.clone().observe());
     simulation.form().await;
-    simulation.clients.create_ledger(&mut rng(seed, 10), &config, CLUSTER_ID).await;
-    for number in 0..2 {
+    clients.create_ledger(&mut rng(seed, stream::SETUP), &config, CLUSTER_ID).await;
+
+    // 2. Run the workload under faults.
+    for number in 0..WATCHERS {
         node::platform::spawn(simulation.clone().watch(number));
     }
     let mut client_tasks = Vec::new();
     for number in 0..config.clients as u64 {
-        client_tasks.push(node::platform::spawn(
-            simulation.clients.clone().run_client(rng(seed, 100 + number), config.think_time),
-        ));
+        let client = clients.clone().run_client(rng(seed, stream::client(number)), config.think_time);
+        client_tasks.push(node::platform::spawn(client));
     }
     if config.has_lasting_faults {
-        let lasting = simulation.injector.clone().run_lasting(simulation.clients.clone(), rng(seed, 14));
+        let lasting = injector.clone().run_lasting(clients.clone(), rng(seed, stream::LASTING_FAULTS));
         client_tasks.push(node::platform::spawn(lasting));
     }
     note!(trace, "the fault phase begins");
     net.set_config(config.network);
     nodes.set_disk_faults(config.disk);
-    simulation.injector.clone().run(rng(seed, 11), Instant::now() + config.fault_duration).await;
+    injector.run(rng(seed, stream::FAULTS), Instant::now() + config.fault_duration).await;
     note!(trace, "the fault phase is over");
     coverage.pause();
-    net.set_cut_links(Default::default());
-    net.set_config(NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() });
-    nodes.set_disk_faults(DiskFaults { sync_time: config.disk.sync_time, ..DiskFaults::default() });
-    nodes.free_disks(true);
-    for node in nodes.all() {
-        nodes.with_node(node, |sim_node| {
-            sim_node.down_until = None;
-            sim_node.clock.set_offset_ms(0);
-        });
-    }
+
+    // 3. Heal everything, and let the cluster recover.
+    simulation.heal();
     note!(trace, "{} messages were carried, {} streams begun", net.message_count(), net.stream_count());
     simulation.wait_for_recovery().await;
     simulation.settle_membership().await;
     tokio::time::sleep(SERVE_DURATION).await;
-    simulation.clients.stopped.store(true, Ordering::Relaxed);
-    for client in client_tasks {
-        client.await.unwrap_or_else(|error| panic!("a client: {error}"));
+    clients.stopped.store(true, Ordering::Relaxed);
+    for task in client_tasks {
+        task.await.unwrap_or_else(|error| panic!("a client: {error}"));
     }
     simulation.check_reads().await;
     let mut last_index = simulation.resolve_transactions().await;
+
+    // 4. Check liveness.
     let mut liveness = Liveness::default();
     if simulation.violations.lock().is_empty() {
         liveness = simulation.check_liveness().await;
         last_index = simulation.resolve_transactions().await;
     }
+
+    // 5. Check safety.
     let mut report = simulation.check(last_index).await;
     report.faults = coverage.counts();
     report.liveness = liveness;
@@ -268,14 +287,35 @@ impl Simulation {
         &self.clients.trace
     }
 
+    /// Leaves the network and the disks with nothing but their latency.
+    fn disable_random_faults(&self) {
+        let FaultInjector { net, nodes, config, .. } = &*self.injector;
+        net.set_config(NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() });
+        nodes.set_disk_faults(DiskFaults { sync_time: config.disk.sync_time, ..DiskFaults::default() });
+    }
+
+    /// Ends all faults: partitions, full disks, downtimes and clock skew.
+    fn heal(&self) {
+        self.injector.net.set_cut_links(BTreeSet::new());
+        self.disable_random_faults();
+        self.nodes().free_disks(true);
+        for node in self.nodes().all() {
+            self.nodes().with_node(node, |sim_node| {
+                sim_node.down_until = None;
+                sim_node.clock.set_offset_ms(0);
+            });
+        }
+    }
+
     fn report_violation(&self, checker: &str, violation: &str) {
-        let violation = format!("[{checker}] {violation}");
+        let label = format!("[{checker}]");
+        let violation = format!("{label} {violation}");
         note!(self.trace(), "VIOLATION: {violation}");
-        let mut violations = self.violations.lock();
+
         // A node that restarts again and again repeats the same violation.
-        if violations.iter().filter(|message| message.starts_with(&format!("[{checker}]"))).count()
-            < MAX_VIOLATIONS_PER_CHECK
-        {
+        let mut violations = self.violations.lock();
+        let earlier = violations.iter().filter(|other| other.starts_with(&label)).count();
+        if earlier < MAX_VIOLATIONS_PER_CHECK {
             violations.push(violation);
         }
     }
@@ -288,6 +328,7 @@ impl Simulation {
         for node in &nodes {
             assert!(self.nodes().start(*node).await, "a new node does not start");
         }
+
         let (first, machine) = self.nodes().node(nodes[0]).expect("it was started");
         let voters = nodes[..config.voters].iter().map(|node| (*node, self.nodes().member(*node))).collect();
         let formed = machine.run(async move {
@@ -296,12 +337,11 @@ impl Simulation {
         });
         let formed = formed.await;
         assert_eq!(formed, Some(Ok(())), "the cluster could not be formed");
+
         for learner in &nodes[config.voters..] {
-            for _ in 0..200 {
+            for _ in 0..MAX_JOIN_ATTEMPTS {
                 tokio::time::sleep(Duration::from_millis(50)).await;
-                let Some((leader, machine)) =
-                    self.nodes().leader().and_then(|leader| self.nodes().node(leader))
-                else {
+                let Some((leader, machine)) = self.nodes().leader_node() else {
                     continue;
                 };
                 let consensus = leader.consensus().clone();

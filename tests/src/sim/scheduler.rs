@@ -10,9 +10,9 @@
 use futures::future::BoxFuture;
 use node::platform::{self, SimulatedMachine};
 use parking_lot::Mutex;
+use rand::SeedableRng;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
-use rand::{RngExt, SeedableRng};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::sync::Arc;
@@ -23,6 +23,11 @@ use tokio::time::Instant;
 /// The machine that a task runs on.
 pub type MachineId = u64;
 
+/// A number that no task has. Waking it only wakes the executor.
+const NO_TASK: u64 = 0;
+/// More rounds within one instant mean that tasks wake each other for ever (a livelock).
+const MAX_ROUNDS_PER_INSTANT: u64 = 20_000;
+
 /// The queues of the scheduler.
 #[derive(Default)]
 pub struct Scheduler {
@@ -31,17 +36,28 @@ pub struct Scheduler {
 
 #[derive(Default)]
 struct SchedulerState {
+    /// The number of the newest task. Numbers begin at 1.
     last_task: u64,
+    /// New tasks that the executor has not taken yet.
     spawned: Vec<(u64, Job)>,
+    /// Tasks that were woken, and are polled in the next round.
     ready: BTreeSet<u64>,
     aborted: Vec<u64>,
-    crashed: Vec<(MachineId, Option<oneshot::Sender<()>>)>,
+    crashed: Vec<Crash>,
+    /// Wakes the executor.
     root: Option<Waker>,
     polls: u64,
     /// The task that is being polled.
     current: Option<u64>,
     /// Tasks that are not polled, as if their threads were blocked, with their machines.
     blocked: BTreeMap<u64, MachineId>,
+}
+
+/// A request to drop all tasks of a machine.
+struct Crash {
+    owner: MachineId,
+    /// Receives a message when the tasks are gone.
+    done: Option<oneshot::Sender<()>>,
 }
 
 struct Job {
@@ -93,25 +109,25 @@ impl Scheduler {
     /// Drops a task before its next poll.
     pub fn abort(&self, task: u64) {
         self.inner.lock().aborted.push(task);
-        self.wake(0);
+        self.wake(NO_TASK);
     }
 
     /// Drops all tasks of a machine, and waits until they are gone.
     pub async fn crash(&self, owner: MachineId) {
         let (done, gone) = oneshot::channel();
-        self.inner.lock().crashed.push((owner, Some(done)));
-        self.wake(0);
+        self.inner.lock().crashed.push(Crash { owner, done: Some(done) });
+        self.wake(NO_TASK);
         // Fails only when the scheduler itself ends.
         gone.await.ok();
     }
 
     /// Drops all tasks of a machine as soon as the current poll returns.
     pub fn crash_after_poll(&self, owner: MachineId) {
-        self.inner.lock().crashed.push((owner, None));
-        self.wake(0);
+        self.inner.lock().crashed.push(Crash { owner, done: None });
+        self.wake(NO_TASK);
     }
 
-    /// Polls the current task no more, until the tasks of its machine are released.
+    /// Blocks the current task after this poll, until [`Scheduler::unblock`] is called for its machine.
     pub fn block_after_poll(&self, owner: MachineId) {
         let mut inner = self.inner.lock();
         if let Some(task) = inner.current {
@@ -119,14 +135,16 @@ impl Scheduler {
         }
     }
 
-    /// Lets the held tasks of a machine go on.
+    /// Wakes the blocked tasks of a machine.
     pub fn unblock(&self, owner: MachineId) {
         let mut inner = self.inner.lock();
-        let blocked: BTreeMap<_, _>;
-        (blocked, inner.blocked) =
-            std::mem::take(&mut inner.blocked).into_iter().partition(|(_, machine)| *machine == owner);
+        let blocked = std::mem::take(&mut inner.blocked);
+        let (unblocked, others): (BTreeMap<_, _>, _) =
+            blocked.into_iter().partition(|(_, machine)| *machine == owner);
+        inner.blocked = others;
         drop(inner);
-        for task in blocked.into_keys() {
+
+        for task in unblocked.into_keys() {
             self.wake(task);
         }
     }
@@ -180,9 +198,7 @@ pub fn run<T: Send + 'static>(
     result.unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// The most rounds within one instant.
-const MAX_ROUNDS_PER_INSTANT: u64 = 20_000;
-
+/// Owns the tasks and polls them.
 struct Executor {
     scheduler: Arc<Scheduler>,
     jobs: BTreeMap<u64, (Job, Waker)>,
@@ -245,14 +261,11 @@ impl Executor {
     /// Adds new tasks, and drops those that were aborted or whose machine crashed.
     fn update_jobs(&mut self) {
         loop {
-            let (spawned, aborted, crashed) = {
-                let mut inner = self.scheduler.inner.lock();
-                (
-                    std::mem::take(&mut inner.spawned),
-                    std::mem::take(&mut inner.aborted),
-                    std::mem::take(&mut inner.crashed),
-                )
-            };
+            let mut inner = self.scheduler.inner.lock();
+            let spawned = std::mem::take(&mut inner.spawned);
+            let aborted = std::mem::take(&mut inner.aborted);
+            let crashed = std::mem::take(&mut inner.crashed);
+            drop(inner);
             if spawned.is_empty() && aborted.is_empty() && crashed.is_empty() {
                 return;
             }
@@ -264,7 +277,7 @@ impl Executor {
             for task in aborted {
                 self.drop_job(task);
             }
-            for (owner, done) in crashed {
+            for Crash { owner, done } in crashed {
                 let tasks: Vec<u64> = self
                     .jobs
                     .iter()
@@ -295,10 +308,4 @@ impl Executor {
             self.update_jobs();
         }
     }
-}
-
-/// Random numbers for one part of a simulation, independent of those of other parts.
-pub fn rng(seed: u64, stream: u64) -> SmallRng {
-    let mut mixed = SmallRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ stream);
-    SmallRng::seed_from_u64(mixed.random())
 }

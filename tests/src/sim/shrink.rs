@@ -1,4 +1,4 @@
-//! Reduces a failing seed: leaves out everything that is not needed for the same failure.
+//! Shrinks a failing seed: leaves out every fault and client that is not needed for the same violation.
 
 use crate::sim::config::SimConfig;
 use crate::sim::reduction::Reduction;

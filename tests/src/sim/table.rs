@@ -1,5 +1,5 @@
-//! A table for simulated machines. It replaces sled, which has threads. Every sync writes the whole
-//! table to one file, so it is for small states only.
+//! A key-value store for simulated machines. It replaces sled, whose threads are not deterministic.
+//! Every sync writes the whole store to one file, so it is for small states only.
 
 use ledger::codec;
 use node::platform::fault::Fault;
@@ -12,12 +12,12 @@ use std::path::{Path, PathBuf};
 
 type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 
-struct MemoryTable {
+struct MemoryStore {
     folder: PathBuf,
     rows: RwLock<Rows>,
 }
 
-/// Opens the table in a folder. A file that does not match its checksum is a fault.
+/// Opens the store in a folder. A file that does not match its checksum is a fault.
 pub fn open(folder: &Path) -> Result<Box<dyn KvStore>, Fault> {
     let path = folder.join("rows");
     let rows = match fs::read(&path) {
@@ -29,15 +29,18 @@ pub fn open(folder: &Path) -> Result<Box<dyn KvStore>, Fault> {
             hint: "start the node again: it rebuilds its state".into(),
         })?,
     };
-    Ok(Box::new(MemoryTable { folder: folder.to_path_buf(), rows: RwLock::new(rows) }))
+    Ok(Box::new(MemoryStore { folder: folder.to_path_buf(), rows: RwLock::new(rows) }))
 }
 
 fn decode(bytes: &[u8]) -> Option<Rows> {
     let (body, crc) = bytes.split_last_chunk::<4>()?;
-    (crc32fast::hash(body).to_le_bytes() == *crc).then(|| codec::decode(body).ok()).flatten()
+    if crc32fast::hash(body).to_le_bytes() != *crc {
+        return None;
+    }
+    codec::decode(body).ok()
 }
 
-impl KvStore for MemoryTable {
+impl KvStore for MemoryStore {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
         Ok(self.rows.read().get(key).cloned())
     }
@@ -54,7 +57,7 @@ impl KvStore for MemoryTable {
     }
 
     fn scan(&self, from: &[u8], until: &[u8], visit: KvVisitor<'_>) -> Result<(), Fault> {
-        // `take` may read the table.
+        // `visit` may read the store, so the lock is not held.
         let rows = self.rows.read().clone();
         rows.range(from.to_vec()..until.to_vec()).try_for_each(|(key, value)| visit(key, value))
     }

@@ -1,5 +1,5 @@
-//! Random transactions of the clients, based on earlier answers. They compete for the same money,
-//! are repeated, and are sometimes wrong. The contract's own tests cover all verbs.
+//! The workload: random transactions of the clients, based on earlier answers. They compete for the
+//! same money, and some are invalid. The contract's own tests cover all verbs.
 
 use crate::read_values::ReadValue;
 use client::v1;
@@ -40,7 +40,7 @@ pub struct Workload {
     issued: u64,
 }
 
-/// A moment of the ledger.
+/// Converts ledger time.
 fn system_time(stamp: Stamp) -> SystemTime {
     UNIX_EPOCH + Duration::from_millis(stamp.0)
 }
@@ -92,9 +92,11 @@ impl Workload {
 
     /// The next random transaction.
     pub fn next(&mut self, now: Stamp) -> v1::Transaction {
-        let request = match self.traffic.rng.random_ratio(1, INVALID_ONE_IN) {
-            true => self.traffic.invalid_request(system_time(now)).0,
-            false => self.traffic.next_request(system_time(now)),
+        let request = if self.traffic.rng.random_ratio(1, INVALID_ONE_IN) {
+            let (request, _reason) = self.traffic.invalid_request(system_time(now));
+            request
+        } else {
+            self.traffic.next_request(system_time(now))
         };
         self.transaction(now, request)
     }
@@ -108,7 +110,7 @@ impl Workload {
 
     /// Remembers what a transaction has created.
     pub fn record_answer(&mut self, transaction: &v1::Transaction, answer: &Answer) {
-        if let (Outcome::Done(_), false) = (&answer.outcome, answer.repeated) {
+        if matches!(answer.outcome, Outcome::Done(_)) && !answer.repeated {
             let index = answer.position.index;
             let place = answer.position.offset.into();
             self.traffic.record_done(transaction, index, place);

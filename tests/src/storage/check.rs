@@ -15,7 +15,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::sync::Arc;
 
-/// A storage that holds everything.
+/// A storage that has kept all of its promises.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CheckedStorage {
     /// Repairs that opening it has reported.
@@ -26,7 +26,7 @@ pub struct CheckedStorage {
     pub applied: u64,
 }
 
-/// A storage that does not hold everything.
+/// A storage that has broken a promise.
 #[derive(Clone, Debug)]
 pub enum CheckError {
     /// It reports the damage: it does not open, or an operation fails.
@@ -71,8 +71,8 @@ pub fn open(path: &Path) -> Result<Storage, Fault> {
     Ok(Storage { dir, state, log })
 }
 
-/// Checks a storage against its promises. `whole`: the state's files are undamaged, so it must be
-/// at its checkpoint.
+/// Checks a storage against its promises. With `is_intact`, the state's files are undamaged, so the
+/// state must be at its checkpoint.
 pub fn check(
     script: &Script,
     path: &Path,
@@ -82,7 +82,7 @@ pub fn check(
     let _host = platform::enter(Arc::new(FaultFreeHost::default()));
     let storage = open(path).map_err(|fault| CheckError::fault(&fault))?;
     let fault = storage.state.fault();
-    // Records and keys are read when they are needed. Whoever meets damage then cannot go on.
+    // Records and keys are read on demand, and a reader that meets corrupt data unwinds.
     let checked = catch_unwind(AssertUnwindSafe(|| check_open(script, path, promises, is_intact, storage)));
     checked.unwrap_or_else(|panic| match &*fault.borrow() {
         Some(fault) => Err(CheckError::fault(fault)),
@@ -102,6 +102,7 @@ fn check_open(
     if let Some(note) = notes.iter().find(|note| is_intact && note.contains("is damaged (")) {
         return silent(format!("a crash is reported as damage: {note}"));
     }
+
     let last_index = check_log(script, path, promises, &mut log)?;
     let applied = state.applied();
     let index = applied.index();
@@ -123,10 +124,12 @@ fn check_open(
     if is_intact && index < promises.checkpoint {
         return silent(format!("the state is at {index}, a checkpoint ended at {}", promises.checkpoint));
     }
+
     check_state(script, &state)?;
     let snapshot = state.current_snapshot().map_err(|fault| CheckError::fault(&fault))?;
     let whole_file = snapshot.map(|snapshot| snapshot.as_single_file()).transpose();
     whole_file.map_err(|fault| CheckError::fault(&fault))?;
+
     for next in index + 1..=last_index {
         apply(script, &state, next).map_err(|fault| CheckError::fault(&fault))?;
     }
@@ -148,12 +151,13 @@ fn check_log(
     log: &mut LogStore,
 ) -> Result<u64, CheckError> {
     let vote = ready(log.read_vote()).expect("it is in memory");
-    // The promise is the term and the candidate. A crash may lose the news that this candidate has won.
+    // Only the term and the candidate are promised. A crash may lose the fact that the vote was committed.
     let vote = vote.map(|vote| (vote.leader_id.term, vote.leader_id.node_id));
-    let is_found = |saved: Option<SavedVote>| saved.map(|(term, node, _)| (term, node)) == vote;
+    let is_found = |saved: Option<SavedVote>| saved.map(|saved| (saved.term, saved.candidate)) == vote;
     if !is_found(promises.vote) && (vote.is_none() || !is_found(promises.pending_vote)) {
         return silent(format!("the vote is {vote:?}, expected {:?}", promises.vote));
     }
+
     let state = ready(log.get_log_state()).expect("it is in memory");
     let purged = state.last_purged_log_id.map_or(0, |id| id.index);
     let last = state.last_log_id.map_or(0, |id| id.index);
@@ -163,6 +167,7 @@ fn check_log(
     if last < promises.synced {
         return silent(format!("the log ends at {last}, but was synced up to {}", promises.synced));
     }
+
     let entries = match ready(log.try_get_log_entries(purged + 1..=last)) {
         Ok(entries) => entries,
         Err(error) => {
@@ -183,10 +188,10 @@ fn check_log(
             };
         if !is_expected {
             let was_truncated = promises.conflict.is_some_and(|from| index >= from);
-            return match was_truncated && matches!(entry.payload, EntryPayload::Blank) {
-                true => Ok(index - 1),
-                false => silent(format!("entry {index} is not what was appended")),
-            };
+            if was_truncated && matches!(entry.payload, EntryPayload::Blank) {
+                return Ok(index - 1);
+            }
+            return silent(format!("entry {index} is not what was appended"));
         }
     }
     Ok(last)
@@ -197,10 +202,11 @@ fn check_state(script: &Script, state: &State) -> Result<(), CheckError> {
     let reader = state.reader().map_err(|fault| CheckError::fault(&fault))?;
     let applied = reader.applied();
     let step = script.step(reader.applied().index());
-    match (applied.digest, content_digest(&reader)) == (step.root, step.content) {
-        true => Ok(()),
-        false => silent(format!("the state at {} differs from the reference ledger", applied.index())),
+    let content = content_digest(&reader);
+    if applied.digest != step.digest || content != step.content {
+        return silent(format!("the state at {} differs from the reference ledger", applied.index()));
     }
+    Ok(())
 }
 
 fn check_journal(script: &Script, promises: &Promises, state: &State, end: u64) -> Result<(), CheckError> {
@@ -214,6 +220,7 @@ fn check_journal(script: &Script, promises: &Promises, state: &State, end: u64) 
             let what = format!("journal entries {from} to {to} are missing");
             return if is_reported { Err(repaired(state, what)) } else { silent(what) };
         }
+
         for record in &page.entries {
             let step = script.step(record.index);
             let is_same =
@@ -222,6 +229,7 @@ fn check_journal(script: &Script, promises: &Promises, state: &State, end: u64) 
                 return silent(format!("the journal has another entry {}", record.index));
             }
         }
+
         let indexes: Vec<u64> = page.entries.iter().map(|record| record.index).collect();
         let from = page.missing.map_or(next, |(_, to)| to + 1);
         let expected: Vec<u64> =

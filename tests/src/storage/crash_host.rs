@@ -13,10 +13,26 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A saved vote: term, node, committed.
-pub type SavedVote = (u64, u64, bool);
+/// A vote that is handed to the log.
+#[derive(Clone, Copy, Debug)]
+pub struct SavedVote {
+    pub term: u64,
+    pub candidate: u64,
+    /// True if a quorum has granted it.
+    pub is_committed: bool,
+}
 
-/// The promises of a storage, and its running operations.
+impl SavedVote {
+    pub fn committed(term: u64, candidate: u64) -> SavedVote {
+        SavedVote { term, candidate, is_committed: true }
+    }
+
+    pub fn uncommitted(term: u64, candidate: u64) -> SavedVote {
+        SavedVote { term, candidate, is_committed: false }
+    }
+}
+
+/// The durability that a storage has promised so far, and its running operations.
 #[derive(Clone, Debug, Default)]
 pub struct Promises {
     /// The last acknowledged vote.
@@ -27,7 +43,7 @@ pub struct Promises {
     pub synced: u64,
     /// The last index that was handed to the log.
     pub written: u64,
-    /// The first index of entries that a new leader will overrule.
+    /// The first index of entries that a new leader will truncate.
     pub conflict: Option<u64>,
     /// True if these entries were removed. The next sync of the log makes that durable.
     pub is_truncated: bool,
@@ -184,27 +200,22 @@ impl CrashHostState {
         path.strip_prefix(&self.root).unwrap_or(Path::new(""))
     }
 
+    /// Takes the images of one crash point: with all unsynced data, with none, and with random parts.
     fn images(&mut self, name: &str, place: &Path) {
         let Some(mut on_image) = self.on_image.take() else { return };
-        let random_images = if self.promises.is_purging { 0 } else { self.random_images };
-        let survivals =
-            [Unsynced::Kept, Unsynced::Lost].into_iter().chain((0..random_images).map(|_| Unsynced::Random));
-        let survivals = survivals
-            .filter(|survival| !self.promises.is_purging || *survival == Unsynced::Kept)
-            .collect::<Vec<_>>();
+        let mut survivals = vec![Unsynced::Kept];
+        if !self.promises.is_purging {
+            survivals.push(Unsynced::Lost);
+            survivals.extend((0..self.random_images).map(|_| Unsynced::Random));
+        }
+
         for survival in survivals {
             let path = self.image_folder.join("image");
             let loss =
                 self.disk.crash_image_with(&path, survival, &mut self.rng).expect("the disk is copied");
             let point = format!("point {} ({name}), {survival:?}", self.points);
-            on_image(&CrashImage {
-                path: &path,
-                point,
-                promises: self.promises.clone(),
-                loss,
-                operation: None,
-                place,
-            });
+            let promises = self.promises.clone();
+            on_image(&CrashImage { path: &path, point, promises, loss, operation: None, place });
             std::fs::remove_dir_all(&path).expect("an image is removed");
         }
         self.on_image = Some(on_image);
@@ -298,25 +309,31 @@ impl SimulatedMachine for FaultFreeHost {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::scheduler::rng;
+    use crate::sim::random::rng;
     use std::fs;
 
-    /// Replaces a file many times. Returns the number of images without it, at syncs and between
-    /// them.
-    fn lacking(replace: impl Fn(&Path, &Path)) -> (u32, u32) {
+    /// The numbers of images that lack a file.
+    #[derive(Clone, Copy, Debug, Default, PartialEq)]
+    struct Lacking {
+        at_syncs: u32,
+        between_syncs: u32,
+    }
+
+    /// Replaces a file many times, and counts the images without it.
+    fn lacking(replace: impl Fn(&Path, &Path)) -> Lacking {
         let root = tempfile::tempdir().expect("a folder");
         let image_folder = tempfile::tempdir().expect("a folder");
         let file = root.path().join("CURRENT");
         let new = root.path().join("tmp");
         fs::write(&file, b"gen-1").expect("written");
-        let lacking = Arc::new(Mutex::new((0, 0)));
+        let lacking = Arc::new(Mutex::new(Lacking::default()));
         let counted = lacking.clone();
         let on_image = move |image: &CrashImage<'_>| {
             let lacks = u32::from(!image.path.join("CURRENT").exists());
             let mut counted = counted.lock();
             match image.operation {
-                None => counted.0 += lacks,
-                Some(_) => counted.1 += lacks,
+                None => counted.at_syncs += lacks,
+                Some(_) => counted.between_syncs += lacks,
             }
         };
         let crash_host = CrashHost::new(root.path(), image_folder.path(), 2, rng(7, 2), Box::new(on_image))
@@ -332,11 +349,11 @@ mod tests {
 
     #[test]
     fn a_state_between_two_syncs_is_found() {
-        assert_eq!(lacking(|new, file| fs::rename(new, file).expect("renamed")), (0, 0));
+        assert_eq!(lacking(|new, file| fs::rename(new, file).expect("renamed")), Lacking::default());
         let planted = lacking(|new, file| {
             fs::remove_file(file).expect("removed");
             fs::rename(new, file).expect("renamed");
         });
-        assert!(planted.0 == 0 && planted.1 > 0, "{planted:?}");
+        assert!(planted.at_syncs == 0 && planted.between_syncs > 0, "{planted:?}");
     }
 }

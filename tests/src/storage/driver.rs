@@ -111,13 +111,12 @@ impl<'a> StorageDriver<'a> {
         self.storage = Some(Storage { dir, state, log });
     }
 
-    fn parts(&mut self) -> (&State, &mut LogStore) {
-        let storage = self.storage.as_mut().expect("it is open");
-        (&storage.state, &mut storage.log)
+    fn log(&mut self) -> &mut LogStore {
+        &mut self.storage.as_mut().expect("it is open").log
     }
 
     pub fn state(&mut self) -> &State {
-        self.parts().0
+        &self.storage.as_ref().expect("it is open").state
     }
 
     /// Closes and opens the storage, and applies the entries that its state lacks.
@@ -135,13 +134,16 @@ impl<'a> StorageDriver<'a> {
     pub fn vote(&mut self, vote: SavedVote) {
         let _host = platform::enter(self.crash_host.clone());
         self.crash_host.promise(|promises| promises.pending_vote = Some(vote));
-        let (term, node, committed) = vote;
-        let saved = match committed {
-            true => VoteOf::<TypeConfig>::new_committed(term, node),
-            false => VoteOf::<TypeConfig>::new(term, node),
+        let saved = if vote.is_committed {
+            VoteOf::<TypeConfig>::new_committed(vote.term, vote.candidate)
+        } else {
+            VoteOf::<TypeConfig>::new(vote.term, vote.candidate)
         };
-        ready(self.parts().1.save_vote(&saved)).expect("saved");
-        self.crash_host.promise(|promises| (promises.vote, promises.pending_vote) = (Some(vote), None));
+        ready(self.log().save_vote(&saved)).expect("saved");
+        self.crash_host.promise(|promises| {
+            promises.vote = Some(vote);
+            promises.pending_vote = None;
+        });
     }
 
     /// Appends the next entries of the script.
@@ -151,7 +153,7 @@ impl<'a> StorageDriver<'a> {
         let until = (self.next + count).min(self.script.last() + 1);
         self.crash_host.promise(|promises| promises.written = until - 1);
         let entries: Vec<_> = (from..until).map(|index| entry(self.script, term_of(index), index)).collect();
-        ready(self.parts().1.append(entries, IOFlushed::noop())).expect("appended");
+        ready(self.log().append(entries, IOFlushed::noop())).expect("appended");
         self.next = until;
     }
 
@@ -164,19 +166,22 @@ impl<'a> StorageDriver<'a> {
         let entries: Vec<_> = (from..from + count)
             .map(|index| openraft::Entry { log_id: log_id(term, index), payload: EntryPayload::Blank })
             .collect();
-        ready(self.parts().1.append(entries, IOFlushed::noop())).expect("appended");
+        ready(self.log().append(entries, IOFlushed::noop())).expect("appended");
         self.crash_host.promise(|promises| promises.is_truncated = true);
         let last = Some(log_id(term_of(from - 1), from - 1));
-        ready(self.parts().1.truncate_after(last)).expect("cut");
+        ready(self.log().truncate_after(last)).expect("cut");
         // From now on the state may contain the entries that replace them.
-        self.crash_host.promise(|promises| (promises.conflict, promises.is_truncated) = (None, false));
+        self.crash_host.promise(|promises| {
+            promises.conflict = None;
+            promises.is_truncated = false;
+        });
     }
 
     /// Applies all appended entries.
     pub fn apply(&mut self) {
         let _host = platform::enter(self.crash_host.clone());
         let last = self.next - 1;
-        ready(self.parts().1.save_committed(Some(log_id(term_of(last), last)))).expect("noted");
+        ready(self.log().save_committed(Some(log_id(term_of(last), last)))).expect("noted");
         self.crash_host.promise(|promises| promises.applied = last);
         let script = self.script;
         for index in self.state().applied().index() + 1..self.next {
@@ -206,7 +211,7 @@ impl<'a> StorageDriver<'a> {
                 promises.purged = promises.purged.max(up_to);
                 promises.is_purging = true;
             });
-            ready(self.parts().1.purge(log_id(term_of(up_to), up_to))).expect("purged");
+            ready(self.log().purge(log_id(term_of(up_to), up_to))).expect("purged");
             self.crash_host.promise(|promises| promises.is_purging = false);
         }
     }
@@ -236,7 +241,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Runs through the script with checkpoints and snapshots, without restarts.
     pub fn run_briefly(&mut self, rng: &mut SmallRng) {
-        self.vote((1, NODE, true));
+        self.vote(SavedVote::committed(1, NODE));
         while self.next <= self.script.last() {
             self.append(rng.random_range(1..4));
             self.apply();
@@ -248,15 +253,15 @@ impl<'a> StorageDriver<'a> {
         }
         // Half of the time the last log record is a vote.
         if rng.random() {
-            self.vote((9, NODE, rng.random()));
+            self.vote(SavedVote { term: 9, candidate: NODE, is_committed: rng.random() });
         }
         self.storage = None;
     }
 
     /// Runs through the script with all operations except the installation of a snapshot.
     pub fn run(&mut self, rng: &mut SmallRng) {
-        self.vote((1, NODE, false));
-        self.vote((1, NODE, true));
+        self.vote(SavedVote::uncommitted(1, NODE));
+        self.vote(SavedVote::committed(1, NODE));
         let mut round = 0;
         while self.next <= self.script.last() {
             round += 1;
@@ -271,7 +276,11 @@ impl<'a> StorageDriver<'a> {
                     self.append(1);
                     self.apply();
                 }
-                4 | 5 => self.vote((term_of(self.next) + round, NODE, rng.random())),
+                4 | 5 => self.vote(SavedVote {
+                    term: term_of(self.next) + round,
+                    candidate: NODE,
+                    is_committed: rng.random(),
+                }),
                 _ => {}
             }
         }

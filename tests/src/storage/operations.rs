@@ -4,7 +4,7 @@
 //!
 //! inotify reports that a file was written to, but not how much. So between two writes a file may
 //! have any length in between. The recorded operations must explain the difference between two
-//! looks at the folder; else `take` panics.
+//! scans of the folder; else `take` panics.
 
 use rand::RngExt;
 use rand::rngs::SmallRng;
@@ -70,7 +70,7 @@ enum NameTarget {
     Folder,
     /// A file by its inode.
     File(u64),
-    /// A file or folder that was created since the last look, by the number of that operation.
+    /// A file or folder that was created since the last scan, by the number of that operation.
     Fresh(usize),
 }
 
@@ -89,7 +89,7 @@ struct OpenFile {
 struct FolderState {
     names: Names,
     open_files: Files,
-    /// By inode. Includes files whose name was removed since the last look.
+    /// By inode. Includes files whose name was removed since the last scan.
     contents: BTreeMap<u64, Vec<u8>>,
 }
 
@@ -103,7 +103,7 @@ pub struct FolderWatcher {
     open_files: Files,
 }
 
-/// The operations between two looks.
+/// The operations between two scans.
 pub struct RecordedOperations {
     pub operations: Vec<FileOperation>,
     /// The names before the first operation, and after each.
@@ -124,8 +124,13 @@ impl FolderWatcher {
     /// Starts to watch a folder.
     pub fn new(root: &Path) -> io::Result<FolderWatcher> {
         let inotify_fd = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC)?;
-        let (watched, names, open_files) = Default::default();
-        let mut watcher = FolderWatcher { root: root.to_path_buf(), inotify_fd, watched, names, open_files };
+        let mut watcher = FolderWatcher {
+            root: root.to_path_buf(),
+            inotify_fd,
+            watched: BTreeMap::new(),
+            names: Names::new(),
+            open_files: Files::new(),
+        };
         watcher.watch()?;
         (watcher.names, watcher.open_files) = watcher.scan()?;
         Ok(watcher)
@@ -138,6 +143,7 @@ impl FolderWatcher {
         for (number, operation) in operations.iter().enumerate() {
             names.push(names_after(names.last().expect("the first"), operation, number));
         }
+
         // Entries of a new folder that were created before it was watched.
         for path in now.keys() {
             let last = names.last().expect("the first");
@@ -150,6 +156,7 @@ impl FolderWatcher {
         let last = names.last().expect("the first").clone();
         let paths = |names: &Names| names.keys().cloned().collect::<Vec<_>>();
         assert_eq!(paths(&last), paths(&now), "the folder's contents do not result from {operations:?}");
+
         // Replaces the number of an operation by the inode of the file that it created. A file
         // without a name cannot be read any more.
         let known: BTreeMap<NameTarget, NameTarget> =
@@ -159,6 +166,7 @@ impl FolderWatcher {
                 *target = known.get(target).copied().unwrap_or(*target);
             }
         }
+
         let mut files = BTreeMap::new();
         let targets: BTreeSet<NameTarget> = names.iter().flat_map(|names| names.values().copied()).collect();
         for target in targets {
@@ -173,13 +181,14 @@ impl FolderWatcher {
             let writes = writes.map(|(number, _)| number).collect();
             files.insert(target, FileContents { bytes, initial_length, writes });
         }
+
         self.names = now;
         self.open_files = open_files;
         Ok(RecordedOperations { operations, names, files })
     }
 
-    /// Returns the operations and the contents after them. Other threads may write, so it looks
-    /// again until nothing changes meanwhile.
+    /// Returns the operations and the contents after them. Other threads may write, so it scans again
+    /// until nothing changes meanwhile.
     fn read_stable(&mut self) -> io::Result<(Vec<FileOperation>, FolderState)> {
         let mut operations = self.read_events()?;
         loop {
@@ -341,13 +350,15 @@ impl RecordedOperations {
             };
             let initial_length = (*initial_length).min(bytes.len());
             let end = bytes.len();
-            let first = writes.first().is_none_or(|first| *first >= done);
-            let last = writes.last().is_none_or(|last| *last < done);
+            let has_no_write = writes.first().is_none_or(|first| *first >= done);
+            let has_all_writes = writes.last().is_none_or(|last| *last < done);
             let is_torn = is_partial && writes.contains(&(done.wrapping_sub(1)));
-            let length = match (first, last) {
-                (_, true) if !is_torn => end,
-                (true, _) => initial_length,
-                _ => rng.random_range(initial_length..=end),
+            let length = if has_all_writes && !is_torn {
+                end
+            } else if has_no_write {
+                initial_length
+            } else {
+                rng.random_range(initial_length..=end)
             };
             fs::write(absolute, &bytes[..length])?;
         }
@@ -358,7 +369,7 @@ impl RecordedOperations {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::scheduler::rng;
+    use crate::sim::random::rng;
     use std::io::Write;
 
     fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {

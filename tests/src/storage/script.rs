@@ -17,7 +17,7 @@ pub struct Step {
     /// The answers of the reference ledger.
     pub answers: Vec<Answer>,
     /// The digest of the reference ledger after the entry.
-    pub root: [u8; 32],
+    pub digest: [u8; 32],
     /// The digest of its records after the entry.
     pub content: Digest,
 }
@@ -37,9 +37,9 @@ impl Script {
         let mut reference = State::new();
         let mut workload = Workload::new(rng.random());
         let step = |batch, answers, reference: &State| {
-            let root = reference.digest;
+            let digest = reference.digest;
             let content = content_digest(reference);
-            Step { batch, answers, root, content }
+            Step { batch, answers, digest, content }
         };
         let mut steps = vec![step(None, Vec::new(), &reference)];
         for index in 1..=entries {
@@ -50,7 +50,7 @@ impl Script {
                         let genesis = workload.begin(&Policy::PILOT_2024, CLUSTER_ID, stamp, stamp);
                         genesis.into_iter().map(|request| workload.transaction(stamp, request)).collect()
                     }
-                    // The store has another form from here on.
+                    // The newest rule level changes the format of the state from here on.
                     _ if index == entries / 2 => {
                         let level = v1::ActivateRules { level: ledger::rules::ActivateRules::KNOWN.into() };
                         vec![workload.transaction(
@@ -96,7 +96,7 @@ mod tests {
         let answers = || script.steps.iter().flat_map(|step| &step.answers);
         let done = answers().filter(|answer| matches!(answer.outcome, Outcome::Done(_))).count();
         assert!(done * 4 > answers().count(), "{done} of {} are done", answers().count());
-        let roots: std::collections::BTreeSet<_> = script.steps.iter().map(|step| step.root).collect();
-        assert!(roots.len() > 100, "the state has {} digests", roots.len());
+        let digests: std::collections::BTreeSet<_> = script.steps.iter().map(|step| step.digest).collect();
+        assert!(digests.len() > 100, "the state has {} digests", digests.len());
     }
 }

@@ -1,10 +1,10 @@
-//! Sums and files go by the platform's own classes, agency, day and ids.
+//! Reconciliation through the gateway: sums and files use the platform's own classes, agency, day and ids.
 
 use super::hospital::{enrol, gateway_for, message, msgid, outstanding_aid};
 use super::messages::{unzip_text, zip_text};
 use super::national::{National, Numbers, day, fen};
 use super::{send, start_ledger};
-use axum::http::Request;
+
 use client::{Caller, Client};
 use gateway::Gateway;
 use serde_json::{Value, json};
@@ -143,7 +143,7 @@ impl Hospital {
         let sent: Value = serde_json::from_str(&sent).expect("a message");
         let request = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": day, "stmt_enddate": day});
         let compared = self.send("3202", &request).await;
-        let head = Request::post("/").body(()).expect("a request").into_parts().0;
+        let head = super::unsigned();
         let download = message("9102", &self.msgid(), &compared["output"]["fileinfo"]);
         let file = self.gateway.answer(&head, download.into()).await.into_body();
         unzip_text(&axum::body::to_bytes(file, 1 << 20).await.expect("a file"))
@@ -156,7 +156,7 @@ fn each_class_agency_and_day_balances() {
     run(async |seed| {
         let hospital = Hospital::open(seed).await;
         let [yesterday, today] = [day(1), day(0)];
-        hospital.platform.0.lock().day.clone_from(&yesterday);
+        hospital.platform.books.lock().day.clone_from(&yesterday);
         let mut rows = Vec::new();
         for (patient, insurance, kind) in [
             ("TEST-ID-1", "390", "11"),
@@ -167,7 +167,7 @@ fn each_class_agency_and_day_balances() {
         ] {
             rows.push(hospital.settle(patient, insurance, kind).await);
         }
-        hospital.platform.0.lock().day.clone_from(&today);
+        hospital.platform.books.lock().day.clone_from(&today);
         rows.extend([hospital.cancel(&rows[1]).await, hospital.cancel(&rows[0]).await]);
         assert_eq!(rows.iter().map(Row::aid).collect::<Vec<_>>(), [900, 0, 900, 900, 900, 0, -900]);
         assert_eq!((groups(&rows).len(), hospital.balance(&rows).await.as_str()), (5, ""));
@@ -186,7 +186,7 @@ fn the_sums_name_a_cancellation_without_an_answer() {
         let hospital = Hospital::open(seed).await;
         let paid = hospital.settle("TEST-ID-1", "390", "11").await;
         let lost = hospital.msgid();
-        hospital.platform.0.lock().loses_next_answer = true;
+        hospital.platform.books.lock().loses_next_answer = true;
         assert!(hospital.send_as("2208", &lost, &paid.cancellation_data()).await.is_null());
         let rows = [paid];
         let answer = hospital.send("3201", &groups(&rows)[0]).await;

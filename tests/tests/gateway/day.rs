@@ -6,9 +6,9 @@ use super::books::{Row, groups};
 use super::hospital::{aid, enrol, killed_after, settings, started};
 use super::messages::{folder, unzip_text, zip_text};
 use super::national::{National, SECRET, Settlement, day, fen, style};
-use super::{message_time, signed};
+use super::{message_time, signed, unsigned};
 use axum::body::to_bytes;
-use axum::http::Request;
+
 use client::Client;
 use encoding_rs::GB18030;
 use futures::future::{join, join_all};
@@ -51,7 +51,7 @@ struct Entry {
     rows: Vec<Row>,
 }
 
-/// The town that the hospitals share.
+/// The gateways, the platform and the ledger that the hospitals share.
 struct Deployment {
     settings: Settings,
     client: Client,
@@ -122,17 +122,17 @@ impl Window<'_> {
             "fixmedins_code": self.institution, "input": input,
         });
         let is_gbk = self.institution == "H37010000001";
-        let body = match is_gbk {
-            true => GB18030.encode(&message.to_string()).0.into_owned(),
-            false => message.to_string().into_bytes(),
-        };
-        let head = match self.is_pharmacy() {
-            true => signed(&XCa, SECRET, &body),
-            false => Request::post("/").body(()).expect("a request").into_parts().0,
-        };
+        let text = message.to_string();
+        let body = if is_gbk { GB18030.encode(&text).0.into_owned() } else { text.into_bytes() };
+        let head = if self.is_pharmacy() { signed(&XCa, SECRET, &body) } else { unsigned() };
         let slot = &self.deployment.gateways[self.rng.random_range(0..2)];
         let gateway = slot.lock().clone();
-        self.deployment.platform.0.lock().day.clone_from(&self.deployment.days[self.rng.random_range(0..2)]);
+        self.deployment
+            .platform
+            .books
+            .lock()
+            .day
+            .clone_from(&self.deployment.days[self.rng.random_range(0..2)]);
         let steps = self.rng.random_bool(0.1).then(|| self.rng.random_range(1..MAX_STEPS));
         let answer = killed_after(steps, gateway.answer(&head, body.into())).await;
         let Some(answer) = answer else {
@@ -271,7 +271,7 @@ async fn run_nemesis(
 ) -> u32 {
     let mut faults = 1;
     // The first outage lasts until a patient has paid without the ledger.
-    let has_begun = async || (deployment.platform.0.lock().settlements.len() > 20).then_some(());
+    let has_begun = async || (deployment.platform.books.lock().settlements.len() > 20).then_some(());
     poll(CONVERGE_TIMEOUT, has_begun).await.expect("the hospitals are open");
     (0..2).for_each(|node_index| cluster.pause(node_index));
     let has_paid = async || (deployment.without_ledger.load(Ordering::Relaxed) > 0).then_some(());
@@ -316,15 +316,16 @@ fn all_books_agree_at_the_end_of_a_day() {
         let upstream = platform.serve().await;
         let mut text = String::new();
         for institution in INSTITUTIONS {
-            text += &match institution.starts_with('P') {
-                true => format!(
+            text += &if institution.starts_with('P') {
+                format!(
                     "[institution.{institution}]\nsignature = 'x-ca'\nkey = 'made-up'\nsecret_file = '{}'\n",
                     folder().join("pharmacy.key").display()
-                ),
-                false => format!(
+                )
+            } else {
+                format!(
                     "[institution.{institution}]\nsignature = 'none'\naid_beside_account = {}\n",
                     adds_aid(institution)
-                ),
+                )
             };
         }
         let settings = settings(&upstream, &text);
@@ -373,10 +374,10 @@ fn all_books_agree_at_the_end_of_a_day() {
         };
         let (books, faults) =
             join(open, run_nemesis(&mut cluster, rng(seed, 2), &is_over, &deployment)).await;
-        platform.0.lock().faults = 0.0;
+        platform.books.lock().faults = 0.0;
         cluster.leader().await;
 
-        let settlements: Vec<Settlement> = platform.0.lock().settlements.clone();
+        let settlements: Vec<Settlement> = platform.books.lock().settlements.clone();
         let mut aided = 0;
         let mut stood = 0;
         for (institution, entry) in

@@ -55,7 +55,7 @@ pub async fn killed_after<T>(mut steps: Option<u32>, answer: impl Future<Output 
     .await
 }
 
-/// The aid in fen that stands in the ledger for a message.
+/// The aid for a message that was not refunded, in fen.
 pub async fn outstanding_aid(client: &Client, msgid: &str) -> u64 {
     aid(&client.find_payment(HOSPITAL, msgid).await.expect("an answer").value)
 }

@@ -12,8 +12,9 @@ use zip::{ZipArchive, ZipWriter};
 
 /// The hospitals that send the messages. The first one is that of the files.
 pub const HOSPITALS: [&str; 3] = ["H41010000001", "H32050000001", "H11000000001"];
-/// The time in the files, in 14 digits, and its date.
-const RECORDED_TIME: [&str; 2] = ["20261123101530", "2026-11-23"];
+/// The time in the files, in 14 digits.
+const RECORDED_TIME: &str = "20261123101530";
+const RECORDED_DATE: &str = "2026-11-23";
 /// The settlement that the cancellation in the files names.
 const SETTLEMENT: &str = "410100G00000000013110000";
 /// Fields that differ from run to run.
@@ -35,14 +36,17 @@ pub fn folder() -> PathBuf {
 }
 
 /// The time of a hospital, in the two forms of the files.
-pub struct Moment([String; 2]);
+pub struct Moment {
+    digits: String,
+    date: String,
+}
 
 impl Moment {
     /// The time now.
     pub fn now() -> Moment {
         let digits = message_time();
         let date = format!("{}-{}-{}", &digits[..4], &digits[4..6], &digits[6..8]);
-        Moment([digits, date])
+        Moment { digits, date }
     }
 }
 
@@ -59,9 +63,8 @@ fn replaced(text: &[u8], from: &str, to: &str) -> Vec<u8> {
 /// A message as the hospital sends it now.
 pub fn message(name: &str, now: &Moment, hospital: &str) -> Vec<u8> {
     let text = fs::read(folder().join(name).with_extension("json")).expect("a message");
-    let short = [&RECORDED_TIME[0][2..], &now.0[0][2..]];
-    let changes =
-        [[RECORDED_TIME[0], &now.0[0]], short, [RECORDED_TIME[1], &now.0[1]], [HOSPITALS[0], hospital]];
+    let short = [&RECORDED_TIME[2..], &now.digits[2..]];
+    let changes = [[RECORDED_TIME, &now.digits], short, [RECORDED_DATE, &now.date], [HOSPITALS[0], hospital]];
     changes.into_iter().fold(text, |text, [from, to]| replaced(&text, from, to))
 }
 
@@ -80,7 +83,7 @@ fn normalised(answer: &str, now: &Moment, hospital: &str) -> String {
     }
     let number = text.split("流水号:").nth(1).and_then(|rest| rest.split('"').next()).map(str::to_owned);
     let text = number.map_or(text.clone(), |number| text.replace(&number, "…"));
-    let text = text.replace(&now.0[0], RECORDED_TIME[0]).replace(&now.0[0][2..], &RECORDED_TIME[0][2..]);
+    let text = text.replace(&now.digits, RECORDED_TIME).replace(&now.digits[2..], &RECORDED_TIME[2..]);
     text.replace(hospital, HOSPITALS[0])
 }
 
@@ -118,7 +121,7 @@ pub async fn replay(now: &Moment, hospital: &str, send: impl AsyncFn(Vec<u8>) ->
         "11-unknown",
     ];
     let upload = |input: &str| {
-        let head = format!(r#""msgid":"{hospital}{}9101","fixmedins_code":"{hospital}""#, now.0[0]);
+        let head = format!(r#""msgid":"{hospital}{}9101","fixmedins_code":"{hospital}""#, now.digits);
         format!("{{{head},{input}}}").into_bytes()
     };
     for name in order {

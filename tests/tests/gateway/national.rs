@@ -107,7 +107,9 @@ pub struct Books {
 
 /// A platform. Clones are the same one.
 #[derive(Clone)]
-pub struct National(pub Arc<Mutex<Books>>);
+pub struct National {
+    pub books: Arc<Mutex<Books>>,
+}
 
 /// The fate of a request.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -133,7 +135,7 @@ impl National {
             loses_next_answer: false,
             arrived: 0,
         };
-        National(Arc::new(Mutex::new(books)))
+        National { books: Arc::new(Mutex::new(books)) }
     }
 
     /// Listens for gateways. Returns the address.
@@ -142,11 +144,11 @@ impl National {
         let routes = axum::Router::new().fallback(async move |request: Request| {
             let (head, body) = request.into_parts();
             let body = axum::body::to_bytes(body, 16 << 20).await.expect("a body");
-            let fault = platform.0.lock().fault();
+            let fault = platform.books.lock().fault();
             if fault == Fault::LostRequest {
                 return StatusCode::BAD_GATEWAY.into_response();
             }
-            let answer = platform.0.lock().answer(&head.headers, &body);
+            let answer = platform.books.lock().answer(&head.headers, &body);
             match fault {
                 Fault::LostAnswer => StatusCode::BAD_GATEWAY.into_response(),
                 Fault::Slow => {
@@ -172,9 +174,9 @@ impl Books {
     }
 
     fn answer(&mut self, headers: &HeaderMap, body: &[u8]) -> Response {
-        let (text, is_broken) = UTF_8.decode_without_bom_handling(body);
-        let gbk = is_broken;
-        let text = if gbk { GB18030.decode(body).0 } else { text };
+        // A message that is not valid UTF-8 is in GBK.
+        let (text, is_gbk) = UTF_8.decode_without_bom_handling(body);
+        let text = if is_gbk { GB18030.decode(body).0 } else { text };
         let message: Value = serde_json::from_str(&text).expect("a message");
         self.arrived += 1;
         let institution = message["fixmedins_code"].as_str().unwrap_or(HOSPITAL).to_owned();
@@ -245,7 +247,7 @@ impl Books {
             }
             "3201" | "3203" => {
                 let rows = self.rows(&institution, &data);
-                let sum = |column: usize| rows.iter().map(|row| row.1[column]).sum::<i64>();
+                let sum = |column: usize| rows.iter().map(|(_, amounts)| amounts[column]).sum::<i64>();
                 let cash = sum(0) - sum(1) - sum(2);
                 let wanted = [
                     ("medfee_sumamt", sum(0)),
@@ -287,7 +289,7 @@ impl Books {
             Err(error) => format!(r#"{{"infcode":-1,"err_msg":"{error}","output":null}}"#),
         };
         let text = self.spelling.map_or(text.clone(), |[usual, odd]| text.replace(usual, odd));
-        if gbk { GB18030.encode(&text).0.into_owned().into_response() } else { text.into_response() }
+        if is_gbk { GB18030.encode(&text).0.into_owned().into_response() } else { text.into_response() }
     }
 
     /// The rows of a hospital, as a hospital must send them: id, and fee, fund and account.

@@ -1,4 +1,4 @@
-//! Messages that cannot have had aid reach the platform, and no amount is passed over.
+//! Messages that cannot involve aid pass through to the platform. An amount that cannot be read is reported.
 
 use super::books::{Hospital, Row};
 use super::hospital::{HOSPITAL, outstanding_aid};
@@ -9,7 +9,8 @@ use tests::harness::run;
 
 /// The number of incidents of a kind. Other tests of the process may raise it, too.
 pub fn incidents(kind: &str) -> u64 {
-    gateway::incident_counts().into_iter().find(|(name, _)| *name == kind).expect("a kind").1
+    let (_, count) = gateway::incident_counts().into_iter().find(|(name, _)| *name == kind).expect("a kind");
+    count
 }
 
 fn warning(answer: &Value) -> &str {
@@ -34,7 +35,7 @@ fn odd_and_old_messages_reach_the_platform() {
         for (number, (infno, input)) in inputs.into_iter().enumerate() {
             let message = json!({"infno": infno, "msgid": hospital.msgid(), "fixmedins_code": HOSPITAL, "input": input});
             let answer = send(&hospital.gateway, &message.to_string()).await;
-            assert_eq!(hospital.platform.0.lock().arrived, number + 1, "{message} {answer}");
+            assert_eq!(hospital.platform.books.lock().arrived, number + 1, "{message} {answer}");
         }
         let answer = send(&hospital.gateway, r#"{"infno":"9001","msgid":"1"}"#).await;
         assert!(answer.contains("sign_no") && incidents("unexamined") >= before + 5, "{answer}");
@@ -46,14 +47,14 @@ fn without_the_ledger_settlements_without_aid_are_undone() {
     run(async |seed| {
         let mut hospital = Hospital::open(seed).await;
         let aided = hospital.settle("TEST-ID-1", "390", "11").await;
-        hospital.platform.0.lock().cash = Some("0");
+        hospital.platform.books.lock().cash = Some("0");
         let own = hospital.settle("TEST-ID-2", "310", "11").await;
-        hospital.platform.0.lock().cash = None;
+        hospital.platform.books.lock().cash = None;
         hospital.cluster.kill(0);
         hospital.cancel(&own).await;
         let lost = hospital.msgid();
         let fee = json!({"psn_no": "PSN3", "medfee_sumamt": 30});
-        hospital.platform.0.lock().loses_next_answer = true;
+        hospital.platform.books.lock().loses_next_answer = true;
         assert!(hospital.send_as("2207", &lost, &fee).await.is_null());
         let reversed =
             hospital.send("2601", &json!({"psn_no": "PSN3", "omsgid": lost, "oinfno": "2207"})).await;
@@ -64,7 +65,7 @@ fn without_the_ledger_settlements_without_aid_are_undone() {
         assert!(incidents("cancellation_waits") > before);
         assert!(waits["err_msg"].as_str().is_some_and(|text| text.contains("本次未办理")), "{waits}");
         let stand: Vec<bool> =
-            hospital.platform.0.lock().settlements.iter().map(|settlement| settlement.stands()).collect();
+            hospital.platform.books.lock().settlements.iter().map(|settlement| settlement.stands()).collect();
         assert_eq!(stand, [true, false, false]);
     });
 }
@@ -91,19 +92,19 @@ fn an_amount_is_read_or_reported() {
         let hospital = Hospital::open(seed).await;
         let before = incidents("amount_unreadable");
         let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 10});
-        hospital.platform.0.lock().spelling = Some([r#""acct_pay":0.50"#, r#""acct_pay":".50""#]);
+        hospital.platform.books.lock().spelling = Some([r#""acct_pay":0.50"#, r#""acct_pay":".50""#]);
         let paid = Row::of(&hospital.send("2207", &fee).await);
         assert_eq!(
             ["acct_pay", "acct_mulaid_pay", "psn_cash_pay"].map(|name| fen(&paid.0[name])),
             [500, 450, 0]
         );
 
-        hospital.platform.0.lock().spelling = Some([r#""acct_pay":0.50"#, r#""acct_pay":"0,50""#]);
+        hospital.platform.books.lock().spelling = Some([r#""acct_pay":0.50"#, r#""acct_pay":"0,50""#]);
         let answer = hospital.send("2207", &fee).await;
         assert!(warning(&answer).contains("acct_pay") && Row::of(&answer).aid() == 0, "{answer}");
         assert_eq!(outstanding_aid(&hospital.client, Row::of(&answer).text("setl_id")).await, 0);
 
-        hospital.platform.0.lock().spelling = Some(["-4.50", r#""-4,50""#]);
+        hospital.platform.books.lock().spelling = Some(["-4.50", r#""-4,50""#]);
         let answer = hospital.send("2208", &paid.cancellation_data()).await;
         assert!(warning(&answer).contains("4.50 元是共济支付"), "{answer}");
         assert_eq!(fen(&Row::of(&answer).0["acct_pay"]), -50, "the aid is not returned twice");

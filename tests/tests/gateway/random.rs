@@ -41,7 +41,7 @@ fn no_answer_has_wrong_sums_or_the_aid_of_another_patient() {
             let certificate = *PATIENTS.choose(&mut rng).expect("a patient");
             let infno = *TRANSACTIONS.choose(&mut rng).expect("a transaction");
             let cash = rng.random_bool(0.3).then(|| rng.random_range(0..CASH.len()));
-            platform.0.lock().cash = cash.map(|index| CASH[index]);
+            platform.books.lock().cash = cash.map(|index| CASH[index]);
             let msgid = |number: u32| format!("{HOSPITAL}{time}{number:04}");
             let data = json!({
                 "psn_no": format!("PSN{certificate}"),

@@ -1,4 +1,4 @@
-//! Hospitals send messages again, also to a gateway that knows nothing of the first one.
+//! Hospitals retry messages, also at a gateway that knows nothing of the first attempt.
 
 use super::hospital::{HOSPITAL, enrol, gateway_for, message, msgid, outstanding_aid, settings, started};
 use super::messages::folder;

@@ -7,8 +7,12 @@ use std::collections::BTreeMap;
 /// The most rows of a page.
 const PAGE_ROWS: u32 = 1_000;
 
-/// The payable and the receivable of a province, in fen.
-pub type Balance = (i128, i128);
+/// The position of a province in a month, in fen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Balance {
+    pub payable: i128,
+    pub receivable: i128,
+}
 
 /// Checks a closed month. Returns the balances of the provinces.
 pub async fn check(client: &Client, month: &str, aid: &Aid) -> BTreeMap<String, Balance> {
@@ -44,8 +48,8 @@ pub async fn check(client: &Client, month: &str, aid: &Aid) -> BTreeMap<String, 
         let payer = &payer[..2];
         let payee = &payee[..2];
         if payer != payee {
-            by_province.entry(payer.to_string()).or_default().0 += amount;
-            by_province.entry(payee.to_string()).or_default().1 += amount;
+            by_province.entry(payer.to_string()).or_default().payable += amount;
+            by_province.entry(payee.to_string()).or_default().receivable += amount;
         }
     }
     let mut answered = BTreeMap::new();
@@ -53,7 +57,7 @@ pub async fn check(client: &Client, month: &str, aid: &Aid) -> BTreeMap<String, 
         let owes = fen(&row.owes);
         let is_owed = fen(&row.is_owed);
         assert_eq!(fen(&row.net), is_owed - owes, "{row:?}");
-        answered.insert(row.province.clone(), (owes, is_owed));
+        answered.insert(row.province.clone(), Balance { payable: owes, receivable: is_owed });
     }
     assert_eq!(answered, by_province, "the positions of {month}, and those of its obligations");
 

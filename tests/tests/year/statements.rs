@@ -44,7 +44,7 @@ pub fn check(
         let built = json(&gongji(&[&build[..], &["--addr", address, "-o", "json"]].concat()));
         let [payable, receivable] = ["payable", "receivable"].map(|sum| fen(string(&built[sum])));
         let balance = balances.get(code).copied().unwrap_or_default();
-        assert_eq!((payable, receivable), balance, "the statement of {code} for {month}");
+        assert_eq!(Balance { payable, receivable }, balance, "the statement of {code} for {month}");
         totals.owed += payable;
         for other in &codes[..index] {
             let other = folder.join(other);

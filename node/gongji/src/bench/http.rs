@@ -25,7 +25,10 @@ async fn post(mut channel: Channel, body: String) -> Option<Value> {
     let response = channel.call(request).await.ok()?;
     let is_decision = response.status() == http::StatusCode::OK;
     let bytes = response.into_body().collect().await.ok()?.to_bytes();
-    serde_json::from_slice(&bytes).ok().filter(|_| is_decision)
+    if !is_decision {
+        return None;
+    }
+    serde_json::from_slice(&bytes).ok()
 }
 
 /// Reads what the benchmark needs of a result.

@@ -16,7 +16,8 @@ pub fn parse(text: &str) -> Result<Mix, String> {
             let hint = hint.unwrap_or("settle, refund, set_quota");
             return Err(format!("{name:?} is not in the mix; did you mean {hint}?"));
         };
-        weights[index].1 = weight.trim().parse().map_err(|_| format!("{weight:?} is no weight"))?;
+        let (_, slot) = &mut weights[index];
+        *slot = weight.trim().parse().map_err(|_| format!("{weight:?} is no weight"))?;
     }
     if weights.iter().all(|(_, weight)| *weight == 0) {
         return Err("at least one weight must be above 0".into());

@@ -21,7 +21,7 @@ use run::{Measurement, Mode, Workload};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
+use testbed::cluster::{Cluster, ProxyAddresses, READY_TIMEOUT, Settings};
 use testbed::delay::Relays;
 use testbed::setup::{TRANSACTIONS_PER_FAMILY, create_families, register};
 
@@ -33,6 +33,9 @@ const QUOTA_FEN: u64 = 5_000_000 * 100;
 const MAX_PAYMENT_FEN: u64 = 300 * 100;
 /// Callers of batches, unless the user says otherwise.
 const DEFAULT_BATCH_CLIENTS: usize = 8;
+/// The same for callers of single transactions.
+const DEFAULT_CLIENTS: usize = 256;
+const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest time in which the nodes must agree at the end.
 const CONVERGE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -119,7 +122,7 @@ pub fn settings(folder: &Path, provinces: &[Province], voters: usize) -> Result<
         folder: folder.to_path_buf(),
         nodes: provinces.iter().map(|province| province.code * 1_000_000 + 1).collect(),
         voters,
-        // Their errors become a part of ours.
+        // The errors of a child are quoted in this process's errors, so both use the same language.
         flags: ["--log-level", "warn", "--lang", if is_chinese() { "zh" } else { "en" }]
             .map(str::to_owned)
             .to_vec(),
@@ -145,8 +148,8 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         (None, 1) => Mode::Stream,
         (None, _) => Mode::Batch,
     };
-    let clients =
-        args.clients.map_or(if mode == Mode::Batch { DEFAULT_BATCH_CLIENTS } else { 256 }, usize::from);
+    let default_clients = if mode == Mode::Batch { DEFAULT_BATCH_CLIENTS } else { DEFAULT_CLIENTS };
+    let clients = args.clients.map_or(default_clients, usize::from);
     let seed = args.seed.unwrap_or_else(|| uuid::Uuid::now_v7().as_u128() as u64);
 
     // Declared in this order: the children are dropped before their directory is removed.
@@ -169,9 +172,10 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         let delay = args.delay.map(|delay| Duration::from_millis(delay.into()));
         nodes = nodes_of(local.insert(start(settings, delay, &mut relays).await?));
     }
+
     let nodes = leader_first(nodes).await?;
-    // Lazily: it asks the first address, the leader's, as long as that answers.
-    let client = nodes.client()?.within(Duration::from_secs(30));
+    // The client uses the first address, which is the leader's, as long as that answers.
+    let client = nodes.client()?.within(CALL_TIMEOUT);
     let plan = Plan {
         areas: PROVINCES.iter().map(|province| province.area).collect(),
         families: args.couples as usize,
@@ -190,6 +194,7 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         started.elapsed().as_secs_f64()
     );
     eprintln!("{text}");
+
     let seconds = args.seconds;
     let warm_up = args.warm_up;
     eprintln!(
@@ -218,14 +223,14 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         seed,
         node_pids: local.iter().flat_map(pids).collect(),
     };
-    let measured = measure_once(&client, &families, &workload, &nodes, args.output).await?;
-    if mode == Mode::Http && measured.1 == Exit::Done {
+    let (grpc, exit) = measure_once(&client, &families, &workload, &nodes, args.output).await?;
+    if mode == Mode::Http && exit == Exit::Done {
         workload.mode = mode;
         let (http, exit) = measure_once(&client, &families, &workload, &nodes, args.output).await?;
-        eprintln!("{}", report::ratio(&measured.0, &http));
+        eprintln!("{}", report::ratio(&grpc, &http));
         return Ok(exit);
     }
-    Ok(measured.1)
+    Ok(exit)
 }
 
 /// Starts a cluster. With a delay, its nodes reach one another through relays.
@@ -235,7 +240,8 @@ async fn start(settings: Settings, delay: Option<Duration>, relays: &mut Relays)
     if let Some(delay) = delay {
         for node in &mut cluster.nodes {
             let relay = relays.listen_for(node.peers.parse()?, delay).await?;
-            node.proxy_addresses = Some((relay.to_string(), node.clients.clone()));
+            node.proxy_addresses =
+                Some(ProxyAddresses { peers: relay.to_string(), clients: node.clients.clone() });
         }
     }
     cluster.form().await.map_err(from_testbed)?;
@@ -265,15 +271,19 @@ pub fn pids(cluster: &Cluster) -> Vec<u32> {
 }
 
 fn exit_code(measured: &Measurement, status: &v1::StatusResponse) -> Exit {
-    match () {
-        () if status.compared_index == 0 || !status.digests_equal => Exit::Differs,
-        () if measured.counts.unknown > 0 => Exit::Unknown,
-        () if measured.counts.not_sent > 0 => Exit::Unreachable,
-        () => Exit::Done,
+    if status.compared_index == 0 || !status.digests_equal {
+        Exit::Differs
+    } else if measured.counts.unknown > 0 {
+        Exit::Unknown
+    } else if measured.counts.not_sent > 0 {
+        Exit::Unreachable
+    } else {
+        Exit::Done
     }
 }
 
-/// The addresses with the leader's in front: what is passed on would be measured twice.
+/// Moves the leader's address to the front. A follower forwards each request, which would add a hop
+/// to the measurement.
 async fn leader_first(mut nodes: Nodes) -> Result<Nodes, CliError> {
     let reached = connect(&nodes, Purpose::Operate).await?;
     let response = ClusterClient::new(reached.channel).status(v1::StatusRequest::default()).await;
@@ -296,7 +306,7 @@ async fn leader_first(mut nodes: Nodes) -> Result<Nodes, CliError> {
     Ok(nodes)
 }
 
-/// The state of all nodes once they hold the same, or when they had long enough for that.
+/// Waits until all nodes are at the same index, at most for [`CONVERGE_TIMEOUT`]. Returns their status.
 pub async fn wait_for_convergence(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {
     let deadline = Instant::now() + CONVERGE_TIMEOUT;
     let reached = connect(nodes, Purpose::Operate).await?;

@@ -17,12 +17,12 @@ fn mib(bytes: u64) -> f64 {
     bytes as f64 / f64::from(1 << 20)
 }
 
-/// One digit behind the point: more would claim too much.
+/// Rounds to one decimal place, because a measurement is not more precise.
 fn round(number: f64) -> f64 {
     (number * 10.0).round() / 10.0
 }
 
-/// For programs.
+/// The report for programs.
 pub fn json(workload: &Workload, measured: &Measurement, status: &v1::StatusResponse) -> Value {
     let mut latency = serde_json::Map::new();
     for (name, percentile) in PERCENTILES {
@@ -44,7 +44,7 @@ pub fn json(workload: &Workload, measured: &Measurement, status: &v1::StatusResp
             "nodes": round(measured.per_transaction(measured.cpu_nodes)),
             "client": round(measured.per_transaction(measured.cpu_client)),
         },
-        "memory_mib": { "node_max": round(mib(measured.memory.0)), "client": round(mib(measured.memory.1)) },
+        "memory_mib": { "node_max": round(mib(measured.node_memory)), "client": round(mib(measured.client_memory)) },
         "done": measured.counts.done,
         "refused": measured.counts.refused,
         "unknown": measured.counts.unknown,
@@ -64,12 +64,13 @@ pub fn ratio(grpc: &Measurement, http: &Measurement) -> String {
     )
 }
 
-/// For people.
+/// The report for people.
 pub fn table(workload: &Workload, measured: &Measurement, status: &v1::StatusResponse) -> String {
     let mut text = String::new();
     let mut line = |name: &str, value: String| {
         writeln!(text, "{name:<22}{value}").expect("writing to a String cannot fail")
     };
+
     let per_call =
         if workload.batch > 1 { format!(", {} transactions a call", workload.batch) } else { String::new() };
     line(
@@ -86,6 +87,7 @@ pub fn table(workload: &Workload, measured: &Measurement, status: &v1::StatusRes
     if let Some(rate) = workload.rate {
         line("schedule", format!("{rate} a second, {} overdue at the end", measured.overdue));
     }
+
     let latency = |percentile: f64| measured.latency.value_at_percentile(percentile) as f64 / 1_000.0;
     let latencies: Vec<String> =
         PERCENTILES.iter().map(|(name, percentile)| format!("{name} {:.1}", latency(*percentile))).collect();
@@ -93,27 +95,23 @@ pub fn table(workload: &Workload, measured: &Measurement, status: &v1::StatusRes
         "latency of a call, ms",
         format!("{}  max {:.1}", latencies.join("  "), measured.latency.max() as f64 / 1_000.0),
     );
+
     let client = measured.per_transaction(measured.cpu_client);
-    line(
-        "CPU, µs a transaction",
-        match workload.node_pids.is_empty() {
-            true => format!("client {client:.1} (that of the nodes is known with --local only)"),
-            false => {
-                let nodes = measured.per_transaction(measured.cpu_nodes);
-                let each = nodes / workload.node_pids.len() as f64;
-                format!(
-                    "nodes {nodes:.1} ({each:.1} each), client {client:.1}, together {:.1}",
-                    nodes + client
-                )
-            }
-        },
-    );
+    let cpu = if workload.node_pids.is_empty() {
+        format!("client {client:.1} (that of the nodes is known with --local only)")
+    } else {
+        let nodes = measured.per_transaction(measured.cpu_nodes);
+        let each = nodes / workload.node_pids.len() as f64;
+        format!("nodes {nodes:.1} ({each:.1} each), client {client:.1}, together {:.1}", nodes + client)
+    };
+    line("CPU, µs a transaction", cpu);
     if !workload.node_pids.is_empty() {
         line(
             "memory at most, MiB",
-            format!("a node {:.0}, client {:.0}", mib(measured.memory.0), mib(measured.memory.1)),
+            format!("a node {:.0}, client {:.0}", mib(measured.node_memory), mib(measured.client_memory)),
         );
     }
+
     line("done", measured.counts.done.to_string());
     line("refused", measured.counts.refused.values().sum::<u64>().to_string());
     for (reason, number) in &measured.counts.refused {
@@ -130,6 +128,7 @@ pub fn table(workload: &Workload, measured: &Measurement, status: &v1::StatusRes
             ),
         );
     }
+
     let verdict = match (status.compared_index, status.digests_equal) {
         (0, _) => "could not be compared".to_owned(),
         (index, true) => format!("equal on all {} nodes at index {index}", status.nodes.len()),

@@ -1,4 +1,4 @@
-//! The measurement: callers that ask, wait for the answer, and ask again.
+//! The measurement: concurrent callers send a request, wait for its result, and send the next one.
 
 use super::http;
 use super::schedule::Schedule;
@@ -36,15 +36,14 @@ pub struct Workload {
     pub clients: usize,
     /// Transactions per call.
     pub batch: usize,
-    /// Transactions a second. Without it, a caller asks again as soon as it has its answer.
+    /// Transactions a second. Without a rate, a caller sends its next request as soon as it has a result.
     pub rate: Option<u32>,
-    /// The traffic.
     pub profile: TrafficProfile,
-    /// Before measuring.
+    /// The time before the measurement begins.
     pub warm_up: Duration,
-    /// Measuring.
+    /// The length of the measurement.
     pub duration: Duration,
-    /// Of the traffic.
+    /// The seed of the traffic.
     pub seed: u64,
     /// The processes of the nodes, where they are known.
     pub node_pids: Vec<u32>,
@@ -53,20 +52,20 @@ pub struct Workload {
 /// The results of a measurement.
 #[derive(Clone, Debug)]
 pub struct Measurement {
-    /// For how long.
     pub elapsed: Duration,
-    /// The transactions.
     pub counts: Counts,
     /// Transactions that were due at the end, and that no caller was free to send.
     pub overdue: u64,
-    /// Of calls, in microseconds.
+    /// The latency of calls, in microseconds.
     pub latency: Histogram<u64>,
     /// CPU of all nodes.
     pub cpu_nodes: Duration,
     /// CPU of this process.
     pub cpu_client: Duration,
-    /// The most memory of one node, and of this process, in bytes.
-    pub memory: (u64, u64),
+    /// The highest peak memory of any node, in bytes.
+    pub node_memory: u64,
+    /// The peak memory of this process, in bytes.
+    pub client_memory: u64,
 }
 
 /// Numbers of transactions.
@@ -80,8 +79,20 @@ pub struct Counts {
     pub unknown: u64,
     /// Those that could not be sent, or were malformed.
     pub not_sent: u64,
-    /// The first of those, in words.
+    /// The message of the first such error.
     pub first_error: Option<String>,
+}
+
+impl Counts {
+    fn add(&mut self, other: Counts) {
+        self.done += other.done;
+        self.unknown += other.unknown;
+        self.not_sent += other.not_sent;
+        self.first_error = self.first_error.take().or(other.first_error);
+        for (reason, number) in other.refused {
+            *self.refused.entry(reason).or_default() += number;
+        }
+    }
 }
 
 impl Measurement {
@@ -101,7 +112,7 @@ impl Measurement {
     }
 }
 
-/// The longest latency that is told apart, in microseconds.
+/// The upper bound of the latency histogram, in microseconds.
 const MAX_LATENCY_MICROS: u64 = 600_000_000;
 
 /// The phases that callers see: warm up, measure, stop.
@@ -109,7 +120,7 @@ const WARM_UP: u8 = 0;
 const MEASURE: u8 = 1;
 const STOP: u8 = 2;
 
-/// Lets the callers work, and counts.
+/// Runs the workload, and returns its measurement.
 pub async fn run(
     client: &Client,
     families: &Arc<[Family]>,
@@ -128,13 +139,14 @@ pub async fn run(
         let client = client.clone();
         let phase = phase.clone();
         let schedule = schedule.clone();
-        let (counts, latencies) = Default::default();
-        let caller = Caller { client, traffic, phase, schedule, counts, latencies };
+        let caller =
+            Caller { client, traffic, phase, schedule, counts: Counts::default(), latencies: Vec::new() };
         match workload.mode {
             Mode::Batch => callers.spawn(caller.send_batches(workload.batch)),
             mode => callers.spawn(caller.send_singly(mode, submitter.clone())),
         };
     }
+
     tokio::time::sleep(workload.warm_up).await;
     let own_pid = std::process::id();
     let cpu =
@@ -148,7 +160,8 @@ pub async fn run(
     let elapsed = started.elapsed();
     let cpu_nodes = cpu(&workload.node_pids).saturating_sub(nodes_cpu_before);
     let cpu_client = process::cpu_time(own_pid).saturating_sub(client_cpu_before);
-    let node_peak = workload.node_pids.iter().map(|process| process::memory(*process).0).max().unwrap_or(0);
+    let node_peak =
+        workload.node_pids.iter().map(|process| process::memory(*process).peak).max().unwrap_or(0);
 
     let mut measured = Measurement {
         elapsed,
@@ -157,24 +170,37 @@ pub async fn run(
         latency: Histogram::new_with_bounds(1, MAX_LATENCY_MICROS, 3).expect("the bounds are well-formed"),
         cpu_nodes,
         cpu_client,
-        memory: (node_peak, process::memory(own_pid).0),
+        node_memory: node_peak,
+        client_memory: process::memory(own_pid).peak,
     };
     while let Some(result) = callers.join_next().await {
         let (counts, latencies) =
             result.map_err(|error| CliError::usage(tr!("a caller ended early: {error}", error)))?;
-        let total = &mut measured.counts;
-        total.done += counts.done;
-        total.unknown += counts.unknown;
-        total.not_sent += counts.not_sent;
-        total.first_error = total.first_error.take().or(counts.first_error);
-        for (reason, number) in counts.refused {
-            *total.refused.entry(reason).or_default() += number;
-        }
+        measured.counts.add(counts);
         for latency in latencies {
             measured.latency.saturating_record(u64::from(latency).max(1));
         }
     }
     Ok(measured)
+}
+
+/// A caller's turn to make a call.
+#[derive(Clone, Copy)]
+enum Turn {
+    /// A schedule has set this moment.
+    Scheduled(Instant),
+    Immediate,
+}
+
+impl Turn {
+    /// The moment from which the latency counts. On a schedule it includes the wait for a free
+    /// caller, which avoids coordinated omission.
+    fn start(self) -> Instant {
+        match self {
+            Turn::Scheduled(due) => due,
+            Turn::Immediate => Instant::now(),
+        }
+    }
 }
 
 /// One caller.
@@ -189,12 +215,14 @@ struct Caller {
 }
 
 impl Caller {
-    /// Waits until the next call is due. Returns none at the end, and else the moment that a schedule has set for it.
-    async fn next_turn(&self) -> Option<Option<Instant>> {
+    /// Waits until the next call is due. Returns none at the end.
+    async fn next_turn(&self) -> Option<Turn> {
+        if self.phase() == STOP {
+            return None;
+        }
         match &self.schedule {
-            _ if self.phase() == STOP => None,
-            Some(schedule) => Some(Some(schedule.next().await?)),
-            None => Some(None),
+            Some(schedule) => schedule.next().await.map(Turn::Scheduled),
+            None => Some(Turn::Immediate),
         }
     }
 
@@ -208,9 +236,9 @@ impl Caller {
 
     /// Sends one transaction after the other.
     async fn send_singly(mut self, mode: Mode, submitter: Submitter) -> (Counts, Vec<u32>) {
-        while let Some(due) = self.next_turn().await {
+        while let Some(turn) = self.next_turn().await {
             let (transaction, prepared) = self.next_transaction();
-            let sent_at = due.unwrap_or_else(Instant::now);
+            let sent_at = turn.start();
             let result = match mode {
                 Mode::Stream => submitter.submit(prepared).await,
                 Mode::Http => {
@@ -225,13 +253,13 @@ impl Caller {
     }
 
     async fn send_batches(mut self, size: usize) -> (Counts, Vec<u32>) {
-        while let Some(due) = self.next_turn().await {
+        while let Some(turn) = self.next_turn().await {
             // A thousand whole transactions would not fit into the processor's cache.
             let transactions = (0..size).map(|_| self.next_transaction());
             let (creations, batch): (Vec<_>, Vec<_>) = transactions
                 .map(|(transaction, prepared)| (Creation::of(transaction.call), prepared))
                 .unzip();
-            let sent_at = due.unwrap_or_else(Instant::now);
+            let sent_at = turn.start();
             let results = self.client.submit_batch(&batch).await;
             self.record_latency(sent_at);
             for (creation, result) in creations.into_iter().zip(results) {
@@ -246,7 +274,7 @@ impl Caller {
     }
 
     fn record_latency(&mut self, sent_at: Instant) {
-        // On a schedule, a pause counts even if it outlasts the measurement.
+        // On a schedule, a stall counts even if it outlasts the measurement.
         if self.phase() == MEASURE || (self.phase() == STOP && self.schedule.is_some()) {
             self.latencies.push(u32::try_from(sent_at.elapsed().as_micros()).unwrap_or(u32::MAX));
         }

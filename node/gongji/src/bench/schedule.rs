@@ -3,7 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// A schedule that all callers share. It never moves: calls that a pause has delayed are sent as soon as callers are free.
+/// An open-loop schedule that all callers share. It never shifts: calls that a stall has delayed are
+/// sent as soon as callers are free.
 #[derive(Debug)]
 pub struct Schedule {
     started: Instant,

@@ -16,9 +16,10 @@ use tokio::task::JoinSet;
 
 /// Callers at once.
 const CALLERS: u64 = 128;
-/// After so long without an answer a caller calls the outcome unknown. Short, so that a killed leader shows.
+/// The timeout of a call, after which its outcome is unknown. It is short, so that the kill of the
+/// leader causes some unknown outcomes.
 const CALL_TIMEOUT: Duration = Duration::from_millis(800);
-/// The load's parts: before the kill, then with the new leader alone, then with the killed node again.
+/// The three phases of the load: before the leader is killed, while it is down, and after its restart.
 const BEFORE_KILL: Duration = Duration::from_millis(2_000);
 const WHILE_DOWN: Duration = Duration::from_millis(1_500);
 const AFTER_RESTART: Duration = Duration::from_millis(1_500);
@@ -26,15 +27,15 @@ const AFTER_RESTART: Duration = Duration::from_millis(1_500);
 const TYPICAL_ELECTION: Duration = Duration::from_millis(1_500);
 /// The interval at which the progress bar moves.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
-/// The pause between two payments while the demo stays up.
+/// The time between two payments while the demo stays up.
 const PAYMENT_INTERVAL: Duration = Duration::from_millis(30);
 /// After so many payments, a donor's account and quota get the money for as many.
 const PAYMENTS_PER_CREDIT: u64 = 10;
 /// The rules that may refuse a transaction of the load, because the money is spent.
 pub const ALLOWED_REFUSALS: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded];
 
-/// Runs the load, kills the leader, brings it back, and asks again about everything that is
-/// unknown. Returns the killed node's place.
+/// Runs the load, kills the leader, restarts it, and retries every request whose outcome is unknown.
+/// Returns the index of the killed node.
 pub async fn run(
     cluster: &mut Cluster,
     families: &Arc<[Family]>,
@@ -122,7 +123,7 @@ async fn leader(cluster: &Cluster) -> Result<usize, testbed::Error> {
     cluster.leader().await.ok_or(testbed::Error::Timeout { what: "a leader", limit: CONVERGE_TIMEOUT })
 }
 
-/// One caller: asks, waits for the answer, asks again.
+/// Runs one caller, which sends one request after another until it is stopped.
 async fn run_caller(submitter: Submitter, mut traffic: Traffic, history: History, stop: Arc<AtomicBool>) {
     while !stop.load(Ordering::Relaxed) {
         let transaction = country::transaction(traffic.next_request(time_of_day()));

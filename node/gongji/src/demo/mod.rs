@@ -1,4 +1,5 @@
-//! `gongji demo`: it all on this machine, with the real parts, told and checked.
+//! `gongji demo`: a cluster of real nodes on this machine. It closes a month, tells a family's story,
+//! kills the leader under load, and checks the history. Then it stays up for visitors.
 
 mod load;
 mod month;
@@ -56,8 +57,9 @@ const SMALL_CACHE_FLAGS: [&str; 12] = [
     "--state-store-cache",
     "4MiB",
 ];
-/// Donors of the load, and what each account and quota begins with, in fen.
+/// The number of families of the load.
 const COUPLES: usize = 400;
+/// The first balance of each donor's account, and the first quota of each relation.
 const CREDIT_FEN: u64 = 1_000 * 100;
 const QUOTA_FEN: u64 = 400 * 100;
 /// The code of the province whose statement is written.
@@ -136,6 +138,7 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
     let month = &last_month.name;
     let mut cluster = Cluster::start(settings).await.map_err(from_testbed)?;
     let formed = started.elapsed();
+
     let names: Vec<String> =
         provinces.iter().map(|province| format!("{} {}", province.code, province.zh)).collect();
     narrator.heading(&tr!("The cluster: {count} provinces, each with a process of its own", count));
@@ -196,20 +199,14 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
         print_suggestions(&cluster, &families[0], &narrator);
         let gateway = if args.gateway { Some(open_gateway(&cluster, &narrator).await?) } else { None };
         let payments = load::keep_paying(cluster.client(0), &families, &profile, seed);
+
         let (kill_sender, kill_requests) = mpsc::channel(1);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let console = format!("http://{}/", cluster.nodes[0].console);
-        narrator.heading(&tr!("What became of the two above, in the console:"));
-        narrator.line(format!("{console}#/payment/{}", story.payment));
-        narrator.line(format!("{console}#/person/{}", story.daughter));
-        narrator.heading(&tr!(
-            "The closed month {month} in the console, and the statement of Jiangsu for a spreadsheet:",
-            month
-        ));
-        narrator.line(format!("{console}#/months/{month}"));
-        narrator.line(workbook.to_string_lossy());
+        print_console_links(&console, &story, month, &workbook, &narrator);
         narrator.heading(&tr!("Live the family's story yourself, with her phone and a hospital's counter:"));
         narrator.line(format!("http://{}/", listener.local_addr()?));
+
         let replicas = Replicas::of(&cluster, voters);
         let page = StoryPage { client: cluster.client(0), replicas, console, kill_requests: kill_sender }
             .serve(listener);
@@ -220,6 +217,7 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
         };
         tokio::join!(payments, run_drills(&mut cluster, &drill, kill_requests, &narrator), hospitals, page);
     }
+
     // Data that is kept gets a last checkpoint. The rest is killed.
     if args.dir.is_some() {
         for node_index in cluster.running() {
@@ -240,10 +238,10 @@ async fn statement_of_jiangsu(cluster: &Cluster, month: &str, folder: &Path) -> 
 
 /// The resident memory of all nodes, in bytes.
 fn resident_memory(cluster: &Cluster) -> u64 {
-    bench::pids(cluster).into_iter().map(|process| process::memory(process).1).sum()
+    bench::pids(cluster).into_iter().map(|process| process::memory(process).current).sum()
 }
 
-/// All checks at the end.
+/// Runs the checkers on the history, and audits the ledger.
 async fn verify(
     cluster: &Cluster,
     killed: usize,
@@ -261,7 +259,7 @@ async fn verify(
         tr!("see the table"),
     );
 
-    // The node that was killed is asked: it has the whole journal again.
+    // Read from the node that was killed, which must have the whole journal again.
     let restarted = cluster.client_of(killed);
     let entries = EntryStream::read(&restarted, last_index).await.map_err(from_testbed)?.entries;
     let ops = history.ops();
@@ -350,7 +348,7 @@ fn verdict(narrator: &Narrator) -> Exit {
     }
 }
 
-/// Prints commands for whoever wants to try.
+/// Prints commands that a visitor can try.
 fn print_suggestions(cluster: &Cluster, family: &Family, narrator: &Narrator) {
     let Nodes { addresses, certs } = bench::nodes_of(cluster);
     let program = program();
@@ -371,6 +369,25 @@ fn print_suggestions(cluster: &Cluster, family: &Family, narrator: &Narrator) {
     narrator.line(format!("{program} query obligations {}", month_of(node::platform::clock::time_of_day())));
 }
 
+/// Prints where the story and the closed month can be seen.
+fn print_console_links(
+    console: &str,
+    story: &story::StoryIds,
+    month: &str,
+    workbook: &Path,
+    narrator: &Narrator,
+) {
+    narrator.heading(&tr!("What became of the two above, in the console:"));
+    narrator.line(format!("{console}#/payment/{}", story.payment));
+    narrator.line(format!("{console}#/person/{}", story.daughter));
+    narrator.heading(&tr!(
+        "The closed month {month} in the console, and the statement of Jiangsu for a spreadsheet:",
+        month
+    ));
+    narrator.line(format!("{console}#/months/{month}"));
+    narrator.line(workbook.to_string_lossy());
+}
+
 /// Opens a sandbox for programs of hospitals, and prints a line that pays.
 async fn open_gateway(cluster: &Cluster, narrator: &Narrator) -> Result<(Gateway, TcpListener)> {
     let settings = gateway::Settings::default();
@@ -387,8 +404,8 @@ async fn open_gateway(cluster: &Cluster, narrator: &Narrator) -> Result<(Gateway
     Ok((Gateway::new(cluster.client(0), &settings)?, listener))
 }
 
-/// Makes sure that another node leads than the first one. Its console is open, and a drill kills the
-/// leader.
+/// Transfers the leadership away from the first node, because a drill kills the leader and the first
+/// node's console is the one that is open.
 async fn move_leadership_away(cluster: &Cluster) {
     if cluster.leader().await == Some(0) {
         // If this fails, the console is away for as long as the drill takes.
@@ -406,7 +423,7 @@ async fn run_drills(
     loop {
         let kill_request =
             tokio::time::timeout(DRILL_POLL_INTERVAL, kill_requests.recv()).await.ok().flatten();
-        // A node has created this file.
+        // A node creates this file when somebody starts a drill in its console.
         if kill_request.is_none() && std::fs::remove_file(file).is_err() {
             continue;
         }
@@ -427,7 +444,7 @@ async fn run_drills(
         if let Err(exit) = cluster.restart(leader).await {
             narrator.line(tr!("{label} does not start again: {exit}", label, exit));
         }
-        // Wishes that came meanwhile get no answer.
+        // Requests that came meanwhile are dropped without a reply.
         while kill_requests.try_recv().is_ok() {}
     }
 }

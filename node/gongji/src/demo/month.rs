@@ -24,7 +24,7 @@ pub struct LastMonth {
     pub name: String,
     /// The demo's history, for calls of that month.
     pub history: History,
-    /// The file from which nodes read the lead of their clocks.
+    /// The file from which nodes read the offset of their clocks.
     clock_file: PathBuf,
 }
 
@@ -72,7 +72,7 @@ impl LastMonth {
         history: &History,
         narrator: &Narrator,
     ) -> Result<(), CliError> {
-        // Running nodes would see their clocks jump one after the other, and take the first ones for wrong.
+        // Running nodes would see their clocks jump one after the other, and take the first ones for skewed.
         cluster.kill_all();
         std::fs::remove_file(&self.clock_file)
             .map_err(|error| Fault::io("remove file", &self.clock_file, error))
@@ -89,7 +89,8 @@ impl LastMonth {
     }
 }
 
-/// The time since the last day but one of the last month. So that month does not end at the next midnight.
+/// The time by which the clocks are set back: to the last day but one of the last month, so that the
+/// month does not end at the next midnight.
 fn clock_lag(now: SystemTime) -> Duration {
     let mut lag = DAY;
     while month_of(now - lag) == month_of(now) {

@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal};
 use std::time::Duration;
 use textwrap::core::display_width;
 
-/// Prints, and counts checks.
+/// Tells the demo on stdout, and counts the checks that pass and fail.
 #[derive(Debug, Default)]
 pub struct Narrator {
     passed: usize,
@@ -13,7 +13,7 @@ pub struct Narrator {
 }
 
 impl Narrator {
-    /// A box that nobody overlooks.
+    /// Prints lines in a box.
     pub fn boxed(&self, lines: &[String]) {
         let width = lines.iter().map(|line| display_width(line)).max().unwrap_or(0);
         println!("┌{}┐", "─".repeat(width + 2));
@@ -23,19 +23,19 @@ impl Narrator {
         println!("└{}┘", "─".repeat(width + 2));
     }
 
-    /// The head of a part.
+    /// Prints the heading of a section.
     pub fn heading(&self, text: &str) {
         println!("\n{text}");
     }
 
-    /// A line.
+    /// Prints an indented text.
     pub fn line(&self, text: impl AsRef<str>) {
         for line in text.as_ref().lines() {
             println!("  {line}");
         }
     }
 
-    /// A check: what should hold, whether it does, and what was seen instead.
+    /// Prints and counts a check. A failed one also shows what was observed.
     pub fn check(&mut self, what: &str, holds: bool, observed: impl AsRef<str>) {
         if holds {
             self.passed += 1;
@@ -57,7 +57,7 @@ impl Narrator {
     }
 }
 
-/// A bar on a terminal; elsewhere a line now and then.
+/// A progress bar on a terminal. Elsewhere, it prints one line a second.
 #[derive(Debug)]
 pub struct Progress {
     bar: Option<ProgressBar>,
@@ -89,7 +89,7 @@ impl Progress {
         }
     }
 
-    /// A line that stays.
+    /// Prints a line above the bar.
     pub fn line(&self, text: &str) {
         match &self.bar {
             Some(bar) => bar.suspend(|| println!("  {text}")),
@@ -97,7 +97,7 @@ impl Progress {
         }
     }
 
-    /// The bar goes.
+    /// Removes the bar.
     pub fn finish(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();

@@ -39,7 +39,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/icon.svg", "image/svg+xml", include_str!("../../../console/icon.svg")),
 ];
 
-/// A wish to kill the leader. The answer is its node.
+/// A request to kill the leader. The reply is the id of the killed node.
 pub type KillRequest = oneshot::Sender<u64>;
 
 /// The page of a demo.
@@ -48,7 +48,6 @@ pub struct StoryPage {
     pub replicas: Replicas,
     /// The address of a console.
     pub console: String,
-    /// Takes wishes to kill the leader.
     pub kill_requests: mpsc::Sender<KillRequest>,
 }
 
@@ -72,7 +71,8 @@ impl StoryPage {
     }
 }
 
-/// Other pages cannot send JSON here without asking first, and they get no permission.
+/// Guards against cross-site requests. A page of another origin needs a CORS preflight to send JSON,
+/// and this server grants none.
 fn is_same_origin(headers: &HeaderMap) -> bool {
     headers.get("content-type").is_some_and(|kind| kind == "application/json")
 }
@@ -168,7 +168,7 @@ async fn people(
     reply(query.await)
 }
 
-/// The voters, each with the father's quota as it has it.
+/// The voters, each with the father's quota in its own replica.
 async fn nodes(State(page): State<Arc<StoryPage>>, Path(father): Path<String>) -> Response {
     reply(Ok::<_, Error>(page.replicas.describe(&father).await))
 }

@@ -1,4 +1,5 @@
-//! The voters as the story's page shows them: each with its role, and with a figure from its own copy of the ledger.
+//! The voters as the story's page shows them: each with its role, and with a figure from its own
+//! replica of the ledger.
 
 use crate::provinces::province;
 use client::v1::cluster_client::ClusterClient;

@@ -19,7 +19,7 @@ const PHARMACY_BILL: u64 = 180 * 100;
 const REFUND: u64 = 150 * 100;
 const LAST_BILL: u64 = 50 * 100;
 
-/// The two people of the story, and who speaks for whom.
+/// The two people of the story, and the number of its current step.
 struct Family {
     client: Client,
     daughter: String,
@@ -27,11 +27,24 @@ struct Family {
     step: usize,
 }
 
-/// The rest of the story, to look at.
+/// The ids that the demo shows in the console afterwards.
 pub struct StoryIds {
     /// The father's payment at the hospital.
     pub payment: String,
     pub daughter: String,
+}
+
+/// The ids of the father's two payments.
+struct Payments {
+    stay: String,
+    medicine: String,
+}
+
+/// The expected state of the father's quota, in fen.
+struct Quota<'a> {
+    relation: &'a str,
+    unused: u64,
+    used: u64,
 }
 
 /// Tells the story and checks every balance on the way.
@@ -41,7 +54,7 @@ pub async fn tell(client: &Client, seed: u64, narrator: &mut Narrator) -> Result
     let father = person(&mut rng);
     let mut family = Family { client: client.clone(), daughter, father, step: 0 };
     let relation = family.bind(narrator).await?;
-    let (stay, medicine) = family.spend(narrator, &relation).await?;
+    let Payments { stay, medicine } = family.spend(narrator, &relation).await?;
     family.refund(narrator, &relation, &stay).await?;
     family.release(narrator, &relation, &medicine).await?;
     family.check_obligations(narrator).await?;
@@ -104,12 +117,18 @@ impl Family {
             narrator,
             tr!("She sets a quota of {}: frozen in her account, for him alone.", yuan(QUOTA)),
         );
-        self.check_balances(narrator, CREDIT - QUOTA, QUOTA, Some((&relation, QUOTA, 0))).await?;
+        self.check_balances(
+            narrator,
+            CREDIT - QUOTA,
+            QUOTA,
+            Some(Quota { relation: &relation, unused: QUOTA, used: 0 }),
+        )
+        .await?;
         Ok(relation)
     }
 
     /// He pays at a hospital and at a pharmacy. Returns both settlements.
-    async fn spend(&mut self, narrator: &mut Narrator, relation: &str) -> Result<(String, String), CliError> {
+    async fn spend(&mut self, narrator: &mut Narrator, relation: &str) -> Result<Payments, CliError> {
         let institution = hospital(ZHENGZHOU);
         let paid =
             done(self.as_institution(&institution).settle(&self.father, &institution, yuan(HOSPITAL_BILL)))
@@ -126,8 +145,13 @@ impl Family {
             ),
         );
         let mut unused = QUOTA - HOSPITAL_BILL;
-        self.check_balances(narrator, CREDIT - QUOTA, unused, Some((relation, unused, HOSPITAL_BILL)))
-            .await?;
+        self.check_balances(
+            narrator,
+            CREDIT - QUOTA,
+            unused,
+            Some(Quota { relation, unused, used: HOSPITAL_BILL }),
+        )
+        .await?;
 
         let institution = pharmacy(ZHENGZHOU);
         let call = self.as_institution(&institution).settle(&self.father, &institution, yuan(PHARMACY_BILL));
@@ -159,13 +183,13 @@ impl Family {
             narrator,
             CREDIT - QUOTA,
             unused,
-            Some((relation, unused, HOSPITAL_BILL + PHARMACY_BILL)),
+            Some(Quota { relation, unused, used: HOSPITAL_BILL + PHARMACY_BILL }),
         )
         .await?;
-        Ok((stay, medicine))
+        Ok(Payments { stay, medicine })
     }
 
-    /// The hospital gives a part back.
+    /// The hospital refunds a part.
     async fn refund(&mut self, narrator: &mut Narrator, relation: &str, stay: &str) -> Result<(), CliError> {
         let refunded =
             done(self.as_institution(&hospital(ZHENGZHOU)).refund(stay).only(yuan(REFUND))).await?;
@@ -178,10 +202,16 @@ impl Family {
             format!("{refunded:?}"),
         );
         let unused = QUOTA - HOSPITAL_BILL - PHARMACY_BILL + REFUND;
-        self.check_balances(narrator, CREDIT - QUOTA, unused, Some((relation, unused, QUOTA - unused))).await
+        self.check_balances(
+            narrator,
+            CREDIT - QUOTA,
+            unused,
+            Some(Quota { relation, unused, used: QUOTA - unused }),
+        )
+        .await
     }
 
-    /// The relation ends; what comes back later goes to her account.
+    /// She releases the relation. A later refund goes to her account.
     async fn release(
         &mut self,
         narrator: &mut Narrator,
@@ -195,7 +225,13 @@ impl Family {
             tr!("She releases the relation: the {} that he did not use are hers again.", yuan(unused)),
         );
         let mut available = CREDIT - QUOTA + unused;
-        self.check_balances(narrator, available, 0, Some((relation, 0, QUOTA - unused))).await?;
+        self.check_balances(
+            narrator,
+            available,
+            0,
+            Some(Quota { relation, unused: 0, used: QUOTA - unused }),
+        )
+        .await?;
 
         let institution = hospital(ZHENGZHOU);
         let call = self
@@ -253,19 +289,19 @@ impl Family {
         Ok(())
     }
 
-    /// Shows her account and his quota, and checks them. The relation with (unused, used).
+    /// Prints her account and his quota, and checks them.
     async fn check_balances(
         &self,
         narrator: &mut Narrator,
         available: u64,
         frozen: u64,
-        quota: Option<(&str, u64, u64)>,
+        quota: Option<Quota<'_>>,
     ) -> Result<(), CliError> {
         let person = self.client.person(&self.daughter).await?.value;
         let account = person.account.unwrap_or_default();
         let mut observed = tr!("her account: available {}, frozen {}", account.available, account.reserved);
         let mut expected = tr!("her account: available {}, frozen {}", yuan(available), yuan(frozen));
-        if let Some((relation, unused, used)) = quota {
+        if let Some(Quota { relation, unused, used }) = quota {
             let relation = self.client.relation(relation).await?.value;
             observed += &tr!(" · his quota: {} left, {} used", relation.unused, relation.used);
             expected += &tr!(" · his quota: {} left, {} used", yuan(unused), yuan(used));

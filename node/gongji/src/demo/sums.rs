@@ -13,6 +13,7 @@ use country::month_of;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use ledger::audit::Invariant;
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
 
 /// The number of persons that are read at once.
 const CONCURRENT_READS: usize = 32;
@@ -48,18 +49,20 @@ pub async fn check_accounts(
             }
         }
     }
+
     let reading = client.reading(Consistency::AtLeast(last_index));
     let accounts =
         stream::iter(&owners).map(|owner| reading.person(*owner)).buffer_unordered(CONCURRENT_READS);
-    let sums = accounts.try_fold((0, 0, 0), async |(available, reserved, credited), read| {
+    let mut accounts = pin!(accounts);
+    let mut available = 0;
+    let mut reserved = 0;
+    let mut credited = 0;
+    while let Some(read) = accounts.try_next().await? {
         let account = read.value.account.unwrap_or_default();
-        Ok((
-            available + fen(&account.available),
-            reserved + fen(&account.reserved),
-            credited + fen(&account.credited),
-        ))
-    });
-    let (available, reserved, credited) = sums.await?;
+        available += fen(&account.available);
+        reserved += fen(&account.reserved);
+        credited += fen(&account.credited);
+    }
     let what = tr!(
         "{} accounts: credited {} = available {} + frozen {} + spent {}",
         owners.len(),

@@ -12,7 +12,7 @@ use std::path::Path;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-/// Makes money out of nothing in the files of a stopped node, and keeps every digest right: no hash finds it.
+/// Creates money in the files of a stopped node, and keeps every digest valid, so that only an audit finds it.
 fn forge(data: &Path) {
     let state = State::open(data, StateSettings::default()).expect("opened");
     state.modify_unlogged(|ledger| {
@@ -99,7 +99,7 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
     let (_dir, one) = one().await;
     enrol_many(&one).await;
     let mut stub = v1::cluster_client::ClusterClient::new(one.client.channel());
-    // Whoever reads the state again keeps an audit waiting: it is under way for as long as this test wants.
+    // A running check of the disk blocks an audit, so the audit lasts as long as this test wants.
     let state = one.node.state().clone();
     let (begun, begins) = channel();
     let (done, ends) = channel::<()>();
@@ -116,7 +116,7 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
     assert_eq!(proto::status::reason_of(&second), Some(Reason::AuditUnderWay), "{second}");
     // The node serves meanwhile.
     sent(one.national().register_area("320600")).await.done().expect("done");
-    // Nobody listens to the first any more: there is room for another.
+    // The caller of the first audit goes away, so another audit can start.
     drop(first);
     drop(done);
     assert!(reading.join().expect("no panic"), "it was ended");

@@ -1,4 +1,4 @@
-//! Clocks that are days off, and messages with terms and stamps far ahead.
+//! Clocks that are skewed by days, and messages with terms and stamps far in the future.
 
 use crate::one::{address, form, settings};
 use crate::program::{gongji, shutdown, text, wait_until};
@@ -33,11 +33,11 @@ impl ThreeVoters {
         }
         form(&nodes).await;
         let addresses = nodes.iter().map(address);
-        let client = Client::connect(addresses).await.expect("the doors are open");
+        let client = Client::connect(addresses).await.expect("the nodes listen");
         ThreeVoters { nodes, clocks, client: client.acting_as(Caller::National), areas: 0 }
     }
 
-    /// Asks for something that the ledger does at any time.
+    /// Submits a transaction that the ledger accepts at any time.
     async fn register_area(&mut self) -> Outcome {
         self.areas += 1;
         let area = (320_100 + self.areas).to_string();
@@ -128,12 +128,13 @@ type Vote = (u64, u64, bool);
 
 /// An append request with one entry of no transactions, or with none.
 fn append(vote: Vote, previous: Option<LogId>, stamp: Option<u64>) -> Vec<u8> {
+    let (term, node, _) = vote;
     let head = codec::encode(&(vote, previous, None::<LogId>, u32::from(stamp.is_some())));
     let mut out = (head.len() as u32).to_le_bytes().to_vec();
     out.extend(head);
     if let (Some(stamp), Some(previous)) = (stamp, previous) {
         let batch = codec::encode(&(stamp, Vec::<u8>::new()));
-        let log_id = LogId { term: vote.0, node: vote.1, index: previous.index + 1 };
+        let log_id = LogId { term, node, index: previous.index + 1 };
         // 1: an entry with transactions.
         let head = codec::encode(&(log_id, 1_u32, batch.len() as u32, crc32fast::hash(&batch)));
         let length = head.len() as u32;
@@ -159,7 +160,7 @@ async fn no_message_moves_terms_or_ledger_time_far_ahead() {
     voters.until("a follower that has everything", |_| victim.state().applied().index() == reached).await;
 
     let address = format!("http://{}", victim.peer_address());
-    let mut peer = pb::peer_client::PeerClient::connect(address).await.expect("the door is open");
+    let mut peer = pb::peer_client::PeerClient::connect(address).await.expect("the node listens");
     let mut info = pb::cluster_client::ClusterClient::new(voters.client.channel());
     let server_info = info.server_info(pb::ServerInfoRequest {}).await.expect("an answer").into_inner();
     let cluster = uuid::Uuid::parse_str(&server_info.cluster).expect("a cluster's id");

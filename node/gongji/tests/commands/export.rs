@@ -54,7 +54,7 @@ async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
     let digest: String = one.node.state().applied().digest.iter().map(|byte| format!("{byte:02x}")).collect();
     assert_eq!(check["digest"], digest);
 
-    // Genesis, the provinces, and what was asked since; the repeated request stands there once.
+    // The export has the genesis, the provinces and all later requests. The repeated request occurs once.
     assert!(lines[0]["transaction"]["genesis"].is_object(), "{}", lines[0]);
     let id = repeated.request_id().to_string();
     let ours: Vec<&Value> = lines.iter().filter(|line| line["transaction"]["request_id"] == id).collect();
@@ -151,7 +151,7 @@ async fn the_senders_signatures_in_an_export_are_checked_with_the_authority_alon
     let changed = text.replace(r#""area":"320500""#, r#""area":"320600""#);
     fs::write(path("all.jsonl"), &changed).expect("written");
     verify().await.failed(8, "was changed or cut off");
-    // Its hash can be mended, but not the signatures.
+    // The hash can be recomputed, but not the signatures.
     let hash = |text: &str| hash(&text[..text.trim_end().rfind('\n').expect("lines") + 1]);
     fs::write(path("all.jsonl"), changed.replace(&hash(&text), &hash(&changed))).expect("written");
     verify().await.failed(8, "2 of 2 transactions have no valid signature");
@@ -187,7 +187,7 @@ async fn an_export_that_cannot_be_says_why() {
 async fn a_full_disk_ends_an_export_and_leaves_nothing_behind() {
     let (dir, one) = one().await;
     let out = dir.path().join("all.jsonl");
-    // No file may grow beyond 4 KiB, and whoever tries is told.
+    // No file may grow beyond 4 KiB. A larger write fails with an error instead of a signal.
     let script = "trap '' XFSZ; ulimit -f 8; exec \"$@\"";
     let program =
         [env!("CARGO_BIN_EXE_gongji"), "ledger", "export", "--addr", &one.address(), "--out", text(&out)];
@@ -205,7 +205,8 @@ async fn a_full_disk_ends_an_export_and_leaves_nothing_behind() {
     one.node.shutdown().await;
 }
 
-/// Stands before a node; each connection hangs once it has let through so many bytes, and says so.
+/// A proxy in front of a node. Each connection hangs once it has forwarded so many bytes of responses, and
+/// reports that on the channel.
 pub async fn hanging_proxy(node: String, max_bytes: usize) -> (String, mpsc::Receiver<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = format!("http://{}", listener.local_addr().expect("an address"));
@@ -239,7 +240,7 @@ pub async fn hanging_proxy(node: String, max_bytes: usize) -> (String, mpsc::Rec
 fn is_sleeping(id: u32) -> bool {
     let threads = fs::read_dir(format!("/proc/{id}/task")).expect("it runs").flatten();
     threads.map(|thread| thread.path().join("stat")).all(|stat| {
-        // The state stands behind the name, which is in brackets.
+        // The state follows the name, which is in brackets.
         let stat = fs::read_to_string(stat).unwrap_or_default();
         stat.rsplit_once(") ").is_none_or(|(_, rest)| rest.starts_with('S'))
     })
@@ -256,7 +257,7 @@ async fn an_interrupted_export_keeps_what_it_has_and_says_how_to_go_on() {
     program.args(["ledger", "export", "--addr", &address, "--out", text(&folder)]).env("GONGJI_LANG", "en");
     let program = program.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
     tokio::time::timeout(HANG_TIMEOUT, hangs.recv()).await.expect("in time").expect("it hangs");
-    // It has everything that it will get, and has made lines of it once it only waits for more: at several looks.
+    // The program has written all that it will receive once it is idle in several polls in a row.
     let id = program.id().expect("it runs");
     let idle = async {
         let mut idle_polls = 0;

@@ -1,5 +1,5 @@
-//! Members that go: who leads hands over, who votes is demoted before it is removed, and nobody goes without whom nothing can
-//! be decided.
+//! Membership changes: a leader transfers its leadership before it leaves, a voter is demoted before it is
+//! removed, and no change may cost the cluster its quorum.
 
 use crate::one::{address, form, member, settings};
 use crate::program::{CommandOutput, HANG_TIMEOUT, gongji, shutdown, wait_until};
@@ -43,7 +43,7 @@ async fn a_leader_hands_over_and_who_leaves_is_demoted_first() {
     cluster(third, &["hand-over", "44000001"]).await.failed(3, "44000001 does not vote");
     cluster(third, &["remove", "12000001"]).await.failed(3, "gongji cluster demote 12000001");
 
-    // The leader itself: another leads first.
+    // The leader itself is demoted, so it transfers its leadership first.
     cluster(third, &["demote", "12000001"]).await.done("has not been a voter since");
     let overview = status(&mut stub).await;
     assert_eq!(overview.margin.as_ref().map(|margin| (margin.voters, margin.needed)), Some((2, 2)));
@@ -51,7 +51,7 @@ async fn a_leader_hands_over_and_who_leaves_is_demoted_first() {
         overview.leader != 12_000_001 && overview.nodes.iter().all(|node| !node.changing),
         "{overview:?}"
     );
-    // Twice is as good as once; who is no member is told so.
+    // The commands are idempotent. A node that is no member is an error.
     cluster(first, &["demote", "12000001"]).await.done("");
     cluster(first, &["remove", "12000001", "-o", "json"]).await.done("index");
     assert_eq!(status(&mut stub).await.nodes.len(), 2);
@@ -63,7 +63,7 @@ async fn a_leader_hands_over_and_who_leaves_is_demoted_first() {
 async fn a_node_is_asked_who_it_is_before_it_is_added() {
     let dir = tempfile::tempdir().expect("a folder");
     let first = started(11_000_001, dir.path()).await;
-    // The one that is asked, too: the others must reach it.
+    // Even the node that gets the command is checked, because the others must reach it.
     let wrong = format!("11000001=127.0.0.1:1,{}", first.api_address());
     cluster(&first, &["init", "--voter", &wrong]).await.failed(3, "address for other nodes");
     form(std::slice::from_ref(&first)).await;
@@ -105,7 +105,7 @@ async fn nobody_goes_without_whom_nothing_can_be_decided() {
     }
     cluster(&nodes[1], &["hand-over", "13000001"]).await.failed(3, "does not answer");
     cluster(&nodes[1], &["promote", "13000001"]).await.failed(3, " entries");
-    // The one that is not there can be spared.
+    // The quorum does not need the node that is down.
     cluster(&nodes[1], &["demote", "13000001"]).await.done("has not been a voter since");
     shutdown(nodes).await;
 }
@@ -125,7 +125,7 @@ async fn only_a_member_is_replaced_and_only_by_another_node() {
     assert_eq!((overview.nodes.len(), overview.margin.map(|margin| margin.voters)), (3, Some(3)));
 
     nodes.pop().expect("three").kill().await;
-    // Twice is as good as once.
+    // The command is idempotent.
     for _ in 0..2 {
         cluster(&nodes[0], &["replace", "13000001", &words(&new)]).await.done("is no longer a member");
     }
@@ -134,7 +134,7 @@ async fn only_a_member_is_replaced_and_only_by_another_node() {
     shutdown(nodes.into_iter().chain([new])).await;
 }
 
-/// An address at which a node is reached, or nobody.
+/// A TCP relay that forwards to a node, or to nobody.
 struct Relay {
     text: String,
     target: watch::Sender<Option<SocketAddr>>,
@@ -161,7 +161,7 @@ impl Relay {
         Relay { text, target }
     }
 
-    /// From now on another node is reached there; connections end.
+    /// Forwards to another node from now on, and closes the open connections.
     fn redirect(&self, node: Option<SocketAddr>) {
         self.target.send_replace(node);
     }
@@ -177,7 +177,7 @@ async fn a_member_moves_again_and_back_under_one_leader() {
     let relays = [Relay::to(here).await, Relay::to(None).await, Relay::to(None).await];
     let mut voters: Vec<pb::Member> = nodes.iter().map(member).collect();
     voters[2].peer_address = relays[0].text.clone();
-    let client = client::Client::connect([address(leader)]).await.expect("the door is open");
+    let client = client::Client::connect([address(leader)]).await.expect("the node listens");
     let mut stub = ClusterClient::new(client.channel());
     stub.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
     let term = leader.consensus().term();
@@ -217,7 +217,7 @@ async fn a_member_with_another_directory_is_not_taken_for_the_one_that_is_known(
     first.shutdown().await;
 }
 
-/// A door before a node: the first to come is let through, the others once it is open.
+/// A relay in front of a node. It forwards the first connection at once, and the others once it is open.
 async fn gate(node: &Node, mut open: watch::Receiver<bool>) -> String {
     let gate = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = gate.local_addr().expect("an address").to_string();
@@ -237,7 +237,8 @@ async fn gate(node: &Node, mut open: watch::Receiver<bool>) -> String {
     address
 }
 
-/// Only the leader hears how far a learner is: who asked another, or asked before another led, is answered all the same.
+/// Only the leader knows a learner's progress. A command that waits for it must still end if it was sent to
+/// another node, or if the leader changes meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_learner_is_waited_for_while_the_leader_hands_over() {
     let dir = tempfile::tempdir().expect("a folder");

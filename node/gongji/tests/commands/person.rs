@@ -33,7 +33,8 @@ fn with_a_weak_key() -> tempfile::TempDir {
 #[test]
 fn a_new_key_is_private_and_replaces_no_file() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (dir, key) = (dir.path(), dir.path().join("key"));
+    let dir = dir.path();
+    let key = dir.join("key");
     let made = person(dir, &["new-key", "--out", text(&key)], "").done("");
     assert_eq!(fs::metadata(&key).expect("the key").permissions().mode() & 0o777, 0o600);
     assert_ne!(person(dir, &["new-key", "--out", "other"], "").done("").out, made.out);

@@ -10,7 +10,7 @@ use std::ffi::OsStr;
 use std::path::Path;
 use std::time::Duration;
 
-/// Only what hangs takes that long.
+/// The timeout of every wait. Only something that hangs takes that long.
 pub const HANG_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The result of a run.

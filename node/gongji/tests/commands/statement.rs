@@ -1,5 +1,5 @@
-//! A finance clerk's month, with the program against a node: stated while it is open, closed, stated by both provinces,
-//! compared; a day reconciled, and the report printed.
+//! A finance clerk's month, with the program against a node: statements of an open and of a closed month,
+//! their comparison between provinces, the reconciliation of a day, and the report.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, furnish, yuan};
 use crate::one::{NODE, One, set, settings};
@@ -18,7 +18,7 @@ const NOVEMBER: u64 = 1_793_581_200_000;
 
 /// A cluster of one in October 2026.
 async fn open(dir: &Path) -> One {
-    // No tick between two builds of a month: the check page tells the index that it was read at.
+    // No tick may come between two builds of a statement, because its check page names the index of the read.
     let settings = Settings { tick_interval: Duration::from_secs(3_600), ..settings(NODE, dir) };
     set(&settings.clock, OCTOBER);
     One::with(settings).await
@@ -54,7 +54,7 @@ async fn a_month_is_stated_closed_and_compared() {
     let ids = spend(&one).await;
     let folder = |name: &str| dir.path().join(name).display().to_string();
 
-    // The SDK's pages, however small, and of a province that has nothing to do with it.
+    // The SDK reads the movements in pages of any size. A province that takes no part has none.
     let movements = one.client.movements("2026-10").page_size(1).all().await.expect("answered");
     let listed: Vec<(&str, &str)> =
         movements.iter().map(|row| (row.position.as_str(), row.amount.as_str())).collect();
@@ -73,7 +73,7 @@ async fn a_month_is_stated_closed_and_compared() {
     let status = stub.list_movements(other).await.expect_err("a token of another month");
     assert_eq!(proto::status::reason_of(&status), Some(pb::Reason::PageTokenInvalid));
 
-    // An open month is stated only when that is wanted, and says so.
+    // The statement of an open month needs a flag, and is marked as preliminary.
     let build = ["statement", "build", "2026-10", "--province", "32", "--out"];
     let CommandOutput { code, err, .. } = one.gongji([&build[..], &[&folder("32")]].concat()).await;
     assert!(code == 3 && err.contains("2026-10 is not closed"), "{err}");
@@ -83,7 +83,7 @@ async fn a_month_is_stated_closed_and_compared() {
     assert!(open["closed"] == false && open["payable"] == "147.00", "{open}");
     assert!(read(&dir.path().join("open/gongji-2026-10-32-open-details.csv")).contains("PRELIMINARY"));
 
-    // Closed, and stated by both sides; once more, the same bytes.
+    // Both provinces build the statement of the closed month. A second build gives the same bytes.
     set(&one.clock, NOVEMBER);
     let national = one.national();
     one.done(national.close_period("2026-10")).await;

@@ -145,14 +145,14 @@ async fn lines_that_were_wrong_or_refused_are_corrected_in_the_same_file() {
     fs::write(&fixture.file, lines("nonsense")).expect("written");
     let first = [(done, false), (malformed, false), (refused, false), (done, false)];
     assert_eq!(fixture.send().await, expect(&first));
-    // A process that nobody listens to goes on, and says the same.
+    // A process whose stderr is closed goes on, and prints the same results.
     let (reader, writer) = std::io::pipe().expect("a pipe");
     drop(reader);
     let mut deaf = fixture.program(&["--file", text(&fixture.file)]);
     let output = deaf.stderr(writer).output().expect("the program runs");
     let results = String::from_utf8(output.stdout).expect("UTF-8");
     assert_eq!((output.status.code(), results.lines().count()), (Some(2), 4), "{results}");
-    // The line below the corrected one was refused for want of it: they are done in their order.
+    // The line below the corrected one was refused because it depends on it. Now both are done, in order.
     fs::write(&fixture.file, lines(&other)).expect("written");
     assert_eq!(fixture.send().await, expect(&[(done, true), (done, false), (done, false), (done, true)]));
     assert_eq!(fixture.send().await, expect(&[(done, true); 4]));
@@ -170,7 +170,7 @@ async fn a_new_file_under_an_old_name_is_not_taken_for_the_old_one() {
     fixture.submit(&link).await.done("");
     assert!(fixture.send().await.iter().all(|(_, repeated)| *repeated));
 
-    // The next day's has an equal line: another payment.
+    // The next day's file has an equal line, which is another payment.
     fs::write(&fixture.file, format!("{}\n{}\n", credit("1.00"), credit("4.00"))).expect("written");
     let output = fixture.submit(&fixture.file).await;
     assert!(
@@ -215,7 +215,7 @@ async fn a_file_is_sent_again_after_its_ids_were_forgotten() {
 async fn nothing_is_sent_that_could_not_be_sent_again() {
     let fixture = Fixture::new().await;
     fs::write(&fixture.file, credit("1.00")).expect("written");
-    // Root may write anywhere: a folder stands where the ids would.
+    // Root may write anywhere, so a folder takes the name of the file of ids.
     fs::create_dir(fixture.file.with_file_name("day.jsonl.ids")).expect("a folder");
     fixture.submit(&fixture.file).await.failed(10, "nothing was sent");
 

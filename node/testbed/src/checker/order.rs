@@ -5,7 +5,7 @@
 //! proves nothing until the log shows its effect.
 
 use super::{Identity, Position, Violations, is_reversed_before_arrival, position};
-use crate::history::Op;
+use crate::history::{Attempt, Op};
 use client::RequestId;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -34,52 +34,19 @@ struct Effect {
 /// Checks that the log order agrees with real time: a call that was answered before another was
 /// sent comes first.
 pub fn real_time(ops: &[Op], reads: &[ReadTime]) -> Violations {
-    let mut effects: Vec<Effect> = reads
-        .iter()
-        .map(|read| Effect {
-            position: (read.index, u32::MAX),
-            invoked: read.invoked,
-            returned: read.returned,
-            request: None,
-        })
-        .collect();
-    let mut ops_by_identity: HashMap<Identity, Vec<&Op>> = HashMap::new();
-    for op in ops {
-        ops_by_identity.entry((op.caller.clone(), op.request)).or_default().push(op);
-    }
-    for op in ops {
-        // A refusal that the ledger does not remember stands where that attempt was decided.
-        let mut answers: BTreeMap<Position, (Duration, Duration)> = BTreeMap::new();
-        for attempt in &op.attempts {
-            if let Some(position) = attempt.reply.as_ref().ok().and_then(position) {
-                let times = answers.entry(position).or_insert((attempt.invoked, attempt.returned));
-                *times = (times.0.min(attempt.invoked), times.1.min(attempt.returned));
-            }
-        }
-        let has_one_position = answers.len() == 1;
-        for (position, (invoked, returned)) in answers {
-            let invoked = if op.answers().any(is_reversed_before_arrival) {
-                // Its position is that of its reversal, and so does not limit later ones.
-                Duration::ZERO
-            } else if has_one_position {
-                // The first attempt may have been decided, even if another client sent it.
-                let same = ops_by_identity[&(op.caller.clone(), op.request)].iter();
-                let same = same.filter(|other| other.transaction == op.transaction);
-                let sent = same.flat_map(|other| &other.attempts).map(|attempt| attempt.invoked);
-                sent.min().unwrap_or(invoked)
-            } else {
-                invoked
-            };
-            effects.push(Effect { position, invoked, returned, request: Some(op.request) });
-        }
-    }
+    let mut effects: Vec<Effect> = reads.iter().map(read_effect).collect();
+    effects.extend(transaction_effects(ops));
     effects.sort_by_key(|effect| (effect.position, effect.invoked));
+
     let mut violations = Violations::new();
+    // The effect that was invoked last among those at earlier positions.
     let mut latest: Option<&Effect> = None;
     // All reads at one index have the same position.
     for same_position in effects.chunk_by(|left, right| left.position == right.position) {
         for Effect { position, returned, request, .. } in same_position {
-            if let Some(earlier) = latest.filter(|earlier| *returned < earlier.invoked) {
+            if let Some(earlier) = latest
+                && *returned < earlier.invoked
+            {
                 violations.push(format!(
                     "{} at {position:?} was answered at {returned:?}, but stands after {}, which was sent later, at {:?}",
                     describe(*request),
@@ -88,11 +55,59 @@ pub fn real_time(ops: &[Op], reads: &[ReadTime]) -> Violations {
                 ));
             }
         }
-        let last =
-            same_position.last().filter(|last| latest.is_none_or(|latest| last.invoked > latest.invoked));
-        latest = last.or(latest);
+        if let Some(last) = same_position.last()
+            && latest.is_none_or(|latest| last.invoked > latest.invoked)
+        {
+            latest = Some(last);
+        }
     }
     violations
+}
+
+fn read_effect(read: &ReadTime) -> Effect {
+    Effect { position: (read.index, u32::MAX), invoked: read.invoked, returned: read.returned, request: None }
+}
+
+/// Returns an effect for each position at which a transaction was answered.
+fn transaction_effects(ops: &[Op]) -> Vec<Effect> {
+    let mut ops_by_identity: HashMap<Identity, Vec<&Op>> = HashMap::new();
+    for op in ops {
+        ops_by_identity.entry((op.caller.clone(), op.request)).or_default().push(op);
+    }
+
+    let mut effects = Vec::new();
+    for op in ops {
+        let answers = earliest_answers(op);
+        let has_one_position = answers.len() == 1;
+        for mut effect in answers.into_values() {
+            if op.answers().any(is_reversed_before_arrival) {
+                // Its position is that of its reversal, and so does not limit later ones.
+                effect.invoked = Duration::ZERO;
+            } else if has_one_position {
+                // The first attempt may have been decided, even if another client sent it.
+                let same_id = ops_by_identity[&(op.caller.clone(), op.request)].iter();
+                let copies = same_id.filter(|other| other.transaction == op.transaction);
+                let invocations = copies.flat_map(|other| &other.attempts).map(|attempt| attempt.invoked);
+                effect.invoked = invocations.min().unwrap_or(effect.invoked);
+            }
+            effects.push(effect);
+        }
+    }
+    effects
+}
+
+/// Returns the earliest times of the attempts that were answered at each position. There can be
+/// several positions, because a refusal that the ledger does not record is decided anew each time.
+fn earliest_answers(op: &Op) -> BTreeMap<Position, Effect> {
+    let mut answers = BTreeMap::new();
+    for Attempt { invoked, returned, reply } in &op.attempts {
+        let Some(position) = reply.as_ref().ok().and_then(position) else { continue };
+        let first = Effect { position, invoked: *invoked, returned: *returned, request: Some(op.request) };
+        let effect = answers.entry(position).or_insert(first);
+        effect.invoked = effect.invoked.min(*invoked);
+        effect.returned = effect.returned.min(*returned);
+    }
+    answers
 }
 
 fn describe(request: Option<RequestId>) -> String {

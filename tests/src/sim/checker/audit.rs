@@ -10,8 +10,10 @@ const AUDIT_INTERVAL_ENTRIES: u64 = 100;
 /// Audits a state.
 pub fn check(name: &str, state: &State) -> Violations {
     let audit = ledger::audit(state);
-    let violation = (!audit.is_clean()).then(|| format!("{name}: {}", audit.to_string().replace('\n', "; ")));
-    violation.into_iter().collect()
+    if audit.is_clean() {
+        return Violations::new();
+    }
+    vec![format!("{name}: {}", audit.to_string().replace('\n', "; "))]
 }
 
 /// Audits the reference ledger at intervals.

@@ -5,21 +5,21 @@ use node::raft::NodeId;
 use std::collections::BTreeMap;
 
 /// A state's digest.
-pub type Root = [u8; 32];
+pub type StateDigest = [u8; 32];
 
 /// The digests of the nodes and of the reference ledger.
 #[derive(Clone, Debug, Default)]
 pub struct Digests {
     /// The reference ledger's digest before the entry at each index.
-    reference: BTreeMap<u64, Root>,
-    reported: BTreeMap<(u64, NodeId), Root>,
+    reference: BTreeMap<u64, StateDigest>,
+    reported: BTreeMap<(u64, NodeId), StateDigest>,
 }
 
 impl Digests {
     /// Adds a node's digest at an index.
-    pub fn record_node(&mut self, record_node: NodeId, index: u64, root: Root) -> Violations {
-        match self.reported.insert((index, record_node), root) {
-            Some(previous) if previous != root => {
+    pub fn record_node(&mut self, record_node: NodeId, index: u64, digest: StateDigest) -> Violations {
+        match self.reported.insert((index, record_node), digest) {
+            Some(previous) if previous != digest => {
                 vec![format!("node {record_node} had two digests at index {index}")]
             }
             _ => Violations::new(),
@@ -27,8 +27,8 @@ impl Digests {
     }
 
     /// Adds the reference ledger's digest before the entry at this index.
-    pub fn record_reference(&mut self, next_index: u64, root: Root) {
-        self.reference.insert(next_index, root);
+    pub fn record_reference(&mut self, next_index: u64, digest: StateDigest) {
+        self.reference.insert(next_index, digest);
     }
 
     /// The number of digests of nodes.
@@ -39,9 +39,9 @@ impl Digests {
     /// Compares all digests.
     pub fn check(&self) -> Violations {
         let mut violations = Violations::new();
-        for ((index, node), root) in &self.reported {
+        for ((index, node), digest) in &self.reported {
             let Some((next_index, expected)) = self.reference.range(index + 1..).next() else { continue };
-            if expected != root {
+            if expected != digest {
                 violations.push(format!(
                     "node {node} at index {index} differs from the reference ledger before entry {next_index}"
                 ));
@@ -58,11 +58,11 @@ mod tests {
     #[test]
     fn another_digest_is_found() {
         let mut digests = Digests::default();
-        for (next_index, root) in [(1, 0), (4, 1), (u64::MAX, 4)] {
-            digests.record_reference(next_index, [root; 32]);
+        for (next_index, digest) in [(1, 0), (4, 1), (u64::MAX, 4)] {
+            digests.record_reference(next_index, [digest; 32]);
         }
-        for (node, index, root) in [(8, 0, 0), (7, 1, 1), (7, 3, 1), (8, 4, 4), (7, 9, 4)] {
-            assert_eq!(digests.record_node(node, index, [root; 32]), Violations::new());
+        for (node, index, digest) in [(8, 0, 0), (7, 1, 1), (7, 3, 1), (8, 4, 4), (7, 9, 4)] {
+            assert_eq!(digests.record_node(node, index, [digest; 32]), Violations::new());
         }
         assert_eq!(digests.check(), Violations::new());
         assert_eq!(digests.record_node(7, 3, [9; 32]).len(), 1);

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 pub struct AllowedGaps<'a> {
     /// Returns true if the node received a snapshot at this index. A gap may end there.
     pub received_snapshot: &'a dyn Fn(u64) -> bool,
-    /// The last index that the journal may lack since damage was mended, or 0.
+    /// The last index that the journal may lack since damage was repaired, or 0.
     pub repaired_until: u64,
     /// True if the journal may contain a flipped bit.
     pub is_damaged: bool,
@@ -40,6 +40,7 @@ pub fn check(
         if let Some(violation) = check_gap(next, &page, allowed) {
             return vec![format!("{name} {violation}")];
         }
+
         let gap_end = page.missing.map_or(0, |(_, to)| to);
         let expected = log.range(next.max(gap_end + 1)..page.next.max(next));
         let expected: Vec<u64> = expected.map(|(index, _)| *index).collect();
@@ -53,11 +54,15 @@ pub fn check(
         if let Some(other) = page.entries.iter().find(|record| log.get(&record.index) != Some(*record)) {
             return vec![format!("{name} has another entry {} than other nodes", other.index)];
         }
+
         if page.next > page.covered {
-            let is_short = page.covered < applied;
-            let violation =
-                format!("{name} has journal entries up to {}, but has applied {applied}", page.covered);
-            return is_short.then_some(violation).into_iter().collect();
+            if page.covered >= applied {
+                return Violations::new();
+            }
+            return vec![format!(
+                "{name} has journal entries up to {}, but has applied {applied}",
+                page.covered
+            )];
         }
         if page.next <= next {
             return vec![format!(

@@ -1,6 +1,6 @@
-//! Checks that only a simulation can make, one in each file. Each returns the violations that it
-//! finds, and its own tests prove that it can find one. [`api`] converts the log for the checks that all
-//! tests share.
+//! The invariants that only a simulation can check, one in each file. Each checker returns the
+//! violations that it finds, and its own tests prove that it can find one. [`api`] converts the log for
+//! the checkers in `testbed`, which all tests share.
 
 pub mod api;
 pub mod audit;

@@ -1,9 +1,11 @@
-//! Damages and deletes the data of nodes.
+//! Faults that corrupt or delete the data of nodes: flipped bits, lost checkpoints, and disks that
+//! are lost or reverted.
 
 use super::FaultInjector;
 use crate::note;
-use crate::sim::config::SCRUB_ROUND;
+use crate::sim::config::SCRUB_INTERVAL;
 use crate::sim::coverage::FaultEffect;
+use crate::sim::machine::CrashKind;
 use crate::sim::nodes::FlippedBit;
 use node::raft::NodeId;
 use rand::RngExt;
@@ -12,8 +14,8 @@ use rand::seq::IndexedRandom;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
-/// The absence of nodes that remember what another node has forgotten. It is longer than an
-/// election.
+/// The downtime of the nodes that still have the entries which another node has lost. It is longer
+/// than an election.
 const QUORUM_DOWNTIME: Duration = Duration::from_secs(8);
 
 impl FaultInjector {
@@ -50,7 +52,7 @@ impl FaultInjector {
         preferred.or_else(|| self.random_node(rng))
     }
 
-    /// Makes a voter forget all of its promises, or the latest.
+    /// Deletes a voter's disk, or reverts it to an older copy.
     pub(super) async fn lose_data(&self, fault: FaultEffect, rng: &mut SmallRng) {
         // The first time makes the copy. The second time puts it back.
         let has_copy =
@@ -62,30 +64,28 @@ impl FaultInjector {
         if (fault == FaultEffect::LostDisk || preferred.is_some()) && rng.random() {
             self.take_down_quorum(node, rng).await;
         } else {
-            self.take_down(node, true, Duration::from_millis(rng.random_range(50..500))).await;
+            self.take_down(node, CrashKind::Kill, Duration::from_millis(rng.random_range(50..500))).await;
         }
         if self.nodes.lose_data(node, fault, phase) {
             note!(self.trace, "node {node}: {fault:?}");
         }
     }
 
-    /// Takes a node down in a way that makes its memory matter. It decides entries with a bare
-    /// majority, and the rest of that majority is still away when the others return.
+    /// Takes a node down in a way that makes its data matter. It commits entries with a bare quorum,
+    /// and the rest of that quorum is still down when the other voters return.
     async fn take_down_quorum(&self, node: NodeId, rng: &mut SmallRng) {
         let leader = self.nodes.leader();
-        let voters = leader
-            .and_then(|leader| self.nodes.node(leader))
-            .map(|(leader, _)| leader.consensus().status().voters);
+        let voters = self.nodes.leader_node().map(|(leader, _)| leader.consensus().status().voters);
         let voters = voters.unwrap_or_default();
         let others = voters.iter().copied().filter(|voter| *voter != node && Some(*voter) != leader);
         let absent: Vec<NodeId> = others.take(voters.len().saturating_sub(1) / 2).collect();
         for voter in &absent {
-            self.take_down(*voter, true, QUORUM_DOWNTIME).await;
+            self.take_down(*voter, CrashKind::Kill, QUORUM_DOWNTIME).await;
         }
         tokio::time::sleep(Duration::from_millis(rng.random_range(500..2_000))).await;
         let rest = voters.iter().filter(|voter| !absent.contains(voter) && **voter != node);
         for voter in rest.chain([&node]) {
-            self.take_down(*voter, true, QUORUM_DOWNTIME).await;
+            self.take_down(*voter, CrashKind::Kill, QUORUM_DOWNTIME).await;
         }
         for back in absent.iter().chain([&node]) {
             self.nodes.with_node(*back, |sim_node| sim_node.down_until = None);
@@ -95,44 +95,38 @@ impl FaultInjector {
     /// Flips a bit in a file of one node. The node may go on running if it scrubs its files.
     pub(super) async fn flip_bit(&self, rng: &mut SmallRng) {
         let Some(node) = self.pick_expendable(None, rng) else { return };
-        if self.config.state.scrub_interval != SCRUB_ROUND || rng.random_ratio(1, 3) {
-            self.take_down(node, true, Duration::from_millis(rng.random_range(50..500))).await;
+        if self.config.state.scrub_interval != SCRUB_INTERVAL || rng.random_ratio(1, 3) {
+            self.take_down(node, CrashKind::Kill, Duration::from_millis(rng.random_range(50..500))).await;
         }
+
         let folder = ["log", "journal", "snap", "sm"][rng.random_range(0..4)];
         let files = self.nodes.files(node, folder);
         let Some(path) = files.choose(rng) else { return };
-        let Ok(mut bytes) = std::fs::read(path) else { return };
+        let Ok(bytes) = std::fs::read(path) else { return };
         let offset = rng.random_range(0..bytes.len());
-        bytes[offset] ^= 1 << rng.random_range(0..8);
-        let byte = bytes[offset];
-        if std::fs::File::options()
-            .write(true)
-            .open(path)
-            .and_then(|file| file.write_all_at(&[byte], offset as u64))
-            .is_ok()
-        {
-            note!(
-                self.trace,
-                "node {node}: a bit is flipped at byte {offset} of {}",
-                self.nodes.strip_folder(&path.display().to_string())
-            );
-            let phase = self.coverage.phase();
-            self.nodes.with_node(node, |sim_node| {
-                let file = path.strip_prefix(&sim_node.folder).unwrap_or(path).to_path_buf();
-                sim_node.damaged = true;
-                sim_node.flips.push(FlippedBit { file, offset, byte });
-                sim_node.pending_damage.push((FaultEffect::BitFlip, phase));
-            });
+        let byte = bytes[offset] ^ (1 << rng.random_range(0..8));
+        let Ok(file) = std::fs::File::options().write(true).open(path) else { return };
+        if file.write_all_at(&[byte], offset as u64).is_err() {
+            return;
         }
+
+        let name = self.nodes.strip_folder(&path.display().to_string());
+        note!(self.trace, "node {node}: a bit is flipped at byte {offset} of {name}");
+        let phase = self.coverage.phase();
+        self.nodes.with_node(node, |sim_node| {
+            let file = path.strip_prefix(&sim_node.folder).unwrap_or(path).to_path_buf();
+            sim_node.damaged = true;
+            sim_node.flips.push(FlippedBit { file, offset, byte });
+            sim_node.pending_damage.push((FaultEffect::BitFlip, phase));
+        });
     }
 
     /// Returns true if the cluster can lose one more voter for good.
     fn can_lose_voter(&self) -> bool {
-        let Some((node, _)) = self.nodes.leader().and_then(|leader| self.nodes.node(leader)) else {
+        let Some((node, _)) = self.nodes.leader_node() else {
             return false;
         };
         let voters = node.consensus().status().voters;
-        let lost = |voter: &&NodeId| self.nodes.with_node(**voter, |sim_node| sim_node.lost) != Some(false);
-        voters.len() >= 3 && voters.iter().filter(lost).count() == 0
+        voters.len() >= 3 && !voters.iter().any(|voter| self.nodes.is_lost(*voter))
     }
 }

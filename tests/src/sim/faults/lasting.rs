@@ -1,10 +1,11 @@
-//! Faults that last, and leave every process running: disks that hang, calls that go nowhere, and overload.
+//! Faults that last while every process runs: disks that hang, one-way partitions, and overload.
 
 use super::FaultInjector;
 use crate::note;
 use crate::sim::clients::SimClients;
 use crate::sim::coverage::FaultEffect;
 use crate::sim::machine::DiskPart;
+use crate::sim::net::Link;
 use futures::future::join_all;
 use node::raft::NodeId;
 use rand::rngs::SmallRng;
@@ -55,21 +56,22 @@ impl FaultInjector {
             if self.is_over.load(Ordering::Relaxed) {
                 return;
             }
-            let Some(fault) = self.pick_lasting(&mut rng) else { continue };
+            let Some((fault, node)) = self.pick_lasting(&mut rng) else { continue };
             let tenths = rng.random_range(5..100);
             let duration = async {
                 for _ in (0..tenths).take_while(|_| !self.is_over.load(Ordering::Relaxed)) {
                     sleep(Duration::from_millis(100)).await;
                 }
             };
-            self.with_fault(fault, &clients, &mut rng, duration).await;
+            self.with_fault(fault, node, &clients, &mut rng, duration).await;
         }
     }
 
     /// Runs `work` under a lasting fault.
     pub async fn with_fault(
         &self,
-        (fault, node): (LastingFault, NodeId),
+        fault: LastingFault,
+        node: NodeId,
         clients: &SimClients,
         rng: &mut SmallRng,
         work: impl Future<Output = ()>,
@@ -83,9 +85,9 @@ impl FaultInjector {
             LastingFault::Uncallable | LastingFault::CannotCall => {
                 let others = self.nodes.all().into_iter().filter(|other| *other != node);
                 let is_inbound = fault == LastingFault::Uncallable;
-                self.net.set_blocked_calls(
-                    others.map(|other| if is_inbound { (other, node) } else { (node, other) }).collect(),
-                );
+                let outbound = others.map(|other| Link { from: node, to: other });
+                let blocked = outbound.map(|link| if is_inbound { link.reversed() } else { link });
+                self.net.set_blocked_calls(blocked.collect());
                 work.await;
                 self.net.set_blocked_calls(BTreeSet::new());
             }

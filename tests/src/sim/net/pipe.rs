@@ -1,13 +1,13 @@
 //! One direction of a stream. All frames arrive, in order.
 
-use super::{Delivery, Net, RETRANSMISSION_DELAY};
+use super::{Delivery, Link, Net, RETRANSMISSION_DELAY};
 use crate::sim::coverage::FaultEffect;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use http_body::Frame;
 use http_body_util::{BodyExt, StreamBody};
-use node::raft::NodeId;
+
 use prost::Message;
 use proto::v1::InstallSnapshotRequest;
 use std::sync::Arc;
@@ -22,15 +22,9 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Net {
-    /// Sends a body to another node, and returns the receiving end. The sending task ends with the
-    /// current machine. `call` has the caller and the callee of the stream.
-    pub(super) fn pipe(
-        self: &Arc<Self>,
-        call: (NodeId, NodeId),
-        (from, to): (NodeId, NodeId),
-        mut body: Body,
-        snapshot: bool,
-    ) -> Body {
+    /// Sends a body over `link`, and returns the receiving end. The sending task ends with the
+    /// current machine. `call` is the link from the caller to the callee, for both directions.
+    pub(super) fn pipe(self: &Arc<Self>, call: Link, link: Link, mut body: Body, snapshot: bool) -> Body {
         let (sender, frames) = mpsc::unbounded_channel();
         let net = self.clone();
         node::platform::spawn(async move {
@@ -49,50 +43,56 @@ impl Net {
                     && let Ok(Some(frame)) = &item
                     && let Some(index) = snapshot_index(frame)
                 {
-                    net.inner.lock().snapshots.insert((to, index));
+                    net.inner.lock().snapshots.insert((link.to, index));
                 }
-                let (delay, is_late) = match net.draw_delivery(from, to) {
+                let (delay, is_late) = match net.draw_delivery(link) {
                     Delivery::Arrives(transit) => (transit.delay, transit.is_late),
                     Delivery::Lost => (RETRANSMISSION_DELAY, false),
                 };
                 arrival = arrival.max(Instant::now() + delay);
-                if sender.send((arrival, is_late, item)).is_err() || is_last {
+                if sender.send(FrameInFlight { arrival, is_late, item }).is_err() || is_last {
                     return;
                 }
             }
         });
-        let first = next_frame(self.clone(), frames, from, to).boxed();
-        Body::new(StreamBody::new(unfold(first, from, to)))
+        let first = next_frame(self.clone(), frames, link).boxed();
+        Body::new(StreamBody::new(unfold(first, link)))
     }
+}
+
+struct FrameInFlight {
+    arrival: Instant,
+    /// True if its delay is much longer than usual.
+    is_late: bool,
+    item: FrameResult,
 }
 
 /// A frame of a body, or none at its end.
 type FrameResult = Result<Option<Frame<Bytes>>, Status>;
-/// Frames with their arrival time, and whether they are late.
-type FrameReceiver = mpsc::UnboundedReceiver<(Instant, bool, FrameResult)>;
+/// The frames on their way to the receiver.
+type FrameReceiver = mpsc::UnboundedReceiver<FrameInFlight>;
 /// A frame, and the receiver of the following ones.
 type NextFrame = Option<(Result<Frame<Bytes>, Status>, Option<(Arc<Net>, FrameReceiver)>)>;
 
 /// The frames in the order of their arrival.
 fn unfold(
     first: BoxFuture<'static, NextFrame>,
-    from: NodeId,
-    to: NodeId,
+    link: Link,
 ) -> impl futures::Stream<Item = Result<Frame<Bytes>, Status>> + Send + 'static {
     futures::stream::unfold(Some(first), move |step| async move {
         let (item, rest) = step?.await?;
-        let next = rest.map(|(net, frames)| next_frame(net, frames, from, to).boxed());
+        let next = rest.map(|(net, frames)| next_frame(net, frames, link).boxed());
         Some((item, next))
     })
 }
 
-async fn next_frame(net: Arc<Net>, mut frames: FrameReceiver, from: NodeId, to: NodeId) -> NextFrame {
-    let Some((due, is_late, item)) = frames.recv().await else {
+async fn next_frame(net: Arc<Net>, mut frames: FrameReceiver, link: Link) -> NextFrame {
+    let Some(FrameInFlight { arrival, is_late, item }) = frames.recv().await else {
         return Some((Err(Status::unavailable("connection reset")), None));
     };
-    tokio::time::sleep_until(due).await;
+    tokio::time::sleep_until(arrival).await;
     let mut remaining = IDLE_TIMEOUT;
-    while net.is_cut(from, to) {
+    while net.is_cut(link) {
         if remaining.is_zero() {
             return Some((Err(Status::unavailable("connection broken")), None));
         }

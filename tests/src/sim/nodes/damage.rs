@@ -17,7 +17,8 @@ impl SimNode {
         self.old_copy.is_some()
     }
 
-    /// Returns true if it runs, is to stay, and has no damage that could still stop it or keep it from voting.
+    /// Returns true if the node runs, is not leaving, and has no damage that could still stop it or
+    /// keep it from voting.
     pub fn is_healthy(&self) -> bool {
         self.node.is_some()
             && !(self.lost || self.leaving || self.lost_data || self.damaged)
@@ -53,22 +54,24 @@ impl FlippedBit {
     }
 }
 
-/// Reads from the ledger of a node. A reader that meets damage is unwound, and gets the fault that has ended the state.
+/// Reads from the ledger of a node. A reader that meets corrupt data unwinds, and this returns the
+/// fault that has stopped the state.
 pub fn read_state<T>(state: &State, read: impl FnOnce(&Reader<'_>) -> T) -> Result<T, Fault> {
     let reader = state.reader()?;
     catch_unwind(AssertUnwindSafe(|| read(&reader)))
         .map_err(|panic| state.fault().borrow().clone().unwrap_or_else(|| resume_unwind(panic)))
 }
 
-/// Returns true if the damage to its disk explains that a node stops or does not start. `full`: a
-/// sync has failed because the disk was full. `flips`: flipped bits at the last start; each
-/// explains damage in its own folder only. `lost_data`: the disk was lost or replaced by an older
-/// copy.
+/// Returns true if the damage to its disk explains that a node stops or does not start.
+///
+/// * `was_full`: a sync has failed because the disk was full.
+/// * `flips`: the flipped bits at the last start. Each explains corruption in its own folder only.
+/// * `lost_data`: the disk was lost or replaced by an older copy.
 fn is_explained(fault: &Fault, was_full: bool, flips: &[FlippedBit], lost_data: bool) -> bool {
     let message = fault.to_string();
     let is_out_of_space = message.contains("no storage space") || message.contains("StorageFull");
     let damaged = |place: &str| {
-        // A snapshot has second names of the checkpoint's files.
+        // A snapshot consists of hard links to the checkpoint's files.
         let mut parts =
             place.split(['/', ' ', ',']).flat_map(|part| [part, if part == "sm" { "snap" } else { part }]);
         parts.any(|part| flips.iter().any(|flip| flip.file.iter().next() == Some(part.as_ref())))
@@ -129,14 +132,11 @@ impl SimNodes {
         if matches!(fault, Fault::Corrupt { .. }) && !fault.is_repaired_by_restart() {
             sim_node.lost = true;
             note!(self.trace, "node {id} is lost");
-            // A node mends a flipped bit by itself, unless the end of its log was cut off with its vote, or it has only
-            // just joined.
+            // A node repairs a flipped bit by itself, unless the end of its log was cut off with its vote,
+            // or it has only just joined.
             let is_new = !sim_node.folder.join("MEMBERS").exists();
-            if !(is_new
-                || sim_node.leaving
-                || sim_node.lost_data
-                || fault.to_string().contains("the end of the log is lost"))
-            {
+            let has_lost_log_end = fault.to_string().contains("the end of the log is lost");
+            if !(is_new || sim_node.leaving || sim_node.lost_data || has_lost_log_end) {
                 sim_node
                     .unexplained
                     .push(format!("node {id} needs a person: {}", self.strip_folder(&fault.to_string())));

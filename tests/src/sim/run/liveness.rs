@@ -1,12 +1,14 @@
-//! The check of liveness: while a sound majority of the voters can talk, each payment is answered within a bound.
+//! The liveness check: while a quorum of healthy voters can talk, each payment is answered within a
+//! bound.
 //!
-//! It runs when the cluster has recovered from all other faults, because only then is it certain which nodes are sound.
-//! One lasting fault strikes, mostly the leader, and stays until all payments are answered. They go to sound voters only.
+//! It runs when the cluster has recovered from all other faults, because only then is it certain which
+//! nodes are healthy. One lasting fault strikes, mostly the leader, and stays until all payments are
+//! answered. The payments go to healthy voters only.
 
 use super::Simulation;
 use crate::note;
 use crate::sim::faults::LastingFault;
-use crate::sim::scheduler::rng;
+use crate::sim::random::{rng, stream};
 use node::raft::NodeId;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -14,11 +16,12 @@ use tokio::time::{Instant, sleep};
 
 /// The most time for a payment. It includes the time in which the cluster notices the fault, and changes its leader.
 const LIVENESS_BOUND: Duration = Duration::from_secs(15);
-/// The time for which a caller waits for one node, as in the SDK.
+/// The timeout of one attempt at one node, as in the SDK.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
 /// The pause before each attempt.
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
-/// The number of payments. In half of the seeds, they are enough for a checkpoint, which a disk that hangs holds up.
+/// The number of payments. In half of the seeds they are enough to start a checkpoint, which a
+/// hanging disk then blocks.
 const PAYMENTS: usize = 24;
 
 /// The payments of the check.
@@ -31,15 +34,17 @@ pub struct Liveness {
 }
 
 impl Simulation {
-    /// Makes payments under a lasting fault. Makes none if that would leave no sound majority.
+    /// Makes payments under a lasting fault. Makes none if the fault would leave no healthy quorum.
     pub(super) async fn check_liveness(&self) -> Liveness {
-        let mut random = rng(self.injector.config.seed, 15);
+        let mut random = rng(self.injector.config.seed, stream::LIVENESS);
         let mut liveness = Liveness::default();
         let Some((fault, node)) = self.injector.pick_lasting(&mut random) else { return liveness };
-        let Some(healthy) = self.healthy_quorum((fault != LastingFault::Overload).then_some(node)) else {
+        let victim = if fault == LastingFault::Overload { None } else { Some(node) };
+        let Some(healthy) = self.healthy_quorum(victim) else {
             note!(self.trace(), "no sound majority would be left by {fault:?} at node {node}");
             return liveness;
         };
+
         let payments = async {
             for first_node in 0..PAYMENTS {
                 let Some(latency) = self.pay(&healthy, first_node).await else {
@@ -54,16 +59,19 @@ impl Simulation {
                 liveness.slowest = liveness.slowest.max(latency);
             }
         };
+
         self.injector.coverage.resume();
-        self.injector.with_fault((fault, node), &self.clients, &mut random, payments).await;
+        self.injector.with_fault(fault, node, &self.clients, &mut random, payments).await;
         self.injector.coverage.pause();
         self.wait_for_recovery().await;
         liveness
     }
 
-    /// The sound voters apart from the victim, if they are a majority beyond doubt.
+    /// Returns the healthy voters apart from the victim, if they are a quorum and no membership change
+    /// is running.
     fn healthy_quorum(&self, victim: Option<NodeId>) -> Option<Vec<NodeId>> {
-        let status = self.nodes().node(self.nodes().leader()?)?.0.consensus().status();
+        let (leader, _) = self.nodes().leader_node()?;
+        let status = leader.consensus().status();
         let is_healthy = |voter: &NodeId| {
             Some(*voter) != victim
                 && self.nodes().with_node(*voter, |sim_node| sim_node.is_healthy()) == Some(true)

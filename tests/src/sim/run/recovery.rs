@@ -1,13 +1,19 @@
-//! The phase after the last fault: the cluster recovers, and open transactions are settled.
+//! The phase after the last fault: the cluster must recover, and every unknown outcome is resolved.
 
 use super::{READ_TIMEOUT, RECOVERY_TIMEOUT, Simulation};
 use crate::note;
-use crate::sim::scheduler::rng;
+use crate::sim::machine::CrashKind;
+use crate::sim::random::{rng, stream};
 use node::raft::{Member, NodeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
+
+/// A follower has recovered when it lags by at most so many entries.
+const MAX_LAG_ENTRIES: u64 = 50;
+/// The time between two steps of the operator who settles the membership.
+const MEMBERSHIP_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 impl Simulation {
     /// Waits until all nodes that are not lost are up and follow one leader.
@@ -49,10 +55,10 @@ impl Simulation {
                 );
                 return;
             }
+
             // A deposed leader may still be known. Wait for the new one.
-            let Some((leader, machine)) = self.nodes().leader().and_then(|leader| self.nodes().node(leader))
-            else {
-                tokio::time::sleep(Duration::from_millis(200)).await;
+            let Some((leader, machine)) = self.nodes().leader_node() else {
+                tokio::time::sleep(MEMBERSHIP_POLL_INTERVAL).await;
                 continue;
             };
             let consensus = leader.consensus().clone();
@@ -60,35 +66,32 @@ impl Simulation {
             let Some(outsider) = self.nodes().up().into_iter().find(|node| !members.contains_key(node))
             else {
                 // A deposed leader may know of members that were never committed.
-                if self
-                    .nodes()
-                    .up()
-                    .into_iter()
-                    .all(|id| self.members_of(id).is_some_and(|known| known == members))
-                {
+                let agrees = |id: NodeId| self.members_of(id).is_some_and(|known| known == members);
+                if self.nodes().up().into_iter().all(agrees) {
                     return;
                 }
-                tokio::time::sleep(Duration::from_millis(200)).await;
+                tokio::time::sleep(MEMBERSHIP_POLL_INTERVAL).await;
                 continue;
             };
             if self.nodes().with_node(outsider, |sim_node| sim_node.leaving) == Some(true) {
                 note!(self.trace(), "node {outsider} has left");
                 self.nodes().with_node(outsider, |sim_node| sim_node.lost = true);
-                self.nodes().crash(outsider, true).await;
+                self.nodes().crash(outsider, CrashKind::Kill).await;
                 continue;
             }
+
             let member = self.nodes().member(outsider);
             let added = machine
                 .run(async move { consensus.add_learner(outsider, member, &consensus.status()).await })
                 .await;
             note!(self.trace(), "node {outsider} is added again: {added:?}");
-            tokio::time::sleep(Duration::from_millis(200)).await;
+            tokio::time::sleep(MEMBERSHIP_POLL_INTERVAL).await;
         }
     }
 
     /// Checks that every node answers a linearizable read. Other checks look at the answers.
     pub(super) async fn check_reads(self: &Arc<Self>) {
-        let is_alive = |node: &NodeId| self.nodes().with_node(*node, |sim_node| !sim_node.lost) == Some(true);
+        let is_alive = |node: &NodeId| !self.nodes().is_lost(*node);
         let nodes: Vec<NodeId> = self.nodes().all().into_iter().filter(is_alive).collect();
         let reader = nodes.into_iter().map(|node| {
             let this = self.clone();
@@ -117,22 +120,24 @@ impl Simulation {
     }
 
     fn members_of(&self, id: NodeId) -> Option<BTreeMap<NodeId, Member>> {
-        Some(self.nodes().node(id)?.0.consensus().status().members)
+        let (node, _) = self.nodes().node(id)?;
+        Some(node.consensus().status().members)
     }
 
     pub(super) fn is_recovered(&self) -> bool {
         if !self.nodes().down().is_empty() {
             return false;
         }
-        let Some((leader, _)) = self.nodes().leader().and_then(|leader| self.nodes().node(leader)) else {
+        let Some((leader, _)) = self.nodes().leader_node() else {
             return false;
         };
         let leader_status = leader.consensus().status();
         leader_status.members.keys().all(|member| {
-            let lost = self.nodes().with_node(*member, |sim_node| sim_node.lost) != Some(false);
+            let lost = self.nodes().is_lost(*member);
             let follows = self.nodes().node(*member).is_some_and(|(node, _)| {
                 let status = node.consensus().status();
-                status.leader == Some(leader_status.node) && status.applied + 50 >= leader_status.applied
+                status.leader == Some(leader_status.node)
+                    && status.applied + MAX_LAG_ENTRIES >= leader_status.applied
             });
             lost || follows
         })
@@ -152,15 +157,16 @@ impl Simulation {
         descriptions.collect::<Vec<_>>().join("; ")
     }
 
-    /// Sends open transactions until their outcome is known, and waits until all nodes have applied
-    /// all entries. Returns the last index.
+    /// Retries transactions until their outcome is known, and waits until all nodes have applied all
+    /// entries. Returns the last index.
     pub(super) async fn resolve_transactions(&self) -> u64 {
-        let mut random = rng(self.injector.config.seed, 13);
+        let mut random = rng(self.injector.config.seed, stream::RESOLUTION);
         let unresolved: Vec<usize> = self.trace().history(|history| {
             let ops = history.ops.iter().enumerate();
             ops.filter(|(_, op)| op.answers().next().is_none()).map(|(number, _)| number).collect()
         });
         note!(self.trace(), "{} transactions are open", unresolved.len());
+
         // A cluster that has not recovered gives no answers.
         let recovered = !self.violations.lock().iter().any(|violation| violation.starts_with("[recovery]"));
         let max_attempts = if recovered { 40 } else { 3 };
@@ -173,14 +179,15 @@ impl Simulation {
                 break;
             }
         }
+
         let started = Instant::now();
         loop {
             tokio::time::sleep(Duration::from_millis(150)).await;
-            let (up, applied) = self.applied();
+            let applied = self.applied_indexes();
             let last = applied.iter().copied().max().unwrap_or(0);
             let watched = self.streams.lock().iter().all(|stream| stream.next > last);
             if watched && applied.iter().all(|index| *index == last) && self.is_recovered() {
-                note!(self.trace(), "{up} nodes are at {last}");
+                note!(self.trace(), "{} nodes are at {last}", applied.len());
                 return last;
             }
             if started.elapsed() > RECOVERY_TIMEOUT {
@@ -197,10 +204,9 @@ impl Simulation {
         }
     }
 
-    pub(super) fn applied(&self) -> (usize, Vec<u64>) {
-        let up = self.nodes().up();
-        let applied =
-            up.iter().filter_map(|id| self.nodes().node(*id)).map(|(node, _)| node.state().applied().index());
-        (up.len(), applied.collect())
+    /// The applied index of each node that is up.
+    fn applied_indexes(&self) -> Vec<u64> {
+        let nodes = self.nodes().up().into_iter().filter_map(|id| self.nodes().node(id));
+        nodes.map(|(node, _)| node.state().applied().index()).collect()
     }
 }
