@@ -5,6 +5,7 @@ mod prefetch;
 
 use crate::codec;
 use crate::decision::{Answer, Outcome, Refusal};
+use crate::level;
 use crate::limits::ENTRY_TRANSACTIONS_MAX;
 use crate::rules::{Call, RuleResult, TOMBSTONE_FINGERPRINT, Transaction, ensure, hint};
 use crate::stamp::At;
@@ -39,40 +40,44 @@ pub fn forecast(state: &mut State, at: At, transaction: &Transaction) -> Outcome
     state.forecast(at, |state| decide(state, transaction).outcome)
 }
 
-/// Answers a question with the time and the policy that the next entry would have. Nothing changes.
-pub fn preview<T>(state: &mut State, at: At, question: impl FnOnce(&State) -> T) -> T {
-    state.forecast(at, |state| question(state))
+/// Runs a query with the time and the policy that the next entry would have. Nothing changes.
+pub fn preview<T>(state: &mut State, at: At, query: impl FnOnce(&State) -> T) -> T {
+    state.forecast(at, |state| query(state))
 }
 
-/// Decides one transaction: checks its identity, then applies its rule (rules 5b.3 and 5d.2).
+/// Decides one transaction. A repeated request gets its remembered answer. A new one is decided by its rule,
+/// and the answer is remembered (rules 5b.3 and 5d.2).
 fn decide(state: &mut State, transaction: &Transaction) -> Answer {
     let position = state.position;
-    let key = (transaction.request, transaction.caller);
-    let signed_fingerprint = fingerprint(transaction, &transaction.signature, &mut state.buffer);
-    // From level 2 on, only the call and the deadline identify a request.
-    let fingerprint = match transaction.signature.is_empty() || state.rule_level() < 2 {
-        true => signed_fingerprint,
-        false => fingerprint(transaction, &[], &mut state.buffer),
-    };
+    let identity = (transaction.request, transaction.caller);
     let refused = |refusal, first: Option<&RequestRecord>| Answer {
         first: first.map(|first| Box::new(first.first())),
         ..Answer::new(position, Outcome::Refused(refusal, None))
     };
 
-    // A remembered answer comes before every other check.
+    // An answer that was remembered below `IGNORED_SIGNATURES` has the signature in its fingerprint, so a
+    // retry may match either one.
+    let signed_fingerprint = fingerprint(transaction, &transaction.signature, &mut state.buffer);
+    let fingerprint = if transaction.signature.is_empty() || state.rule_level() < level::IGNORED_SIGNATURES {
+        signed_fingerprint
+    } else {
+        fingerprint(transaction, &[], &mut state.buffer)
+    };
+
+    // Deduplication comes before every other check.
     let cutoff = state.ledger.as_ref().map_or(0, |ledger| ledger.forgotten_before_ms);
-    let stored = state.requests.get(key);
-    if let Some(first) = stored.filter(|first| first.is_remembered(transaction.request, cutoff)) {
-        return match [fingerprint, signed_fingerprint, TOMBSTONE_FINGERPRINT].contains(&first.fingerprint) {
-            true => first.first().into(),
-            false => refused(Refusal::RequestReused, stored),
-        };
+    let stored = state.requests.get(identity);
+    if let Some(first) = stored
+        && first.is_remembered(transaction.request, cutoff)
+    {
+        let is_retry = [fingerprint, signed_fingerprint, TOMBSTONE_FINGERPRINT].contains(&first.fingerprint);
+        return if is_retry { first.first().into() } else { refused(Refusal::RequestReused, stored) };
     }
-    // There is no window before genesis, so no id is too old or too early.
+
+    // The time in the request id must lie within the window. There is no window before genesis.
     if state.ledger.is_some() {
         let time = transaction.request.time_ms();
-        // `SetTimeBack` may have an old id: while ledger time is ahead, all ids of honest
-        // clocks are old.
+        // `SetTimeBack` is exempt: while ledger time is ahead, every id from a correct clock looks expired.
         if time < cutoff && !matches!(transaction.call, Call::SetTimeBack(_)) {
             return refused(Refusal::RequestExpired, stored);
         }
@@ -80,6 +85,7 @@ fn decide(state: &mut State, transaction: &Transaction) -> Answer {
             return refused(Refusal::RequestTooEarly, None);
         }
     }
+
     let is_new = stored.is_none();
     state.request = transaction.request;
     let outcome = match apply_rule(state, transaction) {
@@ -88,11 +94,14 @@ fn decide(state: &mut State, transaction: &Transaction) -> Answer {
             Outcome::Refused(refusal, hint(state, &transaction.caller, &transaction.call, refusal))
         }
     };
+
+    // Remember the answer, unless the ledger has still not begun.
     if state.ledger.is_some() {
-        let first = RequestRecord::new(fingerprint, position, state.now, &outcome, &mut state.buffer);
-        match is_new {
-            true => state.requests.add(key, first),
-            false => state.requests.set(key, first),
+        let record = RequestRecord::new(fingerprint, position, state.now, &outcome, &mut state.buffer);
+        if is_new {
+            state.requests.add(identity, record);
+        } else {
+            state.requests.set(identity, record);
         }
     }
     Answer::new(position, outcome)
@@ -103,29 +112,31 @@ fn apply_rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     let verb = transaction.call.verb();
     let caller = &transaction.caller;
     ensure(transaction.not_after.is_none_or(|deadline| state.now <= deadline), Refusal::DeadlinePassed)?;
-    let is_permitted = verb.permits(caller) || state.rule_level() >= 5 && verb.also_permits(caller);
+    let is_permitted =
+        verb.permits(caller) || (state.rule_level() >= level::AGENCY_COUNTERS && verb.also_permits(caller));
     ensure(is_permitted, Refusal::NotPermitted)?;
     ensure(state.ledger.is_some() || matches!(transaction.call, Call::Genesis(_)), Refusal::NotBegun)?;
     ensure(verb.belongs_to(state, caller), Refusal::NotPermitted)?;
+
     let mut events = verb.decide(state, caller)?;
-    if state.rule_level() >= 5 {
-        // Events have the present id of a person, whichever one the request has (rule 5g.8).
+    if state.rule_level() >= level::ID_REPLACEMENT {
+        // Events name a person by the current id, even if the request has a former one (rule 5g.8).
         let current_id = |id| state.find_person(id).map_or(id, |person| state.current_id(person));
         events.iter_mut().for_each(|event| event.map_persons(current_id));
     }
     Ok(events)
 }
 
-/// True if the answer to this transaction is remembered with its signature. Then the signature must not be
-/// removed before the transaction is decided again.
+/// True if the remembered answer to this transaction has its signature in the fingerprint. A node must then
+/// leave the signature in the transaction, or the retry would not match.
 pub fn needs_signature(state: &State, transaction: &Transaction) -> bool {
     let first = state.requests.get((transaction.request, transaction.caller));
     let signed_fingerprint = || fingerprint(transaction, &transaction.signature, &mut Vec::new());
     !transaction.signature.is_empty() && first.is_some_and(|first| first.fingerprint == signed_fingerprint())
 }
 
-/// Hashes the call, the deadline and a signature. Who repeats a request must send the same ones. `buffer` is
-/// scratch space.
+/// Hashes the call, the deadline and a signature. A retry must have the same fingerprint as the first
+/// request. `buffer` is scratch space.
 fn fingerprint(transaction: &Transaction, signature: &[u8], buffer: &mut Vec<u8>) -> [u8; 16] {
     buffer.clear();
     codec::append(&(&transaction.call, &transaction.not_after, signature), buffer);

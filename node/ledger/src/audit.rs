@@ -20,21 +20,21 @@
 //! refund 1    −5.00 to relation 7   ─┘
 //! ```
 //!
-//! Each table is read once, in steps. Between two steps, records may leave memory ([`StateSource`]). The audit keeps a few
-//! numbers for each person, relation and payment on a [`Worksheet`], which may be a file. So it needs little memory
-//! for a ledger of any size.
+//! Each table is scanned once, in steps. Between two steps, the [`StateSource`] may evict records from
+//! memory. The audit keeps a few sums for each person, relation and payment on a [`Worksheet`], which may be
+//! a file. So it needs little memory for a ledger of any size.
 //!
 //! [`Invariant`] lists everything that is checked, with fixed numbers. A violation becomes a
 //! [`Finding`], which names the record. The audit changes nothing, and it does not stop at the first
 //! finding.
 //!
-//! It runs in three places. Operators start it with `gongji audit`, for a running node or for the files
+//! Operators start it with `gongji audit`, for a running node or for the files
 //! of a stopped one. The tests run it after random transactions.
 //!
 //! # Where to read on
 //!
 //! * `report` has the invariants and the report.
-//! * `steps` has the order of the checks, and `sums` the numbers on the sheet.
+//! * `steps` has the order of the checks, and `sums` the numbers on the worksheet.
 //! * `persons` checks persons, relations, offers and transfers.
 //! * `bookings` checks debits, credits with references, applications and moves.
 //! * `corrections` checks later ids, joined persons, deaths, successors and mergers.
@@ -66,10 +66,10 @@ use sums::{Sums, Totals};
 /// Checks a whole state in memory.
 pub fn audit(mut state: &State) -> Audit {
     let mut worksheet = alloc::vec![0; worksheet_cells(state) as usize]; // nodes have 64 bits
-    audit_in_steps(&mut state, &mut worksheet).expect("nobody ends it")
+    audit_in_steps(&mut state, &mut worksheet).expect("a state in memory never cancels the audit")
 }
 
-/// A step of an audit.
+/// The context of one step of an audit.
 struct Auditor<'a, 'b> {
     state: &'a State,
     audit: &'a mut Audit,
@@ -89,7 +89,7 @@ impl Auditor<'_, '_> {
         begun <= at && at <= self.state.time().max(self.state.past.latest)
     }
 
-    /// True if two moments are in order. Moments of a time that was set back need not be.
+    /// True if two moments are in order. Those from before a setback of ledger time need not be.
     fn are_in_order(&self, one: Stamp, later: Stamp) -> bool {
         one <= later || one <= self.state.past.latest
     }

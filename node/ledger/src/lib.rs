@@ -41,7 +41,8 @@
 //! `no_std`, so the compiler enforces most of that.
 //!
 //! Read [`rules`] for the requests and [`decision`] for the answers, then a rule such as
-//! [`rules::SetQuota`]. [`state`] has the records and [`query`] answers questions about them.
+//! [`rules::SetQuota`]. [`state`] has the records and [`query`] has the queries on them.
+//! [`level`] says which rules came with which rule level.
 //! `docs/rules.md` lists all rules with the test scripts that cover them.
 #![no_std]
 #![deny(missing_docs)]
@@ -50,6 +51,7 @@ extern crate alloc;
 
 mod apply;
 pub mod audit;
+pub mod level;
 pub mod query;
 pub mod rules;
 pub mod state;

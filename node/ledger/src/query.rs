@@ -1,4 +1,4 @@
-//! Questions about the state. Each is a pure function of it, so any node can answer.
+//! Queries of the state. Each is a pure function of it, so any node can answer.
 //!
 //! [`clearing`] says what areas owe each other for a month, and [`movements`] lists the payments
 //! and refunds behind that. [`reconcile`] lists a day's payments at an institution, [`statistics`]
@@ -12,8 +12,11 @@
 //! use ledger::query::movements::{PageLimits, page};
 //! use ledger::{Month, State};
 //!
-//! let (state, month) = (State::new(), Month::new(2026, 11).unwrap());
-//! let (limits, mut after, mut rows) = (PageLimits { transactions: 1_000, rows: 500 }, None, 0);
+//! let state = State::new();
+//! let month = Month::new(2026, 11).unwrap();
+//! let limits = PageLimits { transactions: 1_000, rows: 500 };
+//! let mut after = None;
+//! let mut rows = 0;
 //! loop {
 //!     let page = page(&state, month, None, after, limits);
 //!     rows += page.rows.len();

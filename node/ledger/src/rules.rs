@@ -10,7 +10,7 @@
 //!     }
 //!
 //!     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-//!         let person = state.person(self.person)?;                // refused if unknown
+//!         let person = state.require_person(self.person)?;        // refused if unknown
 //!         ensure(!state.persons[person].wallet_active, Refusal::WalletActive)?;
 //!
 //!         // From here on it must succeed.
@@ -23,19 +23,21 @@
 //! A rule first checks everything, in the order of [`Refusal`]. Then it writes, and never refuses
 //! after that. `docs/rules.md` lists the rules by number, such as "rule 5b.4" in the comments here.
 //!
-//! Some files have no verb. They hold steps that several rules share, such as paying (`pay`),
-//! refunding (`refunding`) and ending relations (`release`). Read `activate_wallet` first, then
-//! `settle` and `pay`.
+//! Some files have no verb. They hold steps that several rules share, such as the checks of the caller
+//! (`permissions`), payments (`pay`), refunds (`refunding`), holds (`hold`) and the end of relations
+//! (`release`). Read `activate_wallet` first, then `settle` and `pay`.
 
 // Steps that several rules share.
 mod application;
 mod booking;
 mod calendar;
+mod delayed_return;
 mod hint;
 mod hold;
 pub(crate) mod invoice;
 mod offer;
 pub(crate) mod pay;
+mod permissions;
 mod post;
 mod quota;
 mod refunding;
@@ -130,10 +132,15 @@ pub use tick::tick_due;
 
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
-use crate::id::{Area, Institution, Person, Position, RelationId, RequestId};
+use crate::id::{Area, Institution, RequestId};
+use crate::level;
 use crate::stamp::Stamp;
-use crate::state::{AreaRecord, PersonNo, RelationRecord, State};
+use crate::state::{AreaRecord, PersonNo, State};
 use alloc::vec::Vec;
+use permissions::{
+    acts_for, acts_for_party, insures, insures_now, is_agency, is_insurer_of, is_person, keeps_account_of,
+    keeps_donor_account, owns_hold_or_payment,
+};
 use serde::{Deserialize, Serialize};
 
 /// A request to the ledger, as it is stored in the log.
@@ -145,7 +152,8 @@ pub struct Transaction {
     pub caller: Caller,
     /// The transaction is refused if ledger time has passed this moment.
     pub not_after: Option<Stamp>,
-    /// Unused bytes of the sender. From level 2 on, nodes leave them out of the log, unless a seal covers them.
+    /// Unused bytes of the sender. From `level::IGNORED_SIGNATURES` on, nodes leave them out of the log,
+    /// unless a seal covers them.
     pub signature: Vec<u8>,
     /// The request itself.
     pub call: Call,
@@ -159,7 +167,8 @@ pub(crate) trait Verb {
     /// True if this caller may send the request, as far as the transaction itself shows.
     fn permits(&self, caller: &Caller) -> bool;
 
-    /// True for a caller who may send the request from level 5 on, too. Most are agencies at their counters (rule 5g.6).
+    /// True for a further caller who may send the request from [`level::AGENCY_COUNTERS`] on. Most are
+    /// agencies that act for a person (rule 5g.6).
     fn also_permits(&self, _caller: &Caller) -> bool {
         false
     }
@@ -172,10 +181,10 @@ pub(crate) trait Verb {
         true
     }
 
-    /// The lowest level of the rules that has this verb. Nodes with an older program could not read the
-    /// request, so it is proposed only once this level is in force.
+    /// The lowest rule level that has this verb. Nodes with an older program could not decode the request, so
+    /// it is proposed only once this level is in force.
     fn level(&self) -> u16 {
-        1
+        level::GENESIS
     }
 
     /// Checks the request and carries it out.
@@ -201,7 +210,7 @@ macro_rules! verbs {
                 match self { $(Call::$name(_) => stringify!($name),)* }
             }
 
-            /// The lowest level of the rules that has this verb.
+            /// The lowest rule level that has this verb.
             pub fn level(&self) -> u16 {
                 self.verb().level()
             }
@@ -302,7 +311,7 @@ pub(crate) fn ensure(condition: bool, refusal: Refusal) -> RuleResult<()> {
     if condition { Ok(()) } else { Err(refusal) }
 }
 
-/// Refuses with the reason that comes first in the order of precedence.
+/// Refuses if there is any reason. Of several reasons, it takes the first one in the order of precedence.
 pub(crate) fn ensure_none(reasons: &[Option<Refusal>]) -> RuleResult<()> {
     match reasons.iter().flatten().min_by_key(|refusal| refusal.precedence()) {
         Some(refusal) => Err(*refusal),
@@ -315,97 +324,22 @@ fn done(event: Event) -> RuleResult {
     Ok(Events::from_buf([event]))
 }
 
-/// True for any agency or province. Later checks ask which one.
-fn is_agency(caller: &Caller) -> bool {
-    caller.agency().is_some()
-}
-
-/// True if the caller insures people in this area. An agency acts for its area, and a province for
-/// all of its areas.
-fn insures(caller: &Caller, area: Area) -> bool {
-    *caller == Caller::Agency(area) || *caller == Caller::Province(area.province())
-}
-
-/// The same for the area as which this one counts now (rule 5g.13).
-fn insures_now(state: &State, caller: &Caller, area: Area) -> bool {
-    insures(caller, state.effective_area(area))
-}
-
-/// Refuses a setting of an area that is not registered, or whose settings no longer count.
+/// The record of an area whose settings can be changed. Refuses if it is not registered, or has been merged.
 fn require_unmerged_area(state: &State, area: Area) -> RuleResult<&AreaRecord> {
     let record = state.areas.get(area).ok_or(Refusal::AreaUnknown)?;
     ensure(state.effective_area(area) == area, Refusal::AreaMerged)?;
     Ok(record)
 }
 
-/// True if the institution is suspended, and the rules in force let that hold its money (rule 5g.12).
+/// True if no money may go to the institution, because it is suspended (rule 5g.12).
 fn is_payee_blocked(state: &State, institution: Institution) -> bool {
-    state.rule_level() >= 5
+    state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY
         && state.institutions.get(institution).is_some_and(|record| record.suspended.is_some())
 }
 
-/// Refuses to let the money of a suspended person leave (rule 5g.12).
+/// Refuses to pay out or transfer the money of a suspended person (rule 5g.12).
 fn ensure_money_may_leave(state: &State, person: PersonNo) -> RuleResult<()> {
-    ensure(state.rule_level() < 5 || state.persons[person].suspended.is_none(), Refusal::PersonSuspended)
-}
-
-/// True if the caller is this person, under any id.
-fn is_person(state: &State, caller: &Caller, person: Person) -> bool {
-    matches!(*caller, Caller::Person(id) if state.is_same_person(id, person))
-}
-
-/// True if the person is insured with the caller.
-fn is_insurer_of(state: &State, caller: &Caller, person: Person) -> bool {
-    state.find_person(person).is_some_and(|person| insures(caller, state.home_area(person)))
-}
-
-/// True if the caller keeps the person's account. A resident's account may be in another area than
-/// the insurance.
-fn keeps_account_of(state: &State, caller: &Caller, person: Person) -> bool {
-    state.find_person(person).is_some_and(|person| insures(caller, state.account_area(person)))
-}
-
-/// True if the caller is this person, or the agency that insures the person.
-fn acts_for(state: &State, caller: &Caller, person: Person) -> bool {
-    is_person(state, caller, person) || is_agency(caller) && is_insurer_of(state, caller, person)
-}
-
-/// True if the caller keeps the account of the relation's donor.
-fn keeps_donor_account(state: &State, caller: &Caller, relation: RelationId) -> bool {
-    let keeps = |record: &RelationRecord| insures(caller, state.account_area(state.owner(record.donor)));
-    state.relations.get(relation).map_or(state.is_in_future(relation.0), keeps)
-}
-
-/// True if the caller acts for a party who may do this with the relation.
-fn acts_for_party(
-    state: &State,
-    relation: RelationId,
-    caller: &Caller,
-    is_entitled: impl Fn(&RelationRecord, PersonNo) -> bool,
-) -> bool {
-    let Some(relation) = state.relations.find(relation) else { return state.is_in_future(relation.0) };
-    let record = &state.relations[relation];
-    let acts =
-        |party: PersonNo| is_entitled(record, party) && acts_for(state, caller, state.persons.key(party));
-    acts(record.donor) || acts(record.beneficiary)
-}
-
-/// True if the hold at this position belongs to the caller, or if the caller may refund the payment
-/// there. Ids of holds and payments look alike. A caller who confuses two own ones is told that the
-/// id is unknown.
-fn owns_hold_or_payment(state: &State, caller: &Caller, position: Position) -> bool {
-    use crate::id::{HoldId, PaymentId};
-    use crate::state::Payee;
-    if let Some(hold) = state.holds.get(HoldId(position)) {
-        return *caller == Caller::Institution(hold.institution);
-    }
-    match state.payments.get(PaymentId(position)) {
-        Some(payment) => match payment.payee {
-            Payee::Institution(institution, _) => {
-                state.succession(institution).any(|heir| *caller == Caller::Institution(heir))
-            }
-            Payee::Premium(..) => is_person(state, caller, state.persons.key(payment.beneficiary)),
-        },
-        None => state.is_in_future(position),
-    }
+    let is_blocked =
+        state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY && state.persons[person].suspended.is_some();
+    ensure(!is_blocked, Refusal::PersonSuspended)
 }

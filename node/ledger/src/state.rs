@@ -1,8 +1,8 @@
 //! The state of the ledger: all records, and the ways to change, undo, hash and store them.
 //!
-//! A [`Table`] gives each record a number when it is added, and finds it by a hash of its key.
-//! Records refer to each other by number, which saves memory and time. A [`Map`] keeps its records
-//! in the order of their keys, and can remove them. A [`EvictableMap`] is a map whose records may leave memory.
+//! A [`Table`] gives each record a number when it is added, and finds it by a hash of its key. Records refer
+//! to each other by number, which saves memory and time. A [`Map`] keeps its records in the order of their
+//! keys, and can remove them. An [`EvictableMap`] is a map whose records may be evicted from memory.
 //!
 //! ```
 //! use ledger::{Person, State};
@@ -13,17 +13,21 @@
 //! // With a number, a rule reads `state.persons[number]` and changes `&mut state.persons[number]`.
 //! ```
 //!
-//! Rules change records in place. Tables and maps note each change, and this serves three purposes:
+//! Rules change records in place. Tables and maps track each change, and this serves three purposes:
 //!
-//! * After an entry, the bytes of all changed records are hashed together with the last digest. So
-//!   nodes can compare their states by 32 bytes.
-//! * A forecast applies a transaction and then undoes its changes.
-//! * A checkpoint writes only the [`Part`]s that have changed. [`State::begin_image`] fixes the
-//!   moment, and entries can be applied while [`State::take_image`] returns the parts.
+//! * After an entry, the bytes of all changed records are hashed together with the previous digest. So nodes
+//!   can compare their states by 32 bytes.
+//! * A forecast applies a transaction and then rolls its changes back.
+//! * A checkpoint writes only the dirty [`Part`]s. [`State::begin_image`] fixes the moment, and entries can
+//!   be applied while [`State::take_image`] returns the parts.
 //!
-//! The crate `tables` has these kinds of tables, and `list.rs` gives each table of the [`State`] its number. Indexes can
-//! be rebuilt from the records, so their keys are no parts. A node stores them beside the parts ([`State::take_keys`]). With
-//! them, [`State::take_over`] needs few parts at a start, and rules read the others from [`Storage`] when they need them.
+//! The crate `tables` implements these collections, and `state/schema.rs` gives each table of the [`State`]
+//! its number. Indexes can be rebuilt from the records, so their keys are not parts. A node stores them
+//! beside the parts ([`State::take_keys`]). With the stored keys, [`State::open_table`] needs few parts at
+//! startup, and rules read the others from [`Storage`] on demand.
+//!
+//! The records are stored and hashed as they are declared. Some have tuples, which must stay tuples, because
+//! the codec may write a struct with other bytes.
 
 mod aliases;
 mod application;
@@ -40,12 +44,12 @@ mod mergers;
 mod payment;
 mod persistence;
 mod person;
-mod person_life;
 mod relation;
 mod requests;
 mod schema;
 mod scheme;
 
+use crate::level;
 use scheme::in_force;
 
 pub use aliases::AliasRecord;
@@ -67,6 +71,7 @@ pub use person::{Account, Last, PersonRecord};
 pub use relation::{
     Counter, Direct, End, GrantRecord, OfferRecord, OfferState, RelationRecord, RelationState,
 };
+pub(crate) use requests::Forgotten;
 pub use requests::{Identity, RequestRecord, Requests};
 pub(crate) use scheme::add_version;
 pub use scheme::{
@@ -119,7 +124,7 @@ pub type CaseNo = RecordNo<CaseRecord>;
 /// An index of the records of each person, the newest first.
 pub(crate) type ByPerson<R> = KeySet<(PersonNo, Reverse<RecordNo<R>>)>;
 
-/// The number of the ledger's own record in the names of parts.
+/// The table number of the ledger's own record in the names of parts.
 pub const LEDGER_TABLE: u8 = 1;
 
 /// The whole state.
@@ -149,19 +154,20 @@ pub struct State {
     pub policy: Policy,
     /// Scratch space for encoding.
     pub(crate) buffer: Vec<u8>,
-    /// The first part of an image that is being taken.
+    /// The ledger's own record for the pending image, until it is taken.
     pending_ledger_part: Option<Part>,
-    /// True until an image that has begun is stored.
+    /// True from the beginning of an image until it is stored.
     is_image_pending: bool,
 
-    // Tables. Each has a line in `schema::KEPT`.
+    // Tables. Each has a line in `schema::TABLE_SPECS`.
     /// Provinces of the scheme.
     pub provinces: Map<Province, ProvinceRecord>,
     /// Pooling areas and the times at which they are open.
     pub areas: Map<Area, AreaRecord>,
     /// Designated institutions.
     pub institutions: Table<Institution, InstitutionRecord>,
-    /// Insured persons with their personal accounts, by their first ids. [`State::find_person`] knows all ids.
+    /// Insured persons with their personal accounts, by their first ids. [`State::find_person`] knows all
+    /// ids.
     pub persons: Table<Person, PersonRecord>,
     /// Relations, from their proposal on.
     pub relations: Table<RelationId, RelationRecord>,
@@ -242,10 +248,11 @@ pub struct State {
     pub(crate) applications_by_deadline: KeySet<(Stamp, ApplicationNo)>,
     /// Open applications by relation.
     pub(crate) applications_by_relation: KeySet<(RelationNo, ApplicationNo)>,
-    // Only queries read these. They have records of level 5 only, so the stored keys of an older program lack nothing.
+    // Only queries read the following indexes. No older program can have written a record that belongs in
+    // them, so the keys that such a program has stored are complete.
     /// Relations and proposals that have an end, by donor.
     pub(crate) ended_by_donor: ByPerson<RelationRecord>,
-    /// The same by beneficiary.
+    /// Relations and proposals that have an end, by beneficiary.
     pub(crate) ended_by_beneficiary: ByPerson<RelationRecord>,
     /// Bookings by the account's owner.
     pub(crate) bookings_by_person: ByPerson<BookingRecord>,
@@ -269,9 +276,9 @@ impl State {
         self.time().max(self.past.latest).month()
     }
 
-    /// The level of the rules in force, or 0 before genesis.
+    /// The rule level in force. Compare it with the constants of [`level`].
     pub fn rule_level(&self) -> u16 {
-        self.ledger.as_ref().map_or(0, |ledger| ledger.rule_level)
+        self.ledger.as_ref().map_or(level::BEFORE_GENESIS, |ledger| ledger.rule_level)
     }
 
     /// The ledger's own record. Only genesis can run without one.
@@ -279,17 +286,17 @@ impl State {
         self.ledger.as_mut().expect("only genesis is decided before genesis")
     }
 
-    /// The number of an enrolled person.
-    pub(crate) fn person(&self, person: Person) -> Result<PersonNo, Refusal> {
+    /// The number of an enrolled person, or the refusal that the person is unknown.
+    pub(crate) fn require_person(&self, person: Person) -> Result<PersonNo, Refusal> {
         self.find_person(person).ok_or(Refusal::PersonUnknown)
     }
 
-    /// The number of a relation in any state.
-    pub(crate) fn relation(&self, relation: RelationId) -> Result<RelationNo, Refusal> {
+    /// The number of a relation in any state, or the refusal that it is unknown.
+    pub(crate) fn require_relation(&self, relation: RelationId) -> Result<RelationNo, Refusal> {
         self.relations.find(relation).ok_or(Refusal::RelationUnknown)
     }
 
-    /// The clearing lines of a month behind a pair of areas, in the order of the pairs.
+    /// The clearing lines of a month, in the order of payer and payee. They begin after the pair `after`.
     pub(crate) fn lines_of(
         &self,
         month: Month,

@@ -17,7 +17,7 @@
 //! assert_eq!(Fen::new(500).unwrap().checked_sub(Fen::new(501).unwrap()), None);
 //! ```
 //!
-//! The log and the records on disk contain these values for ever. So a list of words only grows at its
+//! The log and the records on disk contain these values for ever. So an enum only grows at its
 //! end, and `tests/golden.rs` shows when the bytes of a value change.
 //!
 //! * [`id`]: persons, places, and the records that transactions create.

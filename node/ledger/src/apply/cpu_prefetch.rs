@@ -1,8 +1,8 @@
-//! Brings the records of the next few transactions into the processor's cache. This decides nothing.
+//! Prefetches the records of the next few transactions into the CPU cache. This decides nothing.
 //!
-//! A payment looks at a dozen places in memory, and each tells where the next one is. So a rule waits for memory most of
-//! its time. Here, each step is taken for all transactions before the next one, and the processor waits for them at once.
-//! Records that are not in memory are passed over.
+//! A payment follows a chain of a dozen pointers and record numbers, so a rule spends most of its time on
+//! cache misses. This module takes each step of that chain for all transactions before the next step, so that
+//! their cache misses overlap. It skips records that are not resident.
 
 use super::prefetch::own_account_covers;
 use crate::id::Area;
@@ -18,6 +18,7 @@ struct Aid {
     usage: Use,
 }
 
+/// Prefetches for payments, refunds and raises of quotas, which are the frequent verbs.
 pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction]) {
     let mut spends = PrefetchVec::new();
     let mut refunds = PrefetchVec::new();
@@ -30,6 +31,8 @@ pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction
             _ => {}
         }
     }
+
+    // Probe the hash indexes.
     state.requests.prefetch(transactions.iter().map(|transaction| transaction.request));
     let institutions = state.institutions.probe(spends.iter().map(|spend| spend.institution));
     let patients = state.persons.probe(spends.iter().map(|spend| spend.beneficiary));
@@ -37,20 +40,26 @@ pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction
     let quotas = state.relations.probe(quotas.into_iter());
     state.payments.set_hints(&payments);
     state.relations.set_hints(&quotas);
+
+    // Read the records that the transactions name.
     let state = &*state;
     state
         .institutions
         .prefetch_into_cpu_cache(institutions.iter().flatten().copied(), |institution| institution.area);
-    persons(state, patients.iter().flatten().copied());
+    prefetch_persons(state, patients.iter().flatten().copied());
     state.payments.prefetch_into_cpu_cache(payments.iter().flatten().copied(), |paid| {
         (paid.own, paid.legs.len(), paid.cash, paid.home, paid.usage)
     });
 
+    // Guess the relations whose money will move.
     let paid = spends.iter().zip(institutions.iter().zip(&patients)).filter_map(
         |(spend, (institution, patient))| {
             let institution = state.institutions.peek((*institution)?)?;
             let patient = state.persons.peek((*patient)?)?;
-            let relation = *patient.donors.first().filter(|_| !own_account_covers(state, patient, spend))?;
+            let relation = *patient.donors.first()?;
+            if own_account_covers(state, patient, spend) {
+                return None;
+            }
             Some(Aid {
                 relation,
                 home: patient.area,
@@ -69,24 +78,26 @@ pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction
         })
     });
     let aids: PrefetchVec<Aid> = paid.chain(refunded_aid).collect();
+
+    // Read these relations, and then their donors.
     let relations = || aids.iter().map(|aid| aid.relation).chain(quotas.iter().flatten().copied());
     state.relations.prefetch_into_cpu_cache(relations(), |record| {
         (record.donor, record.expires, record.returned, record.unused, record.state)
     });
     let donors: PrefetchVec<PersonNo> =
         relations().filter_map(|relation| Some(state.relations.peek(relation)?.donor)).collect();
-    persons(state, donors.iter().copied().chain(refunded().map(|paid| paid.beneficiary)));
+    prefetch_persons(state, donors.iter().copied().chain(refunded().map(|paid| paid.beneficiary)));
     prefetch_sums(state, &aids);
 }
 
-/// Records are longer than a line of the cache, so several fields of each are read.
-fn persons(state: &State, persons: impl Iterator<Item = PersonNo>) {
+/// Reads several fields of each person, because a record spans several cache lines.
+fn prefetch_persons(state: &State, persons: impl Iterator<Item = PersonNo>) {
     state.persons.prefetch_into_cpu_cache(persons, |person| {
         (person.account, person.donors.len(), person.last, person.status)
     });
 }
 
-/// The debts between areas, and the statistics.
+/// Prefetches the obligations and the statistics to which the aid will be posted.
 fn prefetch_sums(state: &State, aids: &[Aid]) {
     let mut debts = PrefetchVec::new();
     let mut tallies = PrefetchVec::new();

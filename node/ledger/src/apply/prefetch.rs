@@ -1,6 +1,8 @@
-//! Reads most of the stored records that an entry needs, before its first decision. This decides nothing.
+//! Prefetches from disk most of the evicted records that an entry needs, before its first decision. This
+//! decides nothing.
 //!
-//! The storage reads them side by side. Without this, each decision would wait for its own.
+//! The storage reads a batch of records in parallel. Without prefetching, each decision would wait for its
+//! own reads.
 
 use crate::command::{Caller, Spend};
 use crate::id::Person;
@@ -8,6 +10,10 @@ use crate::rules::{AuthoriseSpend, Call, Settle, Transaction};
 use crate::state::{PersonNo, PersonRecord, RelationNo, State};
 use alloc::vec::Vec;
 
+/// The number of relations that are prefetched for each transaction, on average.
+const RELATIONS_PER_TRANSACTION: usize = 2;
+
+/// Prefetches the institutions and beneficiaries of payments, then their relations, and then the donors.
 pub(super) fn prefetch_from_disk(state: &mut State, transactions: &[Transaction]) {
     let State { institutions, persons, relations, payments, .. } = &*state;
     if institutions.is_fully_resident()
@@ -17,12 +23,14 @@ pub(super) fn prefetch_from_disk(state: &mut State, transactions: &[Transaction]
     {
         return;
     }
+
     let calls = transactions.iter().map(|transaction| &transaction.call);
     let spends = calls.clone().filter_map(|call| match call {
         Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => Some(spend),
         _ => None,
     });
     state.institutions.prefetch(spends.clone().map(|spend| spend.institution));
+
     let bills = calls.filter_map(|call| match call {
         Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => {
             Some((spend.beneficiary, Some(spend)))
@@ -31,23 +39,29 @@ pub(super) fn prefetch_from_disk(state: &mut State, transactions: &[Transaction]
         _ => None,
     });
     let persons = prefetch_persons(state, bills.clone().map(|(beneficiary, _)| beneficiary));
+
     let aided = persons.into_iter().zip(bills).filter_map(|(person, (_, spend))| {
         let person = &state.persons[person?];
-        (!spend.is_some_and(|spend| own_account_covers(state, person, spend))).then_some(person)
+        let needs_no_aid = spend.is_some_and(|spend| own_account_covers(state, person, spend));
+        if needs_no_aid { None } else { Some(person) }
     });
     let relations = aided.flat_map(|person| &person.donors);
-    let mut relations: Vec<RelationNo> = relations.copied().take(2 * transactions.len()).collect();
+    let mut relations: Vec<RelationNo> =
+        relations.copied().take(RELATIONS_PER_TRANSACTION * transactions.len()).collect();
     if state.persons.is_partly_evicted() || state.payments.is_partly_evicted() {
         relations.extend(prefetch_other_verbs(state, transactions, spends));
     }
+
     state.relations.prefetch_numbers(&relations);
     let donors: Vec<PersonNo> = relations.iter().map(|relation| state.relations[*relation].donor).collect();
     state.persons.prefetch_numbers(&donors);
-    // A record that nobody has looked at leaves memory first.
-    donors.iter().for_each(|donor| _ = &state.persons[*donor]);
+    // Touch the donors, because records that were never read are evicted first.
+    for donor in donors {
+        let _ = &state.persons[donor];
+    }
 }
 
-/// Reads persons by their first ids, or else by later ones.
+/// Prefetches persons by their first ids, or else by their aliases.
 fn prefetch_persons(state: &mut State, ids: impl Iterator<Item = Person> + Clone) -> Vec<Option<PersonNo>> {
     let mut found = state.persons.prefetch(ids.clone());
     if !state.aliases.is_empty() {
@@ -68,7 +82,8 @@ pub(super) fn own_account_covers(state: &State, person: &PersonRecord, spend: &S
     own_pays_first && person.account.is_some_and(|account| account.available >= spend.amount)
 }
 
-/// Reads the records of other frequent verbs, which is worth it only if they may be on disk. Returns their relations.
+/// Prefetches invoices and the records of other frequent verbs. Returns the relations that these verbs will
+/// read.
 fn prefetch_other_verbs<'a>(
     state: &mut State,
     transactions: &[Transaction],
@@ -78,6 +93,7 @@ fn prefetch_other_verbs<'a>(
     state.invoices.prefetch(invoices.flat_map(|(institution, invoice)| {
         [invoice.reference, invoice.bill].into_iter().flatten().map(move |name| (institution, name))
     }));
+
     prefetch_persons(
         state,
         transactions.iter().filter_map(|transaction| match (&transaction.call, transaction.caller) {
@@ -101,6 +117,7 @@ fn prefetch_other_verbs<'a>(
         Call::AcceptRelation(accepted) => Some(accepted.relation),
         _ => None,
     }));
+
     let mut relations: Vec<RelationNo> = relations.into_iter().flatten().collect();
     let payments = payments.iter().flatten().map(|payment| &state.payments[*payment]);
     let of_relations = relations.iter().map(|relation| state.relations[*relation].beneficiary);

@@ -1,4 +1,4 @@
-//! Checks what concerns the books of provinces: bookings, applications, and the areas that persons have left.
+//! Checks bookings, applications, and the moves of persons.
 
 use super::sums::PersonSum;
 use super::{Auditor, Invariant, signed};
@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 impl Auditor<'_, '_> {
-    /// Checks invariants 8 and 19 for some bookings, and adds them up for their accounts.
+    /// Checks invariants 8 and 19 for a range of bookings, and adds them up for their accounts.
     pub(super) fn check_bookings(&mut self, range: Range<usize>) {
         let state = self.state;
         let bookings = state.bookings.within(range);
@@ -15,30 +15,21 @@ impl Auditor<'_, '_> {
             .persons
             .prefetch_numbers(&bookings.clone().map(|(.., record)| record.person).collect::<Vec<_>>());
         for (booking, key, record) in bookings {
-            let area = key.0;
+            let (area, _) = *key;
             let id = &record.position;
             let is_first = state.bookings.find(*key) == Some(booking);
-            self.audit.check(
-                Invariant::OneEffect,
-                id,
-                is_first,
-                "the reference does not lead to its booking",
-            );
+            let message = "the reference does not lead to its booking";
+            self.audit.check(Invariant::OneEffect, id, is_first, message);
+
             let is_possible = self.is_possible_time(record.at) && !record.amount.is_zero();
-            self.audit.check(
-                Invariant::Attributable,
-                id,
-                is_possible,
-                "the time of the booking is impossible, or its amount is zero",
-            );
+            let message = "the time of the booking is impossible, or its amount is zero";
+            self.audit.check(Invariant::Attributable, id, is_possible, message);
+
             let keeper = state.areas_before(record.person, record.position).account;
             let is_keeper = state.effective_area_in(keeper, record.at.month()) == area;
-            self.audit.expect(
-                Invariant::Attributable,
-                id,
-                is_keeper,
-                "the area of the booking did not keep the account",
-            );
+            let message = "the area of the booking did not keep the account";
+            self.audit.expect(Invariant::Attributable, id, is_keeper, message);
+
             let sum = match record.booked {
                 Booked::Credit(_) | Booked::Funding => PersonSum::Booked,
                 Booked::Debit(_) => PersonSum::Debited,
@@ -47,25 +38,18 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks invariants 8 and 19 for some applications.
+    /// Checks invariants 8 and 19 for a range of applications.
     pub(super) fn check_applications(&mut self, range: Range<usize>) {
         for (_, id, record) in self.state.applications.within(range) {
             let is_live =
                 record.state != ApplicationState::Open || self.state.relations[record.relation].is_active();
-            self.audit.check(
-                Invariant::OneEffect,
-                id,
-                is_live,
-                "the application is open, but its relation has ended",
-            );
+            let message = "the application is open, but its relation has ended";
+            self.audit.check(Invariant::OneEffect, id, is_live, message);
+
             let is_possible =
                 self.is_possible_time(record.made) && record.made < record.lapses && !record.amount.is_zero();
-            self.audit.check(
-                Invariant::Attributable,
-                id,
-                is_possible,
-                "the time of the application is impossible, or its amount is zero",
-            );
+            let message = "the time of the application is impossible, or its amount is zero";
+            self.audit.check(Invariant::Attributable, id, is_possible, message);
         }
     }
 

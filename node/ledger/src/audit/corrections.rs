@@ -1,4 +1,4 @@
-//! Checks what was changed or put right: later ids, joined persons, deaths, successors and mergers.
+//! Checks the records of corrections: aliases, joined persons, deaths, successors and mergers.
 
 use super::{Auditor, Invariant};
 use crate::command::InsuranceStatus;
@@ -8,7 +8,8 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 impl Auditor<'_, '_> {
-    /// Checks invariant 9 for some later ids: each is the key of no other record, and its person knows it.
+    /// Checks invariant 9 for a range of later ids: each is the key of no other record, and its person knows
+    /// it.
     pub(super) fn check_aliases(&mut self, range: Range<usize>) {
         let state = self.state;
         let aliases = state.aliases.within(range);
@@ -18,52 +19,53 @@ impl Auditor<'_, '_> {
         for (alias, id, record) in aliases {
             let is_known = state.persons[record.person].life().ids.iter().any(|(_, given)| given == id);
             let is_only = state.aliases.find(*id) == Some(alias) && state.persons.find(*id).is_none();
-            self.audit.check(
-                Invariant::OnePair,
-                id,
-                is_known && is_only,
-                "the id leads to two persons, or to a wrong one",
-            );
+            let message = "the id leads to two persons, or to a wrong one";
+            self.audit.check(Invariant::OnePair, id, is_known && is_only, message);
         }
     }
 
-    /// Checks invariants 9 and 10 for the rare facts of a person.
+    /// Checks invariants 9 and 10 for the optional details of a person.
     pub(super) fn check_life(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
-        let (state, Some(life)) = (self.state, &record.life) else { return };
+        let state = self.state;
+        let Some(life) = &record.life else { return };
         let owner = state.owner(person);
         let are_found = life.ids.iter().all(|(_, id)| state.find_person(*id) == Some(owner));
         self.audit.expect(Invariant::OnePair, id, are_found, "a later id does not lead to its person");
+
         let are_joined = state.records_of(owner).filter(|other| *other == person).count() == 1
             && life.joined.iter().all(|joined| state.owner(*joined) == owner);
         self.audit.expect(Invariant::OnePair, id, are_joined, "joined records do not name each other");
+
         if life.joined_to.is_some() {
             let is_idle = record.account.is_none_or(|account| account == Account::empty(account.area))
-                && (record.holds, record.transfer) == (0, None)
+                && record.holds == 0
+                && record.transfer.is_none()
                 && !state.has_relations(person);
             let message = "the record was joined to another one, but has money, a hold, a case or a relation";
             self.audit.expect(Invariant::NoSurvivors, id, is_idle, message);
         }
         let alive = life.death.map_or(record.status, |death| death.before);
-        let fits = (life.death.is_none() || record.status == InsuranceStatus::Deceased)
+        let is_valid = (life.death.is_none() || record.status == InsuranceStatus::Deceased)
             && (life.termination.is_none() || alive == InsuranceStatus::Terminated);
-        self.audit.expect(Invariant::OnePair, id, fits, "a death or a termination does not match the status");
+        self.audit.expect(
+            Invariant::OnePair,
+            id,
+            is_valid,
+            "a death or a termination does not match the status",
+        );
     }
 
-    /// Checks invariant 9 for some institutions: successors and predecessors name each other.
+    /// Checks invariant 9 for a range of institutions: successors and predecessors name each other.
     pub(super) fn check_lineages(&mut self, range: Range<usize>) {
         let state = self.state;
         for (_, code, record) in
             state.institutions.within(range).filter(|(.., record)| record.lineage.is_some())
         {
             let leads_here = |old| state.succession(old).skip(1).any(|heir| heir == *code);
-            let fits = state.codes_sharing_bills(*code).filter(|other| other == code).count() == 1
+            let is_valid = state.codes_sharing_bills(*code).filter(|other| other == code).count() == 1
                 && record.predecessors().iter().copied().all(leads_here);
-            self.audit.check(
-                Invariant::OnePair,
-                code,
-                fits,
-                "the code and its successor do not name each other",
-            );
+            let message = "the code and its successor do not name each other";
+            self.audit.check(Invariant::OnePair, code, is_valid, message);
         }
     }
 
@@ -73,12 +75,8 @@ impl Auditor<'_, '_> {
         for (area, merger) in state.mergers.iter() {
             let ends = state.pools_of(*area).last().is_some_and(|last| state.mergers.get(last).is_none());
             let is_near = merger.pool.province() == area.province() && state.areas.get(merger.pool).is_some();
-            self.audit.check(
-                Invariant::Attributable,
-                area,
-                ends && is_near,
-                "the area is merged into none of its province",
-            );
+            let message = "the area is merged into none of its province";
+            self.audit.check(Invariant::Attributable, area, ends && is_near, message);
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Checks that every grant and payment is in the histories of its persons, and that grants explain the
-//! quotas.
+//! Checks that every grant and payment is linked into the histories of its persons, and that the grants add
+//! up to the quotas.
 
 use super::sums::{Cell, PersonSum, RelationSum};
 use super::{Auditor, Invariant, signed};
@@ -8,13 +8,13 @@ use crate::state::{PaymentNo, PaymentRecord, PersonNo, PersonRecord, RecordNo, R
 use alloc::vec::Vec;
 use core::ops::Range;
 
-/// The end of a history as a number. It is zero if the history is empty.
+/// A link of a history as a number for the worksheet. Zero stands for none.
 fn encode_link<R>(last: Option<RecordNo<R>>) -> i128 {
     last.map_or(0, |number| number.row_id() as i128 + 1)
 }
 
 impl Auditor<'_, '_> {
-    /// Adds a record to a history. Returns true if it names the one before it.
+    /// Appends a record to a history. Returns true if the record links to the previous head.
     pub(super) fn append_to_history<R>(
         &mut self,
         history: Cell,
@@ -52,6 +52,7 @@ impl Auditor<'_, '_> {
                 number,
             );
             self.audit.check(Invariant::OneEffect, id, follows, "a grant is missing in its donor's history");
+
             self.sums.add(RelationSum::Granted.of(record.relation), signed(record.amount));
         }
     }

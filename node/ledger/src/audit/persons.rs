@@ -5,13 +5,13 @@ use super::{Auditor, Invariant, signed};
 use crate::command::{Insurance, InsuranceStatus};
 use crate::id::{Area, Person};
 use crate::money::Fen;
-use crate::state::{CaseState, OfferState, PersonNo, PersonRecord, RelationRecord, RelationState};
+use crate::state::{Account, CaseState, OfferState, PersonNo, PersonRecord, RelationRecord, RelationState};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 impl Auditor<'_, '_> {
-    /// Checks invariants 2, 9, 10, 17 and 19 for some persons. All their sums must be added up.
+    /// Checks invariants 2, 9, 10, 17 and 19 for a range of persons. All their sums must be added up.
     pub(super) fn check_persons(&mut self, range: Range<usize>) {
         let state = self.state;
         let persons = state.persons.within(range);
@@ -25,18 +25,17 @@ impl Auditor<'_, '_> {
             let audit = &mut self.audit;
             let is_known = state.areas.get(record.area).is_some();
             audit.check(Invariant::Attributable, id, is_known, "the area is not registered");
-            let fits = record.insurance == Insurance::Resident || record.account.is_some();
-            audit.expect(
-                Invariant::OnePair,
-                id,
-                fits,
-                "the person has employee insurance (310), but no account",
-            );
+
+            let is_valid = record.insurance == Insurance::Resident || record.account.is_some();
+            let message = "the person has employee insurance (310), but no account";
+            audit.expect(Invariant::OnePair, id, is_valid, message);
+
             if let Some(account) = &record.account {
                 let amounts =
                     [account.available, account.reserved, account.held, account.credited, account.paid_out];
                 let is_in_range = amounts.iter().all(|amount| *amount <= Fen::MAX);
                 audit.check(Invariant::NoneNegative, id, is_in_range, "an amount is too large");
+
                 let is_home = account.area == record.area || record.insurance == Insurance::Resident;
                 let message = "the account is in another area than its owner";
                 audit.check(Invariant::Cases, id, is_home, message);
@@ -47,9 +46,9 @@ impl Auditor<'_, '_> {
             self.check_no_surviving_relations(person, record);
             for (case, open) in [(record.transfer, true), (record.failed_transfer, false)] {
                 let Some(case) = case.map(|case| &state.cases[case]) else { continue };
-                let stands = if open { case.state.is_open() } else { case.state == CaseState::Failed };
+                let is_in_state = if open { case.state.is_open() } else { case.state == CaseState::Failed };
                 let message = "the case of the person has another state, or belongs to someone else";
-                self.audit.check(Invariant::Cases, id, case.person == person && stands, message);
+                self.audit.check(Invariant::Cases, id, case.person == person && is_in_state, message);
             }
         }
     }
@@ -57,12 +56,12 @@ impl Auditor<'_, '_> {
     /// Checks that the order of deduction has only active relations, without duplicates.
     fn check_deduction_order(&mut self, person: PersonNo, record: &PersonRecord) {
         let id = self.state.persons.key(person);
-        let mut once = BTreeSet::new();
+        let mut seen = BTreeSet::new();
         for relation in &record.donors {
             let listed = &self.state.relations[*relation];
-            let fits = listed.is_active() && listed.beneficiary == person && once.insert(*relation);
+            let is_valid = listed.is_active() && listed.beneficiary == person && seen.insert(*relation);
             let message = "the order of deduction contains an inactive relation, or one twice";
-            self.audit.check(Invariant::OnePair, &id, fits, message);
+            self.audit.check(Invariant::OnePair, &id, is_valid, message);
         }
     }
 
@@ -71,18 +70,14 @@ impl Auditor<'_, '_> {
     fn check_no_surviving_relations(&mut self, person: PersonNo, record: &PersonRecord) {
         let ended = matches!(record.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased);
         if ended || record.transfer.is_some() {
-            let lives = self.state.has_relations(person) && record.releasing.is_none();
+            let has_live_relation = self.state.has_relations(person) && record.releasing.is_none();
             let id = self.state.persons.key(person);
-            self.audit.check(
-                Invariant::NoSurvivors,
-                &id,
-                !lives,
-                "the insurance has ended or moves, but a relation is still active",
-            );
+            let message = "the insurance has ended or moves, but a relation is still active";
+            self.audit.check(Invariant::NoSurvivors, &id, !has_live_relation, message);
         }
     }
 
-    /// Checks invariants 2, 4, 9, 11 and 19 for some relations. All their sums must be added up.
+    /// Checks invariants 2, 4, 9, 11 and 19 for a range of relations. All their sums must be added up.
     pub(super) fn check_relations(&mut self, range: Range<usize>) {
         let state = self.state;
         let accepted = state.ledger.as_ref().map_or(0, |ledger| ledger.accepted);
@@ -94,45 +89,42 @@ impl Auditor<'_, '_> {
             let audit = &mut self.audit;
             let is_in_range = [limit, used, held, unused].iter().all(|amount| *amount <= Fen::MAX);
             audit.check(Invariant::NoneNegative, id, is_in_range, "an amount is too large");
+
             let is_balanced = signed(used) + signed(held) + signed(unused) == signed(limit);
-            audit.check(
-                Invariant::Limit,
-                id,
-                is_balanced,
-                "the limit is not the sum of used, held and unused money",
-            );
-            let idle = record.is_active() || unused.is_zero() && record.offers.is_empty();
-            audit.expect(
-                Invariant::Limit,
-                id,
-                idle,
-                "the relation is not active, but has unused quota or an offer",
-            );
+            let message = "the limit is not the sum of used, held and unused money";
+            audit.check(Invariant::Limit, id, is_balanced, message);
+
+            let is_idle_unless_active = record.is_active() || unused.is_zero() && record.offers.is_empty();
+            let message = "the relation is not active, but has unused quota or an offer";
+            audit.expect(Invariant::Limit, id, is_idle_unless_active, message);
+
             let is_in_range = record.historic() <= unused;
             audit.expect(Invariant::Limit, id, is_in_range, "more quota of the first wallet than is unused");
+
             let was_set = record.raised.is_some() || record.imported.is_some() || record.direct.is_some();
             let set = was_set || limit.is_zero();
             audit.expect(Invariant::Limit, id, set, "there is a limit, but the quota was never set");
+
             let swept = !record.swept || unused.is_zero();
             audit.expect(Invariant::Limit, id, swept, "the expired quota was released, but is not empty");
             audit.check(Invariant::OnePair, id, donor != beneficiary, "donor and beneficiary are the same");
+
             let sequence = match record.state {
                 RelationState::Proposed { .. } | RelationState::Closed => 0..=0,
                 RelationState::Active | RelationState::Released { .. } => 1..=accepted,
             };
-            let given = sequence.contains(&record.sequence);
-            audit.expect(Invariant::OnePair, id, given, "the sequence number was never assigned");
+            let is_assigned = sequence.contains(&record.sequence);
+            audit.expect(Invariant::OnePair, id, is_assigned, "the sequence number was never assigned");
+
             let donors = &self.state.persons[beneficiary].donors;
             let listed = donors.contains(&relation);
-            audit.expect(
-                Invariant::OnePair,
-                id,
-                listed == record.is_active(),
-                "the relation is active but not in the order of deduction, or the reverse",
-            );
+            let message = "the relation is active but not in the order of deduction, or the reverse";
+            audit.expect(Invariant::OnePair, id, listed == record.is_active(), message);
+
             self.sums.add(PersonSum::Reserved.of(donor), signed(unused) + signed(held));
             let is_sum = self.sums.get(RelationSum::Used.of(relation)) == signed(used);
             self.audit.check(Invariant::Limit, id, is_sum, "the used quota is not the sum of its payments");
+
             let is_sum = self.sums.get(RelationSum::Held.of(relation)) == signed(held);
             self.audit.expect(Invariant::Limit, id, is_sum, "the held quota is not the sum of its holds");
             self.check_granted(relation, id, record);
@@ -146,12 +138,14 @@ impl Auditor<'_, '_> {
         let beneficiary = &self.state.persons[record.beneficiary];
         let account = donor.account.is_some() || record.state == RelationState::Closed;
         self.audit.expect(Invariant::OnePair, id, account, "the donor has no account");
+
         if !record.is_active() {
             return; // a party may have moved to another province since
         }
         let releasing = donor.releasing.is_some() || beneficiary.releasing.is_some();
         let eligible = donor.insurance == Insurance::Employee || donor.releasing.is_some();
         self.audit.expect(Invariant::OnePair, id, eligible, "the donor has no employee insurance (310)");
+
         let Some(at) = record.raised else { return };
         // A party may have moved within its province since then.
         let was_open = |area: Area| {
@@ -161,12 +155,8 @@ impl Auditor<'_, '_> {
         let open = donor.area.province() == beneficiary.area.province()
             || releasing
             || was_open(donor.area) && was_open(beneficiary.area);
-        self.audit.check(
-            Invariant::Openness,
-            id,
-            open,
-            "the quota was set across provinces while an area was closed",
-        );
+        let message = "the quota was set across provinces while an area was closed";
+        self.audit.check(Invariant::Openness, id, open, message);
     }
 
     /// Adds delayed money to the frozen money of its donors.
@@ -176,25 +166,19 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks invariant 8 for some offers: a relation lists its open ones.
+    /// Checks invariant 8 for a range of offers: a relation lists its open ones.
     pub(super) fn check_offers(&mut self, range: Range<usize>) {
         for (offer, id, record) in self.state.offers.within(range) {
             let relation = &self.state.relations[record.relation];
             let listed = relation.offers.contains(&offer);
             let open = record.state == OfferState::Open;
-            self.audit.check(
-                Invariant::OneEffect,
-                id,
-                listed == open,
-                "the offer is open but not listed in its relation, or the reverse",
-            );
+            let message = "the offer is open but not listed in its relation, or the reverse";
+            self.audit.check(Invariant::OneEffect, id, listed == open, message);
+
             let in_time = self.is_possible_time(record.made) && !record.amount.is_zero();
-            self.audit.check(
-                Invariant::Attributable,
-                id,
-                in_time,
-                "the time of the offer is impossible, or its amount is zero",
-            );
+            let message = "the time of the offer is impossible, or its amount is zero";
+            self.audit.check(Invariant::Attributable, id, in_time, message);
+
             if open {
                 self.sums.add(PersonSum::Reserved.of(relation.donor), signed(record.amount));
                 self.sums.add(PersonSum::Offers.of(relation.donor), 1);
@@ -202,7 +186,7 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks invariant 17 for some transfers: each has one state, and its balance is in one place.
+    /// Checks invariant 17 for a range of transfers: each has one state, and its balance is in one place.
     pub(super) fn check_cases(&mut self, range: Range<usize>) {
         for (case, id, record) in self.state.cases.within(range) {
             let person = &self.state.persons[record.person];
@@ -210,61 +194,55 @@ impl Auditor<'_, '_> {
             let account = person.account.as_ref();
             let in_time = self.is_possible_time(record.applied);
             let home = if record.state == CaseState::Received { record.to } else { record.from };
-            let there = self.are_same_area(person.area, home)
+            let is_in_right_area = self.are_same_area(person.area, home)
                 && account.is_some_and(|account| self.are_same_area(account.area, home));
             let audit = &mut self.audit;
             audit.check(Invariant::Attributable, id, in_time, "the time of the application is impossible");
+
             let named = person.transfer == Some(case);
-            audit.check(
-                Invariant::Cases,
-                id,
-                named == open,
-                "the case is open but not noted at the person, or the reverse",
-            );
+            let message = "the case is open but not noted at the person, or the reverse";
+            audit.check(Invariant::Cases, id, named == open, message);
+
             let sent = record.state == CaseState::Sent;
+            let message = "the case has a balance, but none was sent";
+            audit.expect(Invariant::Cases, id, sent || record.balance.is_zero(), message);
+
+            let may_have_waiting_debts =
+                sent || record.state == CaseState::Received || record.waiting.is_empty();
             audit.expect(
                 Invariant::Cases,
                 id,
-                sent || record.balance.is_zero(),
-                "the case has a balance, but none was sent",
+                may_have_waiting_debts,
+                "the case has waiting obligations after its end",
             );
-            let waits = sent || record.state == CaseState::Received || record.waiting.is_empty();
-            audit.expect(Invariant::Cases, id, waits, "the case has waiting obligations after its end");
-            audit.expect(
-                Invariant::Cases,
-                id,
-                record.ended.is_none() == open,
-                "the case has ended without a time, or has a time without an end",
-            );
+
+            let message = "the case has ended without a time, or has a time without an end";
+            audit.expect(Invariant::Cases, id, record.ended.is_none() == open, message);
+
             if open {
-                audit.expect(
-                    Invariant::Cases,
-                    id,
-                    there,
-                    "the account is in another area than the case says",
-                );
+                let message = "the account is in another area than the case says";
+                audit.expect(Invariant::Cases, id, is_in_right_area, message);
+
                 let arrived = sent || record.state == CaseState::Received;
                 let empty =
                     account.is_some_and(|account| account.reserved.is_zero() && account.held.is_zero());
-                audit.expect(
-                    Invariant::Cases,
-                    id,
-                    empty || !arrived,
-                    "the account was sent, but has frozen money",
-                );
+                let message = "the account was sent, but has frozen money";
+                audit.expect(Invariant::Cases, id, empty || !arrived, message);
+
                 let left = account.is_some_and(|account| account.available.is_zero());
-                audit.expect(
-                    Invariant::Cases,
-                    id,
-                    left || !sent,
-                    "the balance was sent, but the account has money",
-                );
+                let message = "the balance was sent, but the account has money";
+                audit.expect(Invariant::Cases, id, left || !sent, message);
             }
             let accepted = record.accepted.is_some();
-            let days = record.source_due.is_some() == accepted && record.due.is_some() == accepted;
-            let must = matches!(record.state, CaseState::Accepted | CaseState::Sent | CaseState::Received);
-            let fits = days && (accepted || !must) && record.source_due <= record.due;
-            audit.expect(Invariant::Cases, id, fits, "the deadlines do not match the state of the case");
+            let has_deadlines_if_accepted =
+                record.source_due.is_some() == accepted && record.due.is_some() == accepted;
+            let must_be_accepted =
+                matches!(record.state, CaseState::Accepted | CaseState::Sent | CaseState::Received);
+            let is_valid = has_deadlines_if_accepted
+                && (accepted || !must_be_accepted)
+                && record.source_due <= record.due;
+            audit.expect(Invariant::Cases, id, is_valid, "the deadlines do not match the state of the case");
+
             self.sums.add(PersonSum::Spent.of(record.person), signed(record.balance));
         }
     }
@@ -276,34 +254,34 @@ impl Auditor<'_, '_> {
         let mut sum =
             |sum: PersonSum| records.clone().map(|record| self.sums.get(sum.of(record))).sum::<i128>();
         let account = record.account.as_ref();
-        let [available, reserved, held, paid_out, credited] = account.map_or([0; 5], |account| {
-            [account.available, account.reserved, account.held, account.paid_out, account.credited]
-                .map(signed)
-        });
+        let balance = |field: fn(&Account) -> Fen| account.map_or(0, |account| signed(field(account)));
+        let available = balance(|account| account.available);
+        let reserved = balance(|account| account.reserved);
+        let held = balance(|account| account.held);
+        let paid_out = balance(|account| account.paid_out);
+        let credited = balance(|account| account.credited);
+
         let audit = &mut self.audit;
         let debited = account.and_then(|account| account.debited).map_or(0, signed);
         let is_booked = debited == sum(PersonSum::Debited) && credited >= sum(PersonSum::Booked);
-        audit.expect(
-            Invariant::Conservation,
-            id,
-            is_booked,
-            "the debits or credits do not match their bookings",
-        );
+        let message = "the debits or credits do not match their bookings";
+        audit.expect(Invariant::Conservation, id, is_booked, message);
+
         let is_balanced =
             credited - debited == available + reserved + held + paid_out + sum(PersonSum::Spent);
         let message = "the credits are not the sum of money left, spent and paid out";
         audit.check(Invariant::Conservation, id, is_balanced, message);
+
         let message = "the reserved money is not the sum of quotas and open offers";
         audit.check(Invariant::Reserved, id, reserved == sum(PersonSum::Reserved), message);
+
         let message = "the held money is not the sum of the holds";
         audit.expect(Invariant::Reserved, id, held == sum(PersonSum::Held), message);
+
         let offers = account.map_or(0, |account| i128::from(account.offers));
-        audit.expect(
-            Invariant::Reserved,
-            id,
-            offers == sum(PersonSum::Offers),
-            "the number of offers is wrong",
-        );
+        let message = "the number of offers is wrong";
+        audit.expect(Invariant::Reserved, id, offers == sum(PersonSum::Offers), message);
+
         let holds = i128::from(record.holds);
         audit.expect(Invariant::Reserved, id, holds == sum(PersonSum::Holds), "the number of holds is wrong");
     }

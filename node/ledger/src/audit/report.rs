@@ -84,7 +84,7 @@ impl Audit {
         self.findings.is_empty()
     }
 
-    /// Counts a check, and notes an error if it fails.
+    /// Counts a check, and records an error if it fails.
     pub(crate) fn check(
         &mut self,
         invariant: Invariant,
@@ -96,7 +96,7 @@ impl Audit {
         self.expect(invariant, record, condition, message);
     }
 
-    /// Notes an error if a check fails, without counting it. It is a part of another check.
+    /// Records an error if a check fails, without counting it. It is a part of another check.
     pub(crate) fn expect(
         &mut self,
         invariant: Invariant,
@@ -107,9 +107,10 @@ impl Audit {
         if condition {
             return;
         }
-        match self.findings.len() < FINDINGS_MAX {
-            true => self.findings.push(Finding { invariant, record: format!("{record:?}"), message }),
-            false => self.omitted += 1,
+        if self.findings.len() < FINDINGS_MAX {
+            self.findings.push(Finding { invariant, record: format!("{record:?}"), message });
+        } else {
+            self.omitted += 1;
         }
     }
 

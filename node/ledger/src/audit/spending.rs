@@ -12,22 +12,20 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 impl Auditor<'_, '_> {
-    /// Checks invariants 6 and 8 for some holds.
+    /// Checks invariants 6 and 8 for a range of holds.
     pub(super) fn check_holds(&mut self, range: Range<usize>) {
         let state = self.state;
         for (_, id, record) in state.holds.within(range) {
             let parts = record.legs.iter().map(|leg| leg.amount).chain([record.own, record.cash]);
             let is_balanced =
                 parts.map(signed).sum::<i128>() == signed(record.amount) && !record.amount.is_zero();
-            self.audit.check(
-                Invariant::Split,
-                id,
-                is_balanced,
-                "the held amount is not the sum of own part, legs and cash",
-            );
+            let message = "the held amount is not the sum of own part, legs and cash";
+            self.audit.check(Invariant::Split, id, is_balanced, message);
+
             let in_time = self.is_possible_time(record.at);
             self.audit.check(Invariant::Attributable, id, in_time, "the time of the hold is impossible");
-            let fits = match record.state {
+
+            let is_valid = match record.state {
                 HoldState::Held | HoldState::Voided | HoldState::TimedOut => true,
                 HoldState::Confirmed(payment) => {
                     let paid = &state.payments[payment];
@@ -37,7 +35,8 @@ impl Auditor<'_, '_> {
                         && paid.payee == Payee::Institution(record.institution, record.med_type)
                 }
             };
-            self.audit.check(Invariant::OneEffect, id, fits, "the hold does not match its payment");
+            self.audit.check(Invariant::OneEffect, id, is_valid, "the hold does not match its payment");
+
             if record.state == HoldState::Held {
                 self.sums.add(PersonSum::Held.of(record.beneficiary), signed(record.own));
                 self.sums.add(PersonSum::Holds.of(record.beneficiary), 1);
@@ -62,83 +61,66 @@ impl Auditor<'_, '_> {
             self.check_payment_histories(number, id, record);
             self.add_payment(record);
             let is_sum = self.sums.get(Cell::Refunded(number)) == total_refunded(record);
-            self.audit.check(
-                Invariant::Refunds,
-                id,
-                is_sum,
-                "the refunded money is not the sum of the refunds",
-            );
+            let message = "the refunded money is not the sum of the refunds";
+            self.audit.check(Invariant::Refunds, id, is_sum, message);
+
             let parts = record.legs.iter().map(|leg| leg.amount).chain([record.own.amount, record.cash]);
             let is_balanced =
                 parts.map(signed).sum::<i128>() == signed(record.amount) && !record.amount.is_zero();
-            self.audit.check(
-                Invariant::Split,
-                id,
-                is_balanced,
-                "the personal share is not the sum of own part, legs and cash",
-            );
-            let nothing = record.legs.iter().any(|leg| leg.amount.is_zero());
-            self.audit.expect(Invariant::Split, id, !nothing, "the amount of a leg is zero");
-            self.audit.check(
-                Invariant::Refunds,
-                id,
-                is_refunded_in_order(record),
-                "more was refunded than paid, or in the wrong order",
-            );
+            let message = "the personal share is not the sum of own part, legs and cash";
+            self.audit.check(Invariant::Split, id, is_balanced, message);
+
+            let has_empty_leg = record.legs.iter().any(|leg| leg.amount.is_zero());
+            self.audit.expect(Invariant::Split, id, !has_empty_leg, "the amount of a leg is zero");
+
+            let message = "more was refunded than paid, or in the wrong order";
+            self.audit.check(Invariant::Refunds, id, is_refunded_in_order(record), message);
+
             let in_time = self.is_possible_time(record.at) && self.is_possible_time(record.authorised);
             let in_time = in_time && self.are_in_order(record.authorised, record.at);
             self.audit.check(Invariant::Attributable, id, in_time, "the time of the payment is impossible");
             self.check_payee(number, id, record);
             let has_account =
                 record.own.amount.is_zero() || state.persons[record.beneficiary].account.is_some();
-            self.audit.check(
-                Invariant::OwnSpend,
-                id,
-                has_account,
-                "the beneficiary paid a part, but has no account",
-            );
+            let message = "the beneficiary paid a part, but has no account";
+            self.audit.check(Invariant::OwnSpend, id, has_account, message);
+
             self.sums.add(
                 PersonSum::Spent.of(record.beneficiary),
                 signed(record.own.amount) - signed(record.own.refunded),
             );
             for leg in &record.legs {
                 let quota = &state.relations[leg.relation];
-                let fits = quota.beneficiary == record.beneficiary;
-                self.audit.expect(
-                    Invariant::OwnSpend,
-                    id,
-                    fits,
-                    "a leg uses the relation of another beneficiary",
-                );
+                let is_valid = quota.beneficiary == record.beneficiary;
+                let message = "a leg uses the relation of another beneficiary";
+                self.audit.expect(Invariant::OwnSpend, id, is_valid, message);
+
                 let open = self.were_open_between(leg.area, record.area, record.authorised);
-                self.audit.check(
-                    Invariant::Openness,
-                    id,
-                    open,
-                    "money moved across provinces while an area was closed",
-                );
+                let message = "money moved across provinces while an area was closed";
+                self.audit.check(Invariant::Openness, id, open, message);
+
                 self.sums.add(PersonSum::Spent.of(quota.donor), signed(leg.amount) - signed(leg.refunded));
                 self.sums.add(RelationSum::Used.of(leg.relation), signed(leg.amount));
             }
         }
     }
 
-    /// Checks invariant 12 for some premiums: each has its payment.
-    pub(super) fn premiums(&mut self, premiums: &[((PersonNo, Premium, u16), PaymentNo)]) {
+    /// Checks invariant 12 for a range of premiums: each has its payment.
+    pub(super) fn check_premiums(&mut self, premiums: &[((PersonNo, Premium, u16), PaymentNo)]) {
         let payments = &self.state.payments;
         payments.prefetch_numbers(&premiums.iter().map(|(_, payment)| *payment).collect::<Vec<_>>());
         for &((person, premium, year), payment) in premiums {
             let paid = &payments[payment];
-            let fits = paid.beneficiary == person && paid.payee == Payee::Premium(premium, year);
+            let is_valid = paid.beneficiary == person && paid.payee == Payee::Premium(premium, year);
             let message = "the premium does not match its payment";
-            self.audit.check(Invariant::Uses, &payments.key(payment), fits, message);
+            self.audit.check(Invariant::Uses, &payments.key(payment), is_valid, message);
         }
     }
 
     /// Checks the payee and the purpose of a payment.
     fn check_payee(&mut self, number: PaymentNo, id: &crate::PaymentId, record: &PaymentRecord) {
         let state = self.state;
-        let fits = match record.payee {
+        let is_valid = match record.payee {
             Payee::Institution(institution, med_type) => {
                 state.institutions.get(institution).is_some_and(|place| {
                     let left = place.lineage.iter().flat_map(|lineage| &lineage.left);
@@ -157,15 +139,11 @@ impl Auditor<'_, '_> {
                 usage == record.usage && record.home == record.area && taken != record.unrefunded().is_zero()
             }
         };
-        self.audit.check(
-            Invariant::Uses,
-            id,
-            fits,
-            "the use or the area is not the payee's, or a premium was paid twice",
-        );
+        let message = "the use or the area is not the payee's, or a premium was paid twice";
+        self.audit.check(Invariant::Uses, id, is_valid, message);
     }
 
-    /// Checks invariants 7, 8 and 19 for some refunds.
+    /// Checks invariants 7, 8 and 19 for a range of refunds.
     pub(super) fn check_refunds(&mut self, range: Range<usize>) {
         let state = self.state;
         let refunds = state.refunds.within(range);
@@ -177,39 +155,31 @@ impl Auditor<'_, '_> {
             let payment = &state.payments[record.payment];
             let parts = record.legs.iter().chain(&record.own).map(|part| part.amount);
             let is_balanced = parts.chain([record.cash]).map(signed).sum::<i128>() == signed(record.amount);
-            self.audit.check(
-                Invariant::Refunds,
-                id,
-                is_balanced && !record.amount.is_zero(),
-                "the refund is not the sum of its parts",
-            );
-            let fits = record.legs.iter().all(|part| usize::from(part.place) < payment.legs.len());
+            let message = "the refund is not the sum of its parts";
+            self.audit.check(Invariant::Refunds, id, is_balanced && !record.amount.is_zero(), message);
+
+            let is_valid = record.legs.iter().all(|part| usize::from(part.place) < payment.legs.len());
             let in_time = self.is_possible_time(record.at) && self.are_in_order(payment.at, record.at);
             let message = "the time of the refund is impossible, or a leg does not exist";
-            self.audit.check(Invariant::Attributable, id, fits && in_time, message);
+            self.audit.check(Invariant::Attributable, id, is_valid && in_time, message);
+
             let is_earlier =
                 |other: RefundNo| other < number && state.refunds[other].payment == record.payment;
             let is_linked = record
                 .previous
                 .is_none_or(|previous| is_earlier(previous) && payment.last_refund >= Some(number));
-            self.audit.check(
-                Invariant::Attributable,
-                id,
-                is_linked,
-                "the refund follows none of its payment",
-            );
+            let message = "the refund follows none of its payment";
+            self.audit.check(Invariant::Attributable, id, is_linked, message);
+
             if let Some(undoes) = record.undoes {
-                let first = &state.refunds[undoes];
-                let fits = first.undone
-                    && first.undoes.is_none()
-                    && (first.payment, first.amount) == (record.payment, record.amount)
+                let original = &state.refunds[undoes];
+                let is_valid = original.undone
+                    && original.undoes.is_none()
+                    && original.payment == record.payment
+                    && original.amount == record.amount
                     && !record.undone;
-                self.audit.check(
-                    Invariant::OneEffect,
-                    id,
-                    fits,
-                    "the refund undoes another one that does not match",
-                );
+                let message = "the refund undoes another one that does not match";
+                self.audit.check(Invariant::OneEffect, id, is_valid, message);
             }
             let sign = if record.undoes.is_none() { 1 } else { -1 };
             self.sums.add(Cell::Refunded(record.payment), sign * signed(record.amount));
@@ -226,10 +196,16 @@ impl Auditor<'_, '_> {
     pub(super) fn check_requests(&mut self, range: Range<usize>) {
         for ((request, _), record) in self.state.requests.within(range) {
             // A tombstone has the position of the reversal that created it.
-            let once =
+            let is_unique =
                 record.fingerprint == TOMBSTONE_FINGERPRINT || self.totals.positions.insert(record.position);
-            self.audit.expect(Invariant::OneEffect, request, once, "two requests have the same log position");
-            let made = match record.outcome() {
+            self.audit.expect(
+                Invariant::OneEffect,
+                request,
+                is_unique,
+                "two requests have the same log position",
+            );
+
+            let is_recorded = match record.outcome() {
                 Outcome::Done(events) => events.iter().all(|event| {
                     self.created_record(event)
                         .is_none_or(|(place, is_there)| is_there && place == record.position)
@@ -237,7 +213,7 @@ impl Auditor<'_, '_> {
                 Outcome::Refused(..) => true,
             };
             let message = "the record that the request created is missing, or belongs to another one";
-            self.audit.check(Invariant::OneEffect, request, made, message);
+            self.audit.check(Invariant::OneEffect, request, is_recorded, message);
         }
     }
 
@@ -270,16 +246,22 @@ fn total_refunded(record: &PaymentRecord) -> i128 {
 /// True if the parts were refunded in order. A part is refunded only after those before it are
 /// refunded completely. If a refund was undone, any order is possible.
 fn is_refunded_in_order(record: &PaymentRecord) -> bool {
+    // The amount of each part and its refunded amount, in the order of refunds.
     let own = (record.own.amount, record.own.refunded);
     let mut order: Vec<(Fen, Fen)> = Vec::with_capacity(record.legs.len() + 2);
     order.push((record.cash, record.cash_refunded));
-    order.extend((!record.own_first).then_some(own));
+    if !record.own_first {
+        order.push(own);
+    }
     order.extend(record.legs.iter().rev().map(|leg| (leg.amount, leg.refunded)));
-    order.extend(record.own_first.then_some(own));
-    let mut all_before = true;
-    order.into_iter().all(|(amount, back)| {
-        let in_turn = all_before || back.is_zero() || record.reinstated;
-        all_before &= back == amount;
-        back <= amount && in_turn
+    if record.own_first {
+        order.push(own);
+    }
+
+    let mut earlier_are_refunded = true;
+    order.into_iter().all(|(amount, refunded)| {
+        let is_in_order = earlier_are_refunded || refunded.is_zero() || record.reinstated;
+        earlier_are_refunded &= refunded == amount;
+        refunded <= amount && is_in_order
     })
 }

@@ -9,11 +9,12 @@ use core::ops::Range;
 /// Records that are checked in one step.
 const RECORDS_PER_STEP: usize = 2_048;
 
-/// The place at which a state is audited.
+/// The source of the state for an audit in steps.
 pub trait StateSource {
     /// The state. It must be the same in all steps.
     fn state(&self) -> &State;
-    /// Hears that a step has checked so many records. They may leave memory now. Returns false to end the audit.
+    /// Is called after a step has checked this many records, which may be evicted now. Returns false to
+    /// cancel the audit.
     fn step_done(&mut self, records: usize) -> bool;
 }
 
@@ -27,11 +28,11 @@ impl StateSource for &State {
     }
 }
 
-/// Checks the whole state on a desk. Returns none if the desk has ended the audit.
+/// Checks the whole state in steps. Returns none if the source has cancelled the audit.
 pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Worksheet) -> Option<Audit> {
     let sums = Sums::new(source.state(), worksheet);
     let mut steps = Steps { source, audit: Audit::default(), sums, totals: Totals::default() };
-    // Whatever adds to a sum comes before the record that must have it.
+    // The order matters: the records that add to a sum are scanned before the record that must equal it.
     steps.scan_table(|state| state.refunds.len(), |auditor, range| auditor.check_refunds(range))?;
     steps.scan_table(
         |state| state.payments.len(),
@@ -49,10 +50,12 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
             auditor.add_index_keys(IndexedRanges { bookings, ..IndexedRanges::default() });
         },
     )?;
+
     steps.scan_table(|state| state.moves.len(), |auditor, range| auditor.check_moves(range))?;
     steps.scan_table(|state| state.aliases.len(), |auditor, range| auditor.check_aliases(range))?;
     steps.scan_table(|state| state.institutions.len(), |auditor, range| auditor.check_lineages(range))?;
     steps.run_step(0, |auditor| auditor.check_mergers())?;
+
     steps.scan_table(
         |state| state.applications.len(),
         |auditor, applications| {
@@ -81,6 +84,7 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
             auditor.add_index_keys(IndexedRanges { cases, ..IndexedRanges::default() });
         },
     )?;
+
     steps.scan_table(
         |state| state.relations.len(),
         |auditor, relations| {
@@ -96,9 +100,11 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
             auditor.add_index_keys(IndexedRanges { persons, ..IndexedRanges::default() });
         },
     )?;
+
     steps.scan_table(|state| state.requests.slot_count(), |auditor, range| auditor.check_requests(range))?;
-    steps
-        .scan_records(steps.source.state().premiums.iter(), |auditor, premiums| auditor.premiums(premiums))?;
+    steps.scan_records(steps.source.state().premiums.iter(), |auditor, premiums| {
+        auditor.check_premiums(premiums)
+    })?;
     steps.check_clearing()?;
     steps.run_step(0, |auditor| auditor.check_indexes())?;
     Some(steps.audit)
@@ -113,14 +119,14 @@ struct Steps<'a> {
 }
 
 impl Steps<'_> {
-    /// Does a step that checks so many records.
+    /// Runs a step that checks this many records.
     fn run_step(&mut self, records: usize, check: impl FnOnce(&mut Auditor<'_, '_>)) -> Option<()> {
         let Steps { source, audit, sums, totals } = self;
         check(&mut Auditor { state: source.state(), audit, sums, totals });
         source.step_done(records).then_some(())
     }
 
-    /// Checks all places of a table.
+    /// Checks all rows of a table, a range in each step.
     fn scan_table(
         &mut self,
         len: fn(&State) -> usize,
@@ -132,7 +138,7 @@ impl Steps<'_> {
         steps.try_for_each(|range| self.run_step(range.len(), |auditor| check(auditor, range)))
     }
 
-    /// Checks all records of a shelf.
+    /// Checks all records of an evictable map, a batch in each step.
     fn scan_records<T>(
         &mut self,
         mut records: impl Iterator<Item = T>,
@@ -162,7 +168,7 @@ impl Steps<'_> {
         self.scan_table(|state| state.tallies.len(), |auditor, range| auditor.subtract_tallies(range))?;
         self.run_step(0, |auditor| auditor.check_statistics())?;
         let months: Vec<_> = self.source.state().periods.iter().map(|(month, _)| *month).collect();
-        months.into_iter().try_for_each(|month| self.run_step(1, |auditor| auditor.month(month)))?;
+        months.into_iter().try_for_each(|month| self.run_step(1, |auditor| auditor.check_month(month)))?;
         self.scan_records(self.source.state().lines.iter(), |auditor, lines| auditor.check_advances(lines))?;
         self.run_step(0, |auditor| auditor.check_funds())
     }

@@ -1,4 +1,5 @@
-//! The numbers that an audit adds up.
+//! The running sums of an audit. Those that grow with the ledger lie on a worksheet, and the others in
+//! memory.
 
 use crate::id::{Area, Position, Province};
 use crate::stamp::Month;
@@ -6,7 +7,7 @@ use crate::state::{CaseNo, ObligationNo, PaymentNo, PersonNo, RelationNo, Scope,
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-/// Room for the numbers of an audit: as many as [`worksheet_cells`] says. All are zero at first.
+/// Storage for the running sums of an audit, with [`worksheet_cells`] cells. All are zero at first.
 pub trait Worksheet {
     /// Returns a number.
     fn get(&mut self, cell: u64) -> i128;
@@ -68,7 +69,7 @@ impl RelationSum {
     }
 }
 
-/// A number on the sheet.
+/// A number on the worksheet.
 #[derive(Clone, Copy)]
 pub(super) enum Cell {
     Person(PersonNo, PersonSum),
@@ -78,35 +79,45 @@ pub(super) enum Cell {
     Credited(ObligationNo, Use),
 }
 
-/// The first cell of the relations, of the payments and of the obligations, and the number of all.
-fn layout(state: &State) -> [usize; 4] {
-    let relations = state.persons.len() * CELLS_PER_PERSON;
-    let payments = relations + state.relations.len() * CELLS_PER_RELATION;
-    let obligations = payments + state.payments.len();
-    [relations, payments, obligations, obligations + state.obligations.len() * CELLS_PER_PAIR]
+/// The first cell of each section of the worksheet. The section of the persons begins at 0.
+struct Layout {
+    relations: usize,
+    payments: usize,
+    obligations: usize,
+    /// The number of all cells.
+    end: usize,
 }
 
-/// The number of cells that the audit of a state needs on its sheet.
+impl Layout {
+    fn of(state: &State) -> Layout {
+        let relations = state.persons.len() * CELLS_PER_PERSON;
+        let payments = relations + state.relations.len() * CELLS_PER_RELATION;
+        let obligations = payments + state.payments.len();
+        let end = obligations + state.obligations.len() * CELLS_PER_PAIR;
+        Layout { relations, payments, obligations, end }
+    }
+}
+
+/// The number of cells that the audit of a state needs on its worksheet.
 pub fn worksheet_cells(state: &State) -> u64 {
-    layout(state)[3] as u64
+    Layout::of(state).end as u64
 }
 
-/// The numbers for each record.
+/// The running sums of each record, on the worksheet.
 pub(super) struct Sums<'a> {
     worksheet: &'a mut dyn Worksheet,
-    layout: [usize; 4],
+    layout: Layout,
 }
 
 impl Sums<'_> {
     pub(super) fn new<'a>(state: &State, worksheet: &'a mut dyn Worksheet) -> Sums<'a> {
-        Sums { worksheet, layout: layout(state) }
+        Sums { worksheet, layout: Layout::of(state) }
     }
 
     fn offset(&self, cell: Cell) -> u64 {
-        let [relations, payments, obligations, _] = self.layout;
-        let debt = |pair: ObligationNo, usage: Use| {
-            obligations + pair.row_id() * CELLS_PER_PAIR + 2 * (usage as usize - 1)
-        };
+        let Layout { relations, payments, obligations, .. } = self.layout;
+        let debt =
+            |pair: ObligationNo, usage: Use| obligations + pair.row_id() * CELLS_PER_PAIR + 2 * usage.index();
         let offset = match cell {
             Cell::Person(person, sum) => person.row_id() * CELLS_PER_PERSON + sum as usize,
             Cell::Relation(relation, sum) => {
@@ -138,17 +149,33 @@ impl Sums<'_> {
     }
 }
 
-/// The charged and refunded sums of each obligation.
-pub(super) type ObligationSums = BTreeMap<(Month, Area, Area, Use), (u128, u128)>;
+/// The sums of one obligation, in fen.
+#[derive(Default)]
+pub(super) struct ObligationSum {
+    pub(super) charged: u128,
+    pub(super) refunded: u128,
+}
+
+/// The sums of obligations by month, payer, payee and use.
+pub(super) type ObligationSums = BTreeMap<(Month, Area, Area, Use), ObligationSum>;
+
 /// The sums that were charged when a transfer ended, for refunds that had moved with its balance.
 pub(super) type TransferredSums = BTreeMap<(CaseNo, Area, Use), u128>;
-/// Net amounts and counts of the statistics, over all months.
-pub(super) type Tallies = BTreeMap<(Province, Province, Scope, Use), (i128, i64)>;
+
+/// An amount and a count of the statistics, net of refunds and over all months.
+#[derive(Default, PartialEq)]
+pub(super) struct NetTally {
+    pub(super) fen: i128,
+    pub(super) count: i64,
+}
+
+/// The statistics by the donor's province, the beneficiary's province, scope and use.
+pub(super) type Tallies = BTreeMap<(Province, Province, Scope, Use), NetTally>;
 
 /// The sums that are few, whatever the size of the ledger.
 #[derive(Default)]
 pub(super) struct Totals {
-    /// Sums of obligations that are not on the sheet yet.
+    /// Sums of obligations that are not on the worksheet yet.
     pub(super) obligations: ObligationSums,
     pub(super) transferred: TransferredSums,
     pub(super) tallies: Tallies,

@@ -14,8 +14,8 @@ pub enum Keeper {
     Province(Province),
 }
 
-/// The accounts of a keeper among the persons in these places, in the order of their enrolment. Ids and areas are the
-/// present ones.
+/// The accounts of a keeper in this range of rows of the persons, in the order of their enrolment. Ids and
+/// areas are the current ones.
 pub fn accounts(
     state: &State,
     keeper: Keeper,
@@ -32,7 +32,7 @@ pub fn accounts(
     selected.map(|(person, account)| (state.current_id(person), account))
 }
 
-/// The number of some accounts, and the sums of their figures.
+/// The number of the accounts in a list, and the sums of their balances.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AccountSums {
     /// The number of accounts.

@@ -87,7 +87,7 @@ pub struct FundUsage {
     pub fund: PrepaymentRecord,
     /// `used` in percent of the fund's size, rounded down, or none without a fund.
     pub percent: Option<u64>,
-    /// The level by the present policy.
+    /// The level by the current policy.
     pub level: FundLevel,
 }
 
@@ -117,7 +117,7 @@ fn obligations_from(
     })
 }
 
-/// The first `most` obligations of a month behind `after`, in the order of payer, payee and use.
+/// The first `limit` obligations of a month after the cursor `after`, in the order of payer, payee and use.
 pub fn obligations(
     state: &State,
     month: Month,
@@ -129,7 +129,7 @@ pub fn obligations(
     found.filter(|found| Some((found.payer, found.payee, found.usage)) > after).take(limit).collect()
 }
 
-/// The first `most` lines of a month behind `after`, in the order of payer and payee. There are
+/// The first `limit` lines of a month after the cursor `after`, in the order of payer and payee. There are
 /// none until the month is closed.
 pub fn lines(state: &State, month: Month, after: Option<(Area, Area)>, limit: usize) -> Vec<ClearingLine> {
     if closed_period(state, month).is_none() {
@@ -150,7 +150,8 @@ fn preliminary_lines(state: &State, month: Month) -> BTreeMap<(Area, Area), Sum>
     }
     let mut lines: BTreeMap<(Area, Area), Sum> = BTreeMap::new();
     for ((payer, payee), net) in pairs.into_iter().filter(|(_, net)| *net != 0) {
-        let line = lines.entry(if net < 0 { (payee, payer) } else { (payer, payee) }).or_default();
+        let pair = if net < 0 { (payee, payer) } else { (payer, payee) };
+        let line = lines.entry(pair).or_default();
         *line = line.plus_sum(Sum::new(net.unsigned_abs()));
     }
     lines
@@ -189,16 +190,16 @@ pub fn positions(state: &State, month: Month) -> Positions {
         let provinces = provinces.map(|&(province, owes, owed)| ProvincePosition { province, owes, owed });
         return Positions { closed: period.closed, provinces: provinces.collect() };
     }
-    let mut sums: BTreeMap<Province, (Sum, Sum)> = BTreeMap::new();
+
+    let mut provinces = BTreeMap::new();
+    let empty = |province| ProvincePosition { province, owes: Sum::ZERO, owed: Sum::ZERO };
     for ((payer, payee), line) in province_lines(state, month) {
-        let (owes, _) = sums.entry(payer).or_default();
-        *owes = owes.plus_sum(line.amount);
-        let (_, owed) = sums.entry(payee).or_default();
-        *owed = owed.plus_sum(line.amount);
+        let debtor = provinces.entry(payer).or_insert(empty(payer));
+        debtor.owes = debtor.owes.plus_sum(line.amount);
+        let creditor = provinces.entry(payee).or_insert(empty(payee));
+        creditor.owed = creditor.owed.plus_sum(line.amount);
     }
-    let provinces =
-        sums.into_iter().map(|(province, (owes, owed))| ProvincePosition { province, owes, owed });
-    Positions { closed: None, provinces: provinces.collect() }
+    Positions { closed: None, provinces: provinces.into_values().collect() }
 }
 
 /// The share of its prepayment fund that a province needs for a month.
@@ -229,15 +230,20 @@ pub fn recommended_fund(state: &State, province: Province) -> Recommended {
         recommended.months += 1;
         recommended.cleared = recommended.cleared.plus_sum(owed_by(period, province));
     }
-    let parts = 100 * u128::from(recommended.months);
-    let whole = recommended.cleared.get() * u128::from(policy.prepayment_percent);
-    recommended.size = Sum::new((whole + parts / 2).checked_div(parts).unwrap_or(0)); // `parts` is even
+
+    let divisor = 100 * u128::from(recommended.months);
+    let dividend = recommended.cleared.get() * u128::from(policy.prepayment_percent);
+    recommended.size = Sum::new((dividend + divisor / 2).checked_div(divisor).unwrap_or(0)); // rounds half up
     recommended
 }
 
+/// The sum that a province owes to others for a closed month.
 fn owed_by(period: &PeriodRecord, province: Province) -> Sum {
-    let index = period.provinces.binary_search_by_key(&province, |(other, ..)| *other);
-    index.map_or(Sum::ZERO, |index| period.provinces[index].1)
+    let Ok(index) = period.provinces.binary_search_by_key(&province, |(other, ..)| *other) else {
+        return Sum::ZERO;
+    };
+    let (_, owes, _) = period.provinces[index];
+    owes
 }
 
 /// The record of a month that is closed.

@@ -1,7 +1,8 @@
-//! The parties of each event, and its postings to their accounts (rule 5g.7).
+//! The feed: the parties of each event, and its postings to their accounts (rule 5g.7).
 //!
-//! An event names little: a relation, or a payment. The records tell who is behind these. Only facts that never
-//! change are read from them, so the answer is the same on every node, however much later it is asked.
+//! An event names only a relation or a payment, and the records tell which persons belong to it. Only fields
+//! that never change are read from them. So the result is the same on every node, however much later it is
+//! computed.
 
 #[cfg(test)]
 mod tests;
@@ -93,7 +94,7 @@ pub struct Concerned {
     pub postings: Vec<Posting>,
 }
 
-/// The circumstances of a transaction that was done.
+/// The position, the time and the caller of a transaction that was done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EventContext {
     /// Its position in the log.
@@ -104,7 +105,8 @@ pub struct EventContext {
     pub caller: Caller,
 }
 
-/// The ledger time of each transaction in an entry. `end` is the time after the entry: time may be set back within it.
+/// The ledger time of each transaction in an entry. `end` is the time after the entry: time may be set back
+/// within it.
 pub fn times(answers: &[Answer], end: Stamp) -> Vec<Stamp> {
     let mut times = alloc::vec![end; answers.len()];
     let mut at = end;
@@ -120,34 +122,43 @@ pub fn times(answers: &[Answer], end: Stamp) -> Vec<Stamp> {
     times
 }
 
-/// The place of the event that says what the caller asked for. The other events are its consequences, and may concern
-/// persons who must not learn of their cause, such as a relative's death.
+/// The index of the event that says what the caller asked for. The other events are its consequences. They
+/// may concern persons who must not learn of their cause, such as a relative's death.
 pub fn main_event(events: &[Event]) -> usize {
     let funded = events.iter().position(|event| matches!(event, Event::QuotaFunded { .. }));
     let last = || events.iter().rposition(|event| !matches!(event, Event::ApplicationLapsed { .. }));
     funded.or_else(last).unwrap_or(0)
 }
 
-/// Those whom each event of a transaction concerns. None if the state lacks a record that the events name.
+/// The parties and the postings of each event of a transaction. None if the state lacks a record that the
+/// events name.
 pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Option<Vec<Concerned>> {
     let mut all: Vec<Concerned> = Vec::with_capacity(events.len());
     for event in events {
         let mut resolver = Resolver { state, context, found: Concerned::default() };
-        resolver.event(event, all.last())?;
+        resolver.add_event(event, all.last())?;
         all.push(resolver.found);
     }
     Some(all)
 }
 
-/// The search for those whom one event concerns.
+/// Finds the parties and the postings of one event.
 struct Resolver<'a> {
     state: &'a State,
     context: EventContext,
     found: Concerned,
 }
 
+/// The person and the two areas of a transfer.
+struct Transfer {
+    owner: FeedParty,
+    from: Area,
+    to: Area,
+}
+
 impl<'a> Resolver<'a> {
-    fn event(&mut self, event: &Event, before: Option<&Concerned>) -> Option<()> {
+    /// Adds the parties and the postings of an event. `previous` has those of the event before it.
+    fn add_event(&mut self, event: &Event, previous: Option<&Concerned>) -> Option<()> {
         use PostingKind::{Credited, Debited, Freed, Funded, PaidOut, Received, Sent, Spent};
         match *event {
             Event::LedgerBegun { .. }
@@ -168,7 +179,7 @@ impl<'a> Resolver<'a> {
             Event::Ticked { .. } => {}
             Event::InstitutionMoved { institution, from, to, .. } => {
                 self.found.institution = Some(institution);
-                self.areas([from, to]);
+                self.add_areas([from, to]);
             }
             Event::InstitutionRegistered { institution, .. }
             | Event::InstitutionReplaced { institution, .. }
@@ -190,10 +201,10 @@ impl<'a> Resolver<'a> {
             | Event::CreditBooked { person, .. }
             | Event::Suspended { party: Party::Person(person) }
             | Event::SuspensionLifted { party: Party::Person(person) } => {
-                self.person(person, PartyRole::Owner)?;
+                self.add_person(person, PartyRole::Owner)?;
             }
             Event::PrioritySet { beneficiary } => {
-                self.person(beneficiary, PartyRole::Beneficiary)?;
+                self.add_person(beneficiary, PartyRole::Beneficiary)?;
             }
             Event::IdReplaced { person, former, .. } => {
                 let position = self.context.position;
@@ -201,25 +212,25 @@ impl<'a> Resolver<'a> {
                 self.add_moved_person(person, &[left.insurance, left.account])?;
             }
             Event::PayoutReturned { person, amount, .. } => {
-                let owner = self.person(person, PartyRole::Owner)?;
+                let owner = self.add_person(person, PartyRole::Owner)?;
                 self.post(owner, Received, amount);
                 self.post(owner, Freed, amount);
             }
             Event::PersonEnrolled { person, area, .. } => self.add_moved_person(person, &[area])?,
             Event::PersonMoved { person, from, to } => self.add_moved_person(person, &[from, to])?,
             Event::AccountCredited { person, amount, available } => {
-                let owner = self.person(person, PartyRole::Owner)?;
-                // Otherwise, the account is empty, and the money has joined the balance of a transfer.
+                let owner = self.add_person(person, PartyRole::Owner)?;
+                // If less is available, the money went to the balance of a transfer, and not to the account.
                 if available >= amount {
                     self.post(owner, Credited, amount);
                 }
             }
             Event::AccountDebited { person, amount, .. } => {
-                let owner = self.person(person, PartyRole::Owner)?;
+                let owner = self.add_person(person, PartyRole::Owner)?;
                 self.post(owner, Debited, amount);
             }
             Event::PaidOut { person, amount, .. } => {
-                let owner = self.person(person, PartyRole::Owner)?;
+                let owner = self.add_person(person, PartyRole::Owner)?;
                 self.post(owner, PaidOut, amount);
             }
 
@@ -236,18 +247,18 @@ impl<'a> Resolver<'a> {
             | Event::ReturnDelayed { relation, .. }
             | Event::ImportRecalled { relation, .. }
             | Event::DirectLimitsSet { relation } => {
-                self.relation(relation)?;
+                self.add_relation(relation)?;
             }
             Event::OfferDeclined { relation, amount, .. }
             | Event::OfferReturned { relation, amount, .. }
             | Event::QuotaReduced { relation, amount, .. }
             | Event::QuotaExpired { relation, returned: amount }
             | Event::RelationReleased { relation, returned: amount, .. } => {
-                let donor = self.relation(relation)?;
+                let donor = self.add_relation(relation)?;
                 self.post(donor, Freed, amount);
             }
             Event::QuotaReturned { donor, amount } => {
-                let donor = self.person(donor, PartyRole::Donor)?;
+                let donor = self.add_person(donor, PartyRole::Donor)?;
                 self.post(donor, Freed, amount);
             }
 
@@ -264,10 +275,10 @@ impl<'a> Resolver<'a> {
 
             // Holds, payments and refunds.
             Event::SpendAuthorised { hold, .. } => {
-                self.hold(hold)?;
+                self.add_hold(hold)?;
             }
             Event::HoldReleased { hold, own, ref legs, .. } => {
-                let beneficiary = self.hold(hold)?;
+                let beneficiary = self.add_hold(hold)?;
                 self.post(beneficiary, Freed, own);
                 for LegRefunded { relation, amount, .. } in legs.iter().filter(|leg| !leg.to_quota) {
                     let donor = self.found.parties.iter().find(|party| party.relation == Some(*relation));
@@ -275,20 +286,21 @@ impl<'a> Resolver<'a> {
                 }
             }
             Event::Settled { payment, .. } => {
-                let record = self.payment(payment)?;
+                let record = self.add_payment(payment)?;
+                // The beneficiary is the first party, and the donor of each leg follows.
                 self.post_in(self.found.parties[0], record.own.area, Spent, record.own.amount);
                 for (index, leg) in record.legs.iter().enumerate() {
                     self.post_in(self.found.parties[1 + index], leg.area, Spent, leg.amount);
                 }
             }
             Event::Refunded { refund, payment, .. } | Event::RefundUndone { refund, payment, .. } => {
-                self.refund(refund, payment)?;
+                self.add_refund(refund, payment)?;
             }
             Event::PaymentReversed { payment, .. } | Event::Recovered { payment, .. } => {
-                self.payment(payment)?;
+                self.add_payment(payment)?;
             }
             // The event before says what was undone. Without one, nothing has happened to anybody else.
-            Event::Reversed { .. } => match (before, self.context.caller) {
+            Event::Reversed { .. } => match (previous, self.context.caller) {
                 (Some(undone), _) => self.found = Concerned { postings: Vec::new(), ..undone.clone() },
                 (None, Caller::Institution(institution)) => self.found.institution = Some(institution),
                 (None, caller) => self.found.others.push(caller),
@@ -300,18 +312,18 @@ impl<'a> Resolver<'a> {
             | Event::TransferCompleted { case }
             | Event::TransferAbandoned { case }
             | Event::TransferOverdue { case, .. } => {
-                self.case(case, self.context.position)?;
+                self.add_case(case, self.context.position)?;
             }
             Event::TransferSent { case, amount } => {
-                let (owner, from, _) = self.case(case, self.context.position)?;
+                let Transfer { owner, from, .. } = self.add_case(case, self.context.position)?;
                 self.post_in(owner, from, Sent, amount);
             }
             Event::TransferReceived { case, amount } => {
-                let (owner, _, to) = self.case(case, self.context.position.next())?;
+                let Transfer { owner, to, .. } = self.add_case(case, self.context.position.next())?;
                 self.post_available(owner, to, Received, amount);
             }
             Event::TransferFailed { case, returned } => {
-                let (owner, from, _) = self.case(case, self.context.position)?;
+                let Transfer { owner, from, .. } = self.add_case(case, self.context.position)?;
                 self.post_available(owner, from, Received, returned);
             }
 
@@ -350,7 +362,7 @@ impl<'a> Resolver<'a> {
         party
     }
 
-    fn person(&mut self, person: Person, role: PartyRole) -> Option<FeedParty> {
+    fn add_person(&mut self, person: Person, role: PartyRole) -> Option<FeedParty> {
         let position = self.context.position;
         Some(self.add_party(self.state.person_before(person, position)?, role, None, position))
     }
@@ -366,14 +378,14 @@ impl<'a> Resolver<'a> {
     }
 
     /// Adds both parties of a relation, and returns the donor.
-    fn relation(&mut self, relation: RelationId) -> Option<FeedParty> {
+    fn add_relation(&mut self, relation: RelationId) -> Option<FeedParty> {
         let relation = self.state.relations.find(relation)?;
         let donor = self.add_donor(relation);
         self.add_beneficiary(self.state.relations[relation].beneficiary);
         Some(donor)
     }
 
-    fn areas(&mut self, areas: impl IntoIterator<Item = Area>) {
+    fn add_areas(&mut self, areas: impl IntoIterator<Item = Area>) {
         let state = self.state;
         let month = self.context.at.month();
         self.found
@@ -381,21 +393,22 @@ impl<'a> Resolver<'a> {
             .extend(areas.into_iter().map(|area| Caller::Agency(state.effective_area_in(area, month))));
     }
 
-    /// Adds a person whose areas change with this event. The party has the new ones, and the old ones hear of it.
+    /// Adds a person whose areas change with this event. The party has the new ones, and the old ones are
+    /// concerned, too.
     fn add_moved_person(&mut self, person: Person, named: &[Area]) -> Option<()> {
         let position = self.context.position;
         let person = self.state.person_before(person, position)?;
         self.add_party(person, PartyRole::Owner, None, position.next());
         let left = self.state.areas_before(person, position);
-        self.areas([left.insurance, left.account].iter().chain(named).copied());
+        self.add_areas([left.insurance, left.account].iter().chain(named).copied());
         Some(())
     }
 
     /// Adds the parties of a hold, and returns the beneficiary.
-    fn hold(&mut self, hold: HoldId) -> Option<FeedParty> {
+    fn add_hold(&mut self, hold: HoldId) -> Option<FeedParty> {
         let record = self.state.holds.get(hold)?;
         self.found.institution = Some(record.institution);
-        self.areas([record.area]);
+        self.add_areas([record.area]);
         let beneficiary = self.add_beneficiary(record.beneficiary);
         for leg in &record.legs {
             self.add_donor(leg.relation);
@@ -403,25 +416,25 @@ impl<'a> Resolver<'a> {
         Some(beneficiary)
     }
 
-    /// Adds the beneficiary of a payment, and then the donor of each leg. The areas that paid stay concerned when
-    /// their persons have left, because they clear the refunds.
-    fn payment(&mut self, payment: PaymentId) -> Option<&'a PaymentRecord> {
+    /// Adds the beneficiary of a payment, and then the donor of each leg. The areas that paid stay concerned
+    /// when their persons have left, because they clear the refunds.
+    fn add_payment(&mut self, payment: PaymentId) -> Option<&'a PaymentRecord> {
         let record = self.state.payments.get(payment)?;
         if let Payee::Institution(institution, _) = record.payee {
             self.found.institution = Some(institution);
         }
-        self.areas([record.area, record.home, record.own.area]);
+        self.add_areas([record.area, record.home, record.own.area]);
         self.add_beneficiary(record.beneficiary);
         for leg in &record.legs {
             self.add_donor(leg.relation);
-            self.areas([leg.area]);
+            self.add_areas([leg.area]);
         }
         Some(record)
     }
 
     /// Adds the parties of a refund or of its undoing, and the postings of its parts.
-    fn refund(&mut self, refund: RefundId, payment: PaymentId) -> Option<()> {
-        self.payment(payment)?;
+    fn add_refund(&mut self, refund: RefundId, payment: PaymentId) -> Option<()> {
+        self.add_payment(payment)?;
         let record = self.state.refunds.get(refund)?;
         let legs = record.legs.iter().map(|part| (1 + usize::from(part.place), part));
         for (index, part) in legs.chain(record.own.iter().map(|part| (0, part))) {
@@ -441,11 +454,12 @@ impl<'a> Resolver<'a> {
         Some(())
     }
 
-    /// Adds the parties of a transfer. Returns the person, the old area and the new one.
-    fn case(&mut self, case: CaseId, before: Position) -> Option<(FeedParty, Area, Area)> {
+    /// Adds the parties of a transfer, with the person's id and areas as they were before a position.
+    fn add_case(&mut self, case: CaseId, before: Position) -> Option<Transfer> {
         let record = self.state.cases.get(case)?;
-        self.areas([record.from, record.to]);
-        Some((self.add_party(record.person, PartyRole::Owner, None, before), record.from, record.to))
+        self.add_areas([record.from, record.to]);
+        let owner = self.add_party(record.person, PartyRole::Owner, None, before);
+        Some(Transfer { owner, from: record.from, to: record.to })
     }
 
     fn post(&mut self, party: FeedParty, kind: PostingKind, amount: Fen) {

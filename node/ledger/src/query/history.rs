@@ -1,8 +1,9 @@
 //! The history of a person, the newest first: money given to relatives (共济记录), and payments
 //! (消费记录). Ended relations, bookings and applications come from indexes.
 //!
-//! Each record names the one before it. So a page takes the same time for a person with ten payments
-//! and with ten thousand, unless the person was joined from several records. Their histories are merged.
+//! Payments and grants form linked lists, in which each record names the previous one. So a page takes the
+//! same time for a person with ten payments and with ten thousand, unless the person was joined from several
+//! records. Their histories are merged.
 
 use crate::id::{PaymentId, Position};
 use crate::state::{
@@ -24,13 +25,8 @@ pub fn payments(
         let record = &state.payments[payment];
         (record.beneficiary == person).then_some(record.previous)
     };
-    merged_history(
-        state,
-        person,
-        after.and_then(|after| state.payments.find(after)),
-        |last| last.payment,
-        predecessor,
-    )
+    let after = after.and_then(|after| state.payments.find(after));
+    merged_history(state, person, after, |last| last.payment, predecessor)
 }
 
 /// The payments of others with a donor's money, after the one named `after` if there is one.
@@ -39,13 +35,8 @@ pub fn aid(state: &State, donor: PersonNo, after: Option<PaymentId>) -> impl Ite
         let mut legs = state.payments[payment].legs.iter();
         legs.find(|leg| state.relations[leg.relation].donor == donor).map(|leg| leg.previous)
     };
-    merged_history(
-        state,
-        donor,
-        after.and_then(|after| state.payments.find(after)),
-        |last| last.aid,
-        predecessor,
-    )
+    let after = after.and_then(|after| state.payments.find(after));
+    merged_history(state, donor, after, |last| last.aid, predecessor)
 }
 
 /// The money that a donor added to quotas, after the grant at `after` if there is one.
@@ -54,21 +45,17 @@ pub fn grants(state: &State, donor: PersonNo, after: Option<Position>) -> impl I
         let record = &state.grants[grant];
         (state.relations[record.relation].donor == donor).then_some(record.previous)
     };
-    merged_history(
-        state,
-        donor,
-        after.and_then(|after| state.grants.find(after)),
-        |last| last.grant,
-        predecessor,
-    )
+    let after = after.and_then(|after| state.grants.find(after));
+    merged_history(state, donor, after, |last| last.grant, predecessor)
 }
 
-/// The refunds of a payment and their undoings, as far as they are of level 5 or later.
+/// The refunds of a payment and their undoings, the newest first. Only those from `level::REFUND_HISTORY` on
+/// are linked.
 pub fn refunds(state: &State, payment: PaymentNo) -> impl Iterator<Item = RefundNo> + '_ {
     successors(state.payments[payment].last_refund, |refund| state.refunds[*refund].previous)
 }
 
-/// At most so many of a donor's relations and proposals that have ended, behind `after`.
+/// Up to `limit` of a donor's relations and proposals that have ended, after the one named `after`.
 pub fn ended_as_donor(
     state: &State,
     donor: PersonNo,
@@ -78,7 +65,7 @@ pub fn ended_as_donor(
     page_of_index(state, &state.ended_by_donor, donor, after, limit)
 }
 
-/// The same for a beneficiary.
+/// Up to `limit` of a beneficiary's relations and proposals that have ended, after the one named `after`.
 pub fn ended_as_beneficiary(
     state: &State,
     beneficiary: PersonNo,
@@ -88,12 +75,12 @@ pub fn ended_as_beneficiary(
     page_of_index(state, &state.ended_by_beneficiary, beneficiary, after, limit)
 }
 
-/// At most so many bookings of a person's account, behind `after`.
+/// Up to `limit` bookings of a person's account, after the one named `after`.
 pub fn bookings(state: &State, person: PersonNo, after: Option<BookingNo>, limit: usize) -> Vec<BookingNo> {
     page_of_index(state, &state.bookings_by_person, person, after, limit)
 }
 
-/// At most so many applications of a donor, behind `after`.
+/// Up to `limit` applications of a donor, after the one named `after`.
 pub fn applications(
     state: &State,
     donor: PersonNo,
@@ -120,8 +107,10 @@ fn page_of_index<R>(
     found.into_iter().take(limit).map(|Reverse(item)| item).collect()
 }
 
-/// The histories of all records of a person as one. `before` returns the predecessor of an item in the history of a
-/// record, or none if the item is not in it.
+/// Merges the histories of all records of a person, the newest item first.
+///
+/// `predecessor` looks an item up in the history of one record. It returns `None` if the item is not in that
+/// history, and `Some(None)` if it is the oldest one there.
 fn merged_history<R>(
     state: &State,
     person: PersonNo,
@@ -129,8 +118,11 @@ fn merged_history<R>(
     newest: fn(&Last) -> Option<RecordNo<R>>,
     predecessor: impl Fn(PersonNo, RecordNo<R>) -> Option<Option<RecordNo<R>>>,
 ) -> impl Iterator<Item = RecordNo<R>> {
+    // A cursor from another person's history is ignored.
     let after =
         after.filter(|after| state.records_of(person).any(|record| predecessor(record, *after).is_some()));
+
+    // Each history begins after the cursor: at its predecessor, or else at the first older item.
     let first = |record: PersonNo| {
         let newest = newest(&state.persons[record].last);
         let Some(after) = after else { return newest };
@@ -138,6 +130,7 @@ fn merged_history<R>(
             || successors(newest, |item| predecessor(record, *item).flatten()).find(|item| *item < after);
         predecessor(record, after).unwrap_or_else(search)
     };
+
     let mut heads: Vec<_> = state.records_of(person).map(|record| (record, first(record))).collect();
     from_fn(move || {
         let item = heads.iter().filter_map(|(_, head)| *head).max()?;

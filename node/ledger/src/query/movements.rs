@@ -39,7 +39,7 @@ pub enum MovementKind {
 pub struct Movement {
     /// The transaction.
     pub position: Position,
-    /// The row's place among the movements of its transaction, from 0. It is the same for every
+    /// The row's index among the movements of its transaction, from 0. It is the same for every
     /// province.
     pub line: u16,
     /// Ledger time of the transaction.
@@ -63,9 +63,9 @@ pub struct Movement {
     pub relation: Option<RelationId>,
     /// The institution that was paid. There is none for a premium, and none at the end of a transfer.
     pub institution: Option<Institution>,
-    /// The facts for the institution's own books. A refund has no sums.
+    /// The invoice, for the institution's own bookkeeping. A refund has no sums.
     pub invoice: Option<Invoice>,
-    /// Relations that were passed over in this payment while something was left to pay.
+    /// Relations that were skipped in this payment while something was left to pay.
     pub skipped: Option<Box<[Skipped]>>,
 }
 
@@ -102,7 +102,7 @@ enum Source<'a> {
     Portability(&'a PortabilityRecord),
 }
 
-/// The movements of a month behind `after`, for one province or for all.
+/// The movements of a month after the cursor `after`, for one province or for all.
 pub fn page(
     state: &State,
     month: Month,
@@ -115,12 +115,14 @@ pub fn page(
     };
     let from = after.map_or(begin, |after| after.next().max(begin));
     let limit = limits.transactions.max(1);
+
     let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(limit);
     let payments: Vec<_> = payments.map(|(id, record)| (id.0, Source::Payment(record))).collect();
     let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(limit);
     let refunds: Vec<_> = refunds.map(|(id, record)| (id.0, Source::Refund(record))).collect();
     let ends = state.portability.range(from..end).take(limit);
     let ends: Vec<_> = ends.map(|(position, record)| (*position, Source::Portability(record))).collect();
+
     // If one kind reached its limit, the page ends there for all kinds. So the rows stay in order.
     let kinds = [payments, refunds, ends];
     let last_positions = kinds.iter().filter(|kind| kind.len() == limit).filter_map(|kind| kind.last());
@@ -142,17 +144,17 @@ pub fn page(
             Source::Refund(record) => collector.add_refund(record),
             Source::Portability(record) => collector.add_transfer(record),
         }
-        let in_month = if collector.at.month() == month { collector.rows } else { Vec::new() };
-        rows.extend(
-            in_month.into_iter().filter(|row| province.is_none_or(|province| row.concerns(province))),
-        );
+        if collector.at.month() == month {
+            let is_wanted = |row: &Movement| province.is_none_or(|province| row.concerns(province));
+            rows.extend(collector.rows.into_iter().filter(is_wanted));
+        }
         last = Some(position);
     }
     MovementPage { rows, next: page_end }
 }
 
-/// The fen by which a payment and these refunds of it have changed debts, by month, payer and payee. Sums of zero are left
-/// out.
+/// The amounts in fen by which a payment and these refunds of it have changed debts, by month, payer and
+/// payee. Sums of zero are left out.
 pub fn shares(
     state: &State,
     payment: PaymentNo,
@@ -179,14 +181,15 @@ pub fn shares(
 pub fn position_range(state: &State, month: Month) -> Option<(Position, Position)> {
     let first = |from: Day| {
         let found = state.days.range(from..).next();
-        found.map(|(day, index)| (*day, Position { index: *index, offset: 0 }))
+        found.map(|(day, index)| (*day, Position::first_of(*index)))
     };
     let (_, begin) = first(month.start().day()).filter(|(day, _)| day.month() == month)?;
-    let last = Position { index: u64::MAX, offset: u16::MAX };
-    let end = first(month.next().start().day()).map_or(last, |(_, position)| position);
-    // Decisions of a time that was set back were booked to the month that it showed.
+
+    let end = first(month.next().start().day()).map_or(Position::MAX, |(_, position)| position);
+    // While ledger time was ahead, decisions were booked to the month that it showed. They may precede
+    // `begin`.
     let was_ahead = state.past.latest != Stamp(0) && month <= state.past.latest.month();
-    let begin = if was_ahead { begin.min(Position { index: state.past.since, offset: 0 }) } else { begin };
+    let begin = if was_ahead { begin.min(Position::first_of(state.past.since)) } else { begin };
     Some((begin, end))
 }
 
@@ -273,12 +276,13 @@ impl MovementCollector<'_> {
         }
     }
 
-    /// Adds a row, unless it would move nothing or stay inside one area. Areas count as in the month of the row.
+    /// Adds a row, unless it would move nothing or stay inside one area. Areas count as in the month of the
+    /// row.
     fn add(&mut self, row: Movement) {
         let [payer, payee] =
             [row.payer, row.payee].map(|area| self.state.effective_area_in(area, row.at.month()));
         if payer != payee && row.fen != 0 {
-            let line = self.rows.len() as u16; // at most two a leg, or one an area and use
+            let line = self.rows.len() as u16; // at most two for each leg, or one for each area and use
             self.rows.push(Movement { line, payer, payee, ..row });
         }
     }

@@ -131,9 +131,9 @@ pub struct ReconcileRow {
     pub group: Group,
     /// The amounts.
     pub parts: Parts,
-    /// The facts for the institution's own books.
+    /// The invoice, for the institution's own bookkeeping.
     pub invoice: Option<Invoice>,
-    /// Relations that were passed over in this payment while something was left to pay.
+    /// Relations that were skipped in this payment while something was left to pay.
     pub skipped: Option<Box<[Skipped]>>,
     /// The case number, if the payee's agency has made this refund, or undoes its own.
     pub file: Option<FileNumber>,
@@ -148,7 +148,7 @@ pub struct DayPage {
     pub next: Option<Position>,
 }
 
-/// Returns the totals of a day, and passes each row to `each`. It reads the day in pages of `most`
+/// Returns the totals of a day, and passes each row to `on_row`. It reads the day in pages of `limit`
 /// payments and refunds.
 pub fn reconcile(
     state: &State,
@@ -172,7 +172,7 @@ pub fn reconcile(
     }
 }
 
-/// The rows of a day behind `after`. It examines the next `most` payments and refunds of all
+/// The rows of a day after the cursor `after`. It examines the next `limit` payments and refunds of all
 /// parties.
 pub fn page(
     state: &State,
@@ -182,40 +182,35 @@ pub fn page(
     limit: usize,
 ) -> DayPage {
     let Some(first) = state.days.get(day) else { return DayPage { rows: Vec::new(), next: None } };
-    let start = |index| Position { index, offset: 0 };
-    let later = state.days.range(day.next()..).next();
-    let end = later.map_or(Position { index: u64::MAX, offset: u16::MAX }, |(_, index)| start(*index));
-    let from = after.map_or(start(*first), |after| after.next().max(start(*first)));
+    let begin = Position::first_of(*first);
+    let next_day = state.days.range(day.next()..).next();
+    let end = next_day.map_or(Position::MAX, |(_, index)| Position::first_of(*index));
+    let from = after.map_or(begin, |after| after.next().max(begin));
     let limit = limit.max(1);
-    let mut rows: BTreeMap<Position, Option<ReconcileRow>> = BTreeMap::new();
+
+    let mut rows = BTreeMap::new();
     let mut last_positions = Vec::new();
-    let mut examined = 0;
-    for (PaymentId(position), record) in state.payments.range(PaymentId(from), PaymentId(end)).take(limit) {
-        rows.insert(
-            *position,
-            is_payee(state, reconciler, record, record.at).then(|| payment_row(*position, record)),
-        );
-        examined += 1;
+    let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(limit);
+    for (examined, (&PaymentId(position), record)) in (1..).zip(payments) {
+        let is_wanted = is_payee(state, reconciler, record, record.at);
+        rows.insert(position, is_wanted.then(|| payment_row(position, record)));
         if examined == limit {
-            last_positions.push(*position);
+            last_positions.push(position);
         }
     }
-    examined = 0;
-    for (RefundId(position), record) in state.refunds.range(RefundId(from), RefundId(end)).take(limit) {
-        let payment = &state.payments[record.payment];
-        rows.insert(
-            *position,
-            is_payee(state, reconciler, payment, record.at).then(|| refund_row(state, *position, record)),
-        );
-        examined += 1;
+    let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(limit);
+    for (examined, (&RefundId(position), record)) in (1..).zip(refunds) {
+        let is_wanted = is_payee(state, reconciler, &state.payments[record.payment], record.at);
+        rows.insert(position, is_wanted.then(|| refund_row(state, position, record)));
         if examined == limit {
-            last_positions.push(*position);
+            last_positions.push(position);
         }
     }
+
     // If one kind reached its limit, the page ends there for both kinds. So the rows stay in order.
     let next = last_positions.into_iter().min();
     let rows = rows.into_iter().filter(|(position, _)| next.is_none_or(|next| *position <= next));
-    DayPage { rows: rows.filter_map(|(_, detail)| detail).collect(), next }
+    DayPage { rows: rows.filter_map(|(_, row)| row).collect(), next }
 }
 
 /// True if the party is the payee of a payment, for a row at this time.
@@ -263,6 +258,8 @@ fn refund_row(state: &State, position: Position, record: &RefundRecord) -> Recon
         cash: sign * signed(record.cash),
     };
     let clearing = ClearingType::of(&payment.payee);
+    // An undoing has the case number of the refund that it undoes.
+    let original = record.undoes.map_or(record, |undone| &state.refunds[undone]);
     ReconcileRow {
         position,
         payment: state.payments.key(record.payment),
@@ -273,12 +270,7 @@ fn refund_row(state: &State, position: Position, record: &RefundRecord) -> Recon
         parts,
         invoice: payment.invoice.as_deref().map(Invoice::without_sums),
         skipped: None,
-        file: record
-            .undoes
-            .map_or(record, |first| &state.refunds[first])
-            .recovery
-            .as_ref()
-            .map(|recovery| recovery.file),
+        file: original.recovery.as_ref().map(|recovery| recovery.file),
     }
 }
 

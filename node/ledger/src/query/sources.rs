@@ -19,7 +19,7 @@ const RELATIONS_EXAMINED_MAX: usize = 32;
 /// The reason why a source pays nothing, or no more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Obstacle {
-    /// A rule has passed over the source, or has limited it.
+    /// A rule has skipped the source, or has limited it.
     Rule(Refusal),
     /// There is no own account, it has no more money, or the bill was not to be paid from it.
     NoOwnMoney,
@@ -57,8 +57,9 @@ pub struct Spendable {
     pub sources: Vec<Source>,
 }
 
-/// The money that would pay a person's bill at an institution, or at any open one in the person's own area. The state must
-/// be that of a [`preview`](crate::preview), because quotas expire and limits begin anew while nothing is decided.
+/// The money that would pay a person's bill at an institution, or at any open one in the person's own area.
+/// The state must be that of a [`preview`](crate::preview), because quotas expire and limits begin anew while
+/// nothing is decided.
 pub fn spendable(state: &State, person: PersonNo, institution: Option<Institution>) -> Spendable {
     let payee = institution.and_then(|institution| state.institutions.get(institution));
     let area = payee.map_or(state.home_area(person), |payee| state.effective_area(payee.area));
@@ -78,51 +79,47 @@ pub fn spendable(state: &State, person: PersonNo, institution: Option<Institutio
     Spendable { area, amount, refusal: planned.err(), sources }
 }
 
+/// A bill of the largest amount, whose plan takes all that each source can pay.
 fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution>) -> Result<Bill, Refusal> {
     let id = state.current_id(person);
-    let amount = Fen::MAX;
-    let med_type = MedType::OUTPATIENT;
-    let use_own_account = true;
-    let all_or_nothing = false;
-    let quota_first = false;
-    let invoice = None;
     if let Some(institution) = institution {
-        let credential = Credential { kind: CredentialKind::IdentityCard, holder: id };
         let spend = Spend {
             beneficiary: id,
-            credential,
+            credential: Credential { kind: CredentialKind::IdentityCard, holder: id },
             institution,
-            med_type,
-            amount,
-            use_own_account,
-            all_or_nothing,
-            quota_first,
-            invoice,
+            med_type: MedType::OUTPATIENT,
+            amount: Fen::MAX,
+            use_own_account: true,
+            all_or_nothing: false,
+            quota_first: false,
+            invoice: None,
         };
         return pay::check_spend(state, &spend);
     }
+
     // A plan depends on the area of an institution, and not on its code.
     let any = Institution::new("H00000000000").expect("a well-formed code");
     Ok(Bill {
         beneficiary: pay::require_spender(state, id)?,
-        payee: Payee::Institution(any, med_type),
+        payee: Payee::Institution(any, MedType::OUTPATIENT),
         area: state.home_area(person),
         usage: Use::Institution,
-        amount,
-        use_own_account,
-        all_or_nothing,
-        quota_first,
-        invoice,
+        amount: Fen::MAX,
+        use_own_account: true,
+        all_or_nothing: false,
+        quota_first: false,
+        invoice: None,
     })
 }
 
+/// The part of a relation in a plan, or that of the own account.
 fn source_in_plan(state: &State, plan: &Plan, relation: Option<RelationNo>) -> Source {
     let (amount, obstacle) = match relation {
         None => (plan.own, plan.own_skipped.map_or(Obstacle::NoOwnMoney, Obstacle::Rule)),
         Some(relation) => {
             let part = plan.parts.iter().find(|part| part.relation == relation);
             let skipped = plan.skipped.iter().find(|entry| entry.relation == state.relations.key(relation));
-            // Below level 5, a plan does not name the quotas that have nothing left.
+            // Below `SHORTFALL_REASONS`, a plan does not name the quotas that have nothing left.
             let reason =
                 skipped.map(|entry| entry.reason).or(pay::why_quota_empty(state, &state.relations[relation]));
             (part.map_or(Fen::ZERO, |part| part.amount), reason.map_or(Obstacle::NoQuota, Obstacle::Rule))
@@ -131,14 +128,18 @@ fn source_in_plan(state: &State, plan: &Plan, relation: Option<RelationNo>) -> S
     Source { relation, amount, obstacle: amount.is_zero().then_some(obstacle) }
 }
 
-/// The reasons why a payment has left cash: first that of the own account, and then one for each relative. The payment's
-/// record has those of the rules. The others follow from the relations that the beneficiary had.
+/// The reasons why a payment has left cash: first that of the own account, and then one for each relative.
+/// The payment's record has those of the rules. The others follow from the relations that the beneficiary
+/// had.
 pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, Obstacle)> {
     let record = &state.payments[payment];
     let position = state.payments.key(payment).0;
     if record.cash.is_zero() {
         return Vec::new();
     }
+
+    // The relations that the record of the payment names: skipped ones, and those that paid all that they
+    // could.
     let skipped = record.skipped.iter().flatten();
     let skipped = skipped
         .filter_map(|entry| Some((state.relations.find(entry.relation)?, Obstacle::Rule(entry.reason))));
@@ -146,15 +147,12 @@ pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, 
         None => (leg.relation, Obstacle::Rule(Refusal::QuotaUsedUp)),
         Some(_) => (leg.relation, Obstacle::NoQuota),
     });
+
+    // The other relations that existed at the time, the newest first.
     let person = state.owner(record.beneficiary);
     let mut others = ended_as_beneficiary(state, person, None, RELATIONS_EXAMINED_MAX);
-    others.extend(
-        state.persons[person]
-            .donors
-            .iter()
-            .copied()
-            .chain(proposed(state, person, None).take(RELATIONS_EXAMINED_MAX)),
-    );
+    others.extend(&state.persons[person].donors);
+    others.extend(proposed(state, person, None).take(RELATIONS_EXAMINED_MAX));
     others.retain(|relation| state.relations.key(*relation).0 < position);
     others.sort_unstable();
     let others = others.into_iter().rev().map(|relation| {
@@ -166,6 +164,8 @@ pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, 
             RelationState::Released { .. } | RelationState::Active => (relation, Obstacle::NoQuota),
         }
     });
+
+    // Each donor is listed once, with the first of these obstacles.
     let mut donors = BTreeSet::new();
     let relatives = skipped.chain(drained).chain(others);
     let relatives =

@@ -101,6 +101,7 @@ impl Report {
             *scopes.entry(scope).or_default() += line;
             *provinces.entry(donor_province).or_default() += line;
         }
+
         let by_use = |usage| uses.get(&usage).copied().unwrap_or_default();
         let by_scope = |scope| scopes.get(&scope).copied().unwrap_or_default();
         let provinces: Vec<(Province, ReportLine)> = provinces.into_iter().collect();
@@ -126,6 +127,7 @@ impl Report {
     }
 }
 
+/// The provinces with the highest values above zero.
 fn top(provinces: &[(Province, ReportLine)], by: impl Fn(Figure) -> i128) -> Vec<Province> {
     let mut ranked: Vec<(i128, Province)> =
         provinces.iter().map(|(province, line)| (by(line.sum), *province)).collect();
@@ -145,7 +147,7 @@ impl TallyRecord {
 }
 
 impl Report {
-    /// The report of a ledger that is so many times larger, for demonstrations.
+    /// The report of a ledger that is `factor` times as large, for demonstrations.
     pub fn scaled(&self, factor: u32) -> Report {
         let scale = |line: &ReportLine| line.scaled(factor);
         Report {

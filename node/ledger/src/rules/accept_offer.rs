@@ -8,8 +8,11 @@ use crate::id::OfferId;
 use crate::state::{OfferRecord, OfferState, State};
 use serde::{Deserialize, Serialize};
 
-/// The beneficiary accepts an offer, which becomes quota. All conditions are checked again, except
-/// the donor's daily limits and hours.
+/// The beneficiary accepts an offer, which becomes quota. All conditions are checked again, except the
+/// donor's daily limits and hours.
+///
+/// Deprecated: only the policy of the pilot of 2024 has offers. Under later policies,
+/// [`SetQuota`](super::SetQuota) gives the quota at once. This verb keeps working.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AcceptOffer {
     /// The offer.

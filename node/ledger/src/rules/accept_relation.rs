@@ -1,6 +1,6 @@
 //! A proposed relation is accepted.
 
-use super::propose_relation::{activate, check_parties, ensure_donor_capacity, is_live};
+use super::propose_relation::{Parties, activate, check_parties, ensure_donor_capacity};
 use super::release::{self, is_party};
 use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
 use crate::command::Caller;
@@ -40,12 +40,15 @@ impl Verb for AcceptRelation {
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
-        let relation = state.relation(self.relation)?;
+        let relation = state.require_relation(self.relation)?;
         let record = &state.relations[relation];
-        let parties = (state.persons.key(record.donor), state.persons.key(record.beneficiary));
-        let (donor, beneficiary) = check_parties(state, parties.0, parties.1, record.kinship, false)?;
+        let donor_id = state.persons.key(record.donor);
+        let beneficiary_id = state.persons.key(record.beneficiary);
+        let binds_alone = false;
+        let Parties { donor, beneficiary } =
+            check_parties(state, donor_id, beneficiary_id, record.kinship, binds_alone)?;
         let other = release::find_between(state, donor, beneficiary).filter(|other| *other != relation);
-        let exists = other.is_some_and(|other| is_live(state, &state.relations[other]));
+        let exists = other.is_some_and(|other| state.relations[other].is_live(state.now));
         ensure(!exists, Refusal::RelationExists)?;
         ensure(
             record.direct.is_none() || state.allows_direct(donor, beneficiary),

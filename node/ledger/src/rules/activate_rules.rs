@@ -1,20 +1,16 @@
-//! Puts a newer level of the rules into force, once the programs of all nodes know it.
+//! A newer rule level is put into force, once the programs of all nodes know it.
 //!
-//! All nodes must decide alike, but they are upgraded one after the other. So a new program works by the
-//! old rules at first. When the last node has it, this verb changes the rules at one log index on all nodes.
-//! A rule that differs between levels asks for the one in force:
-//!
-//! ```text
-//! let most = if state.rule_level() < 2 { 16 } else { 32 };
-//! ```
+//! A new program decides by the old rules at first. After the last node has been upgraded, this verb changes
+//! the rules at the same log index on all nodes. [`crate::level`] lists what each level brings.
 
 use super::{RuleResult, Verb, done};
 use crate::command::Caller;
 use crate::decision::Event;
+use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Puts a level of the rules into force. This has no effect if it is in force already, or a higher one.
+/// Puts a rule level into force. This has no effect if it is in force already, or a higher one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ActivateRules {
     /// The level. A program that does not know it cannot go on.
@@ -22,8 +18,8 @@ pub struct ActivateRules {
 }
 
 impl ActivateRules {
-    /// The highest level that this program knows. It is raised by the first change of a rule after a release.
-    pub const KNOWN: u16 = 5;
+    /// The highest level that this program knows.
+    pub const KNOWN: u16 = level::LATEST;
 }
 
 impl Verb for ActivateRules {

@@ -31,7 +31,7 @@ impl Verb for AdjustPrepayment {
 
         // From here on the adjustment must succeed.
         let fund = state.funds.get_or_default(province);
-        let returned = min_of(fund.balance, fund.total().saturating_sub(Sum::ZERO.plus(size)));
+        let returned = min_of(fund.balance, fund.total().saturating_sub(Sum::from(size)));
         fund.size = size;
         fund.balance = fund.balance.checked_sub(returned).expect("within the balance");
         fund.returned = fund.returned.plus(returned);

@@ -1,7 +1,8 @@
-//! Applications (共济申请): requests for quota that wait for a province which keeps the account outside (rule 5g.3).
+//! Applications (共济申请): requests for quota that wait for a province which keeps the account outside (rule
+//! 5g.3).
 //!
-//! An application ends exactly once: it is funded, declined, or lapses. The province relies on that, for the event of
-//! the end tells it if its freeze stays.
+//! An application ends exactly once: it is funded, it is declined, or it lapses. The province relies on that,
+//! because the final event tells it whether the money stays frozen in its book.
 
 use super::{RuleResult, ensure, keeps_donor_account};
 use crate::command::{Caller, Expiry};
@@ -21,14 +22,14 @@ pub(super) fn may_answer(state: &State, caller: &Caller, application: Applicatio
     }
 }
 
-/// Refuses another application if too many wait. Those that are past their time do not count.
+/// Refuses another application if too many are open. Expired ones do not count.
 pub(super) fn ensure_capacity(state: &State, relation: RelationNo) -> RuleResult<()> {
     let waiting = state.applications_of(relation).filter(|open| state.applications[*open].is_open(state.now));
     ensure(waiting.count() < APPLICATIONS_MAX, Refusal::ApplicationsFull)
 }
 
-/// Makes an application. Those of the relation that are past their time lapse first, so that it never has more than the
-/// most.
+/// Creates an application. Expired applications of the relation lapse first, so that it never has more than
+/// [`APPLICATIONS_MAX`].
 pub(super) fn create(
     state: &mut State,
     caller: &Caller,
@@ -40,19 +41,22 @@ pub(super) fn create(
         state.applications_of(relation).filter(|open| !state.applications[*open].is_open(state.now));
     let expired: Vec<ApplicationNo> = expired.collect();
     let mut events: Events = expired.into_iter().map(|expired| lapse(state, expired)).collect();
+
     let donor = state.relations[relation].donor;
     let id = ApplicationId(state.position);
     let made = state.now;
     let area = state.account_area(donor);
     let keeping = state.provinces.get(area.province()).expect("it keeps the account").keeping_at(made);
     let lapses = made.plus_ms(u64::from(keeping.application_seconds) * 1_000);
-    let open = ApplicationState::Open;
     let agency = caller.agency();
-    let record = ApplicationRecord { relation, amount, expiry, made, lapses, state: open, agency };
+    let record =
+        ApplicationRecord { relation, amount, expiry, made, lapses, state: ApplicationState::Open, agency };
+
     let application = state.applications.add(id, record);
     state.applications_by_deadline.add((lapses, application));
     state.applications_by_relation.add((relation, application));
     state.applications_by_donor.add((donor, Reverse(application)));
+
     let relation = state.relations.key(relation);
     let donor = state.persons.key(donor);
     events.push(Event::ApplicationMade { application: id, relation, donor, area, amount, lapses });

@@ -34,7 +34,7 @@ impl Verb for ApplyTransfer {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &ApplyTransfer { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
-        let person = state.person(id)?;
+        let person = state.require_person(id)?;
         let from = state.home_area(person);
         let to = state.effective_area(to);
         let record = &state.persons[person];

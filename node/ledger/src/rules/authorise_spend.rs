@@ -4,6 +4,7 @@ use super::{RuleResult, Verb, done, invoice, pay};
 use crate::command::{Caller, Spend};
 use crate::decision::Event;
 use crate::id::HoldId;
+use crate::level;
 use crate::state::{HoldRecord, HoldState, Spent, State};
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +19,7 @@ impl Verb for AuthoriseSpend {
     }
 
     fn level(&self) -> u16 {
-        self.0.invoice.as_ref().map_or(1, |invoice| invoice.level())
+        self.0.invoice.as_ref().map_or(level::GENESIS, |invoice| invoice.level())
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -39,6 +40,7 @@ impl Verb for AuthoriseSpend {
         if !own.is_zero() {
             beneficiary.account_mut().hold(own);
         }
+
         let record = HoldRecord {
             beneficiary: bill.beneficiary,
             institution: spend.institution,
@@ -57,6 +59,7 @@ impl Verb for AuthoriseSpend {
             skipped: pay::skipped_for_record(state, &plan.skipped),
             own_skipped,
         };
+
         let hold = state.holds.add(id, record);
         if let Some(invoice) = &spend.invoice {
             invoice::claim(state, spend.institution, invoice, Spent::Held(hold));

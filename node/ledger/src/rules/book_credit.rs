@@ -5,12 +5,14 @@ use super::{RuleResult, Verb, booking, is_agency, keeps_account_of};
 use crate::command::{Caller, CreditKind};
 use crate::decision::Event;
 use crate::id::{Person, Reference};
+use crate::level;
 use crate::money::Fen;
 use crate::stamp::Month;
 use crate::state::{Booked, State};
 use serde::{Deserialize, Serialize};
 
-/// Credits money like [`CreditAccount`](super::CreditAccount), but only once for each reference (rule 5g.1).
+/// Credits money to a personal account, once for each reference, whatever the status of the insurance (rule
+/// 5g.1). If a transfer is under way, the money is added to the balance in transit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BookCredit {
     /// The account's owner.
@@ -35,7 +37,7 @@ impl Verb for BookCredit {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::BOOKINGS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -1,37 +1,48 @@
-//! Entries of an account that have a name: debits, fundings, and credits with a reference (rule 5g.1).
+//! Books the entries of an account that are recorded one by one: debits, fundings, and credits with a
+//! reference (rule 5g.1).
 
 use crate::command::DebitReason;
 use crate::decision::{Event, Refusal};
-use crate::id::{Position, Reference};
+use crate::id::{Area, Position, Reference};
 use crate::limits::MOVES_FOLLOWED_MAX;
 use crate::money::Fen;
 use crate::state::{Booked, BookingName, BookingRecord, PersonNo, State};
 use core::cmp::Reverse;
 
-/// The position of the booking that has this reference in the area of the person's account. The person's own
-/// bookings in areas of the same province count, too, if the account has left them, they were merged, or the person had
-/// another id there. Otherwise a province that sends an entry again after such a change would have it booked twice.
+/// The position of the booking that has used this reference, if there is one.
+///
+/// A reference is unique in the area that keeps the account. The person's own bookings in other areas of the
+/// same province count, too: the account may have moved, the areas may have merged, or the person may have
+/// had another id there. Otherwise an entry that a province sends again after such a change would be booked
+/// twice.
 pub(super) fn find_by_reference(state: &State, person: PersonNo, reference: Reference) -> Option<Position> {
     let person = state.owner(person);
     let account_area = state.account_area(person);
-    let booked_in = |area| state.bookings.get((area, BookingName::Reference(reference)));
-    let own_elsewhere = || {
-        let areas = state.records_of(person).flat_map(|record| {
-            let left = state
-                .moves_of(record)
-                .take(MOVES_FOLLOWED_MAX)
-                .map(|change| state.moves[change].left.account);
-            core::iter::once(state.persons[record].paying_area()).chain(left)
-        });
-        let in_province = areas
-            .filter(|area| area.province() == account_area.province())
-            .flat_map(|area| state.pools_of(area));
-        in_province
-            .filter(|area| *area != account_area)
-            .filter_map(booked_in)
-            .find(|record| state.owner(record.person) == person)
-    };
-    booked_in(account_area).or_else(own_elsewhere).map(|record| record.position)
+    let booking_in = |area| state.bookings.get((area, BookingName::Reference(reference)));
+    if let Some(booking) = booking_in(account_area) {
+        return Some(booking.position);
+    }
+
+    let in_province =
+        known_account_areas(state, person).filter(|area| area.province() == account_area.province());
+    for area in in_province.flat_map(|area| state.pools_of(area)) {
+        if area != account_area
+            && let Some(booking) = booking_in(area)
+            && state.owner(booking.person) == person
+        {
+            return Some(booking.position);
+        }
+    }
+    None
+}
+
+/// The areas that keep or have recently kept an account of the person, under any id.
+fn known_account_areas(state: &State, person: PersonNo) -> impl Iterator<Item = Area> {
+    state.records_of(person).flat_map(|record| {
+        let moves = state.moves_of(record).take(MOVES_FOLLOWED_MAX);
+        let previous_areas = moves.map(|change| state.moves[change].left.account);
+        core::iter::once(state.persons[record].paying_area()).chain(previous_areas)
+    })
 }
 
 /// The refusal if the reference was used.
@@ -39,7 +50,7 @@ pub(super) fn why_reference_used(state: &State, person: PersonNo, reference: Ref
     find_by_reference(state, person, reference).map(|_| Refusal::ReferenceUsed)
 }
 
-/// The reason for which a province cannot fund so much for a donor.
+/// The reason for which a province cannot fund this amount for a donor.
 pub(super) fn why_not_fundable(
     state: &State,
     donor: PersonNo,
@@ -52,7 +63,7 @@ pub(super) fn why_not_fundable(
     why_reference_used(state, donor, reference).or(inside).or(overflow)
 }
 
-/// Keeps a booking. Its reference is used from now on.
+/// Stores a booking. Its reference is used from now on.
 pub(super) fn store(
     state: &mut State,
     person: PersonNo,
@@ -92,10 +103,13 @@ pub(super) fn debit(
     Event::AccountDebited { person: state.persons.key(person), area, amount, reason, reference, available }
 }
 
-/// Returns what is available to the province's book, before the account leaves an area that keeps it outside. The money
-/// is frozen in that book, so no other may get it (rules 5g.4 and 5g.5).
+/// Returns the available money to the province's book, before the account leaves an area that keeps it
+/// outside. That book still has the money frozen, so it must not reach another one (rules 5g.4 and 5g.5).
 pub(super) fn return_to_province(state: &mut State, person: PersonNo) -> Option<Event> {
     let available = state.persons[person].account?.available;
     let must_return = state.is_outside(person) && !available.is_zero();
-    must_return.then(|| debit(state, person, available, DebitReason::Returned, None))
+    if !must_return {
+        return None;
+    }
+    Some(debit(state, person, available, DebitReason::Returned, None))
 }

@@ -5,8 +5,8 @@ use crate::limits::WORKING_DAY_SEARCH_DAYS;
 use crate::stamp::Day;
 use crate::state::State;
 
-/// The n-th working day after this one. The first is the next working day (rule 4.30). The search
-/// ends after [`WORKING_DAY_SEARCH_DAYS`] days, even if a calendar has too few working days.
+/// The working day that is `count` working days after this one (rule 4.30). The search ends after
+/// [`WORKING_DAY_SEARCH_DAYS`] days, even if a calendar has too few working days.
 pub(super) fn working_day_after(state: &State, day: Day, count: u8) -> Day {
     let mut current = day;
     let mut remaining = count;
@@ -20,7 +20,9 @@ pub(super) fn working_day_after(state: &State, day: Day, count: u8) -> Day {
             .calendars
             .get(year)
             .map_or(!current.is_weekend(), |calendar| calendar.is_working_day(current));
-        remaining -= u8::from(is_working_day);
+        if is_working_day {
+            remaining -= 1;
+        }
     }
     current
 }

@@ -35,9 +35,9 @@ impl Verb for ClosePeriod {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let month = self.month;
-        let is_closed = state.periods.get(month).map(|period| period.closed.is_some());
-        ensure(is_closed != Some(true), Refusal::PeriodClosed)?;
-        let is_next = is_closed.is_none() && month == state.ledger_mut().clearing;
+        let period = state.periods.get(month);
+        ensure(period.is_none_or(|period| period.closed.is_none()), Refusal::PeriodClosed)?;
+        let is_next = period.is_none() && month == state.ledger_mut().clearing;
         ensure(is_next, Refusal::PeriodOutOfOrder)?;
         ensure(state.month > month, Refusal::PeriodNotOver)?;
 
@@ -89,10 +89,11 @@ struct NetDebt {
 fn post_obligations(state: &mut State, month: Month, period: &mut PeriodRecord) {
     let (payer, payee) = period.reached.unwrap_or((Area::MIN, Area::MIN));
     let of_month = (month, payer, payee)..(month.next(), Area::MIN, Area::MIN);
-    // The search finds the last pair of the step before again, and skips it.
+    // The range begins with the last pair of the previous step, which is skipped. The limit allows for it.
     let limit = OBLIGATIONS_PER_STEP + Use::ALL.len();
     let mut seen = 0;
     let mut pairs = Vec::<NetDebt>::new();
+
     for key @ (_, payer, payee) in state.obligations_by_pair.range(of_month) {
         let debts = state.obligations.get(key).expect("the index names obligations");
         let mut pair = NetDebt { payer, payee, net: 0, obligations: 0, digest: Digest::default() };
@@ -111,14 +112,16 @@ fn post_obligations(state: &mut State, month: Month, period: &mut PeriodRecord) 
             pairs.push(pair);
         }
     }
+
     period.posted = seen < limit;
     for NetDebt { payer, payee, net, obligations, digest } in pairs {
         period.reached = Some((payer, payee));
         period.obligations += obligations;
         period.digest = period.digest.plus(digest);
-        let (payer, payee) = if net < 0 { (payee, payer) } else { (payer, payee) };
         if net != 0 {
-            let line = state.lines.get_or_default((month, payer, payee));
+            // A negative debt is a debt in the opposite direction.
+            let key = if net < 0 { (month, payee, payer) } else { (month, payer, payee) };
+            let line = state.lines.get_or_default(key);
             line.amount = line.amount.plus_sum(Sum::new(net.unsigned_abs()));
         }
     }
@@ -127,8 +130,8 @@ fn post_obligations(state: &mut State, month: Month, period: &mut PeriodRecord) 
     }
 }
 
-/// Counts the next lines. Advances those between provinces from the fund of the payer's province,
-/// in the order of payer and payee. Returns true at the end.
+/// Adds the next lines to the totals. It advances those between provinces from the fund of the payer's
+/// province, in the order of payer and payee. Returns true after the last line.
 fn total_and_advance_lines(
     state: &mut State,
     month: Month,
@@ -145,27 +148,30 @@ fn total_and_advance_lines(
         period.reached = Some((payer, payee));
         period.lines += 1;
         period.total = period.total.plus_sum(amount);
-        let owing = payer.province();
-        let owed = payee.province();
-        if owing == owed {
+
+        let payer_province = payer.province();
+        let payee_province = payee.province();
+        if payer_province == payee_province {
             continue;
         }
-        let (owes, _) = position_of(period, owing);
-        *owes = owes.plus_sum(amount);
-        let (_, is_owed) = position_of(period, owed);
-        *is_owed = is_owed.plus_sum(amount);
-        if state.funds.get(owing).is_none_or(|fund| fund.balance.is_zero()) {
+        let payable = position_of(period, payer_province).payable;
+        *payable = payable.plus_sum(amount);
+        let receivable = position_of(period, payee_province).receivable;
+        *receivable = receivable.plus_sum(amount);
+
+        if state.funds.get(payer_province).is_none_or(|fund| fund.balance.is_zero()) {
             continue;
         }
-        let part = state.funds.get_mut(owing).expect("found just now").advance(amount);
-        state.lines.get_or_default((month, payer, payee)).advanced = Sum::ZERO.plus(part);
+        let part = state.funds.get_mut(payer_province).expect("found just now").advance(amount);
+        state.lines.get_or_default((month, payer, payee)).advanced = Sum::from(part);
         match advances.last_mut() {
-            Some((last, sum)) if *last == owing => {
+            Some((last, sum)) if *last == payer_province => {
                 *sum = sum.checked_add(part).expect("no more than the fund held");
             }
-            Some(_) | None => advances.push((owing, part)),
+            Some(_) | None => advances.push((payer_province, part)),
         }
     }
+
     for (province, amount) in advances {
         let balance = state.funds.get(province).map_or(Fen::ZERO, |fund| fund.balance);
         events.push(Event::PrepaymentAdvanced { month, province, amount, balance });
@@ -173,8 +179,14 @@ fn total_and_advance_lines(
     is_last_step
 }
 
-/// The sums that a province owes to others and is owed by others.
-fn position_of(period: &mut PeriodRecord, province: Province) -> (&mut Sum, &mut Sum) {
+/// The sums of a province's debts across its border.
+struct ProvinceTotals<'a> {
+    payable: &'a mut Sum,
+    receivable: &'a mut Sum,
+}
+
+/// The position of a province in the month. It is added if the province has none yet.
+fn position_of(period: &mut PeriodRecord, province: Province) -> ProvinceTotals<'_> {
     let index = match period.provinces.binary_search_by_key(&province, |(other, ..)| *other) {
         Ok(index) => index,
         Err(index) => {
@@ -182,8 +194,8 @@ fn position_of(period: &mut PeriodRecord, province: Province) -> (&mut Sum, &mut
             index
         }
     };
-    let (_, owes, owed) = &mut period.provinces[index];
-    (owes, owed)
+    let (_, payable, receivable) = &mut period.provinces[index];
+    ProvinceTotals { payable, receivable }
 }
 
 /// Marks the month as closed, and reports funds that it uses heavily.
@@ -193,6 +205,7 @@ fn finish(state: &mut State, month: Month, period: &mut PeriodRecord, events: &m
     state.ledger_mut().clearing = month.next();
     let PeriodRecord { lines, total, digest, .. } = *period;
     events.push(Event::PeriodClosed { month, lines, total, digest });
+
     for (province, owes, _) in &period.provinces {
         let Some(percent) = state.funds.get(*province).and_then(|fund| fund.percent(*owes)) else { continue };
         let red = match state.policy.fund_level(percent) {

@@ -6,13 +6,15 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
+use crate::level;
 use crate::money::{Fen, Sum};
 use crate::stamp::Month;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Takes back the payment that the payer's province has asked for. The amount is outstanding again. What reached the
-/// payee goes first, and then the fund advances again what had refilled it (rule 5g.14).
+/// Recalls the payment that the payer's province has asked for, so that the amount is outstanding again. The
+/// money that reached the payee is recalled first. If that is not enough, the fund advances again what had
+/// refilled it (rule 5g.14).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmRecall {
     /// The month.
@@ -31,7 +33,7 @@ impl Verb for ConfirmRecall {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::CORRECTIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -43,7 +45,7 @@ impl Verb for ConfirmRecall {
 
         // From here on it must succeed.
         let record = state.lines.get_or_default((month, payer, payee));
-        record.paid = record.paid.saturating_sub(Sum::ZERO.plus(amount));
+        record.paid = record.paid.saturating_sub(Sum::from(amount));
         record.recall = None;
         let advanced_again = record.refilled.saturating_sub(record.paid);
         let outstanding = record.outstanding();

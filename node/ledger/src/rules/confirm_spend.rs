@@ -36,50 +36,50 @@ impl Verb for ConfirmSpend {
         let hold = require_open(state, self.hold)?;
         let record = &state.holds[hold];
         // After ledger time was set back, a hold can be open again although its bill was paid meanwhile.
-        let is_own = invoice::claims(state, record.institution, record.invoice.as_deref())
+        let is_only_claim = invoice::claims(state, record.institution, record.invoice.as_deref())
             .all(|claim| claim == self.hold.0);
-        ensure(is_own, Refusal::BillPaid)?;
+        ensure(is_only_claim, Refusal::BillPaid)?;
         let amount = self.amount.unwrap_or(record.amount);
         ensure(amount <= record.amount, Refusal::HoldExceeded)?;
 
         // From here on the confirmation must succeed.
-        let beneficiary = &state.persons[record.beneficiary];
-        let unpaid = PaymentRecord {
+        let insurance = state.persons[record.beneficiary].insurance;
+        let home = state.home_area(record.beneficiary);
+        let own_area = state.account_area(record.beneficiary);
+        let final_state = HoldState::Confirmed(state.payments.next_number());
+        let Resolved { own, legs, cash, paid, released } = resolve(state, hold, amount, final_state);
+
+        // A skipped source is named only if the final amount would have needed it.
+        let record = &state.holds[hold];
+        let leaves_cash = !cash.is_zero();
+        let skipped = if leaves_cash { record.skipped.clone() } else { None };
+        let own_skipped = if record.own_first || leaves_cash { record.own_skipped } else { None };
+        let skipped_in_event = skipped.as_deref().unwrap_or_default().to_vec();
+
+        let payment = PaymentRecord {
             beneficiary: record.beneficiary,
-            insurance: beneficiary.insurance,
-            home: state.home_area(record.beneficiary),
+            insurance,
+            home,
             payee: Payee::Institution(record.institution, record.med_type),
             area: state.effective_area(record.area),
             at: state.now,
             authorised: record.at,
             usage: record.usage,
             amount,
-            own: OwnPart {
-                area: state.account_area(record.beneficiary),
-                amount: Fen::ZERO,
-                refunded: Fen::ZERO,
-            },
-            legs: Default::default(),
-            cash: Fen::ZERO,
+            own: OwnPart { area: own_area, amount: own, refunded: Fen::ZERO },
+            legs: legs.into(),
+            cash,
             cash_refunded: Fen::ZERO,
             own_first: record.own_first,
             reinstated: false,
             reversed: false,
             invoice: record.invoice.clone(),
             previous: None,
-            skipped: record.skipped.clone(),
-            own_skipped: record.own_skipped,
+            skipped,
+            own_skipped,
             cancellations: None,
             last_refund: None,
         };
-        let final_state = HoldState::Confirmed(state.payments.next_number());
-        let Resolved { own, legs, cash, paid, released } = resolve(state, hold, amount, final_state);
-        // Without cash, nobody was missed.
-        let skipped = unpaid.skipped.clone().filter(|_| !cash.is_zero());
-        let skipped_in_event = skipped.as_deref().unwrap_or_default().to_vec();
-        let own = OwnPart { amount: own, ..unpaid.own };
-        let own_skipped = unpaid.own_skipped.filter(|_| unpaid.own_first || !cash.is_zero());
-        let payment = PaymentRecord { own, legs: legs.into(), cash, skipped, own_skipped, ..unpaid };
         let settled = pay::book(state, payment, Some(self.hold), paid, skipped_in_event);
         Ok(released.into_iter().chain([settled]).collect())
     }

@@ -9,8 +9,11 @@ use crate::stamp::Month;
 use crate::state::{PersonNo, State};
 use serde::{Deserialize, Serialize};
 
-/// Credits contributions or interest, whatever the status of the insurance. The money goes to the
-/// account. If a transfer is under way, it is added to the balance that moves.
+/// Credits contributions or interest, whatever the status of the insurance. The money goes to the account. If
+/// a transfer is under way, it is added to the balance in transit.
+///
+/// Deprecated: use [`BookCredit`](super::BookCredit), whose reference keeps a credit from being booked twice.
+/// This verb keeps working.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreditAccount {
     /// The account's owner.
@@ -31,11 +34,13 @@ impl Verb for CreditAccount {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        done(credit(state, self.person, self.amount, None)?.1)
+        let (_, credited) = credit(state, self.person, self.amount, None)?;
+        done(credited)
     }
 }
 
-/// Checks a credit and carries it out. An account that is kept outside gets money by funding only (rule 5g.2).
+/// Checks a credit and carries it out. An account that is kept outside gets money by funding only
+/// (rule 5g.2).
 pub(super) fn credit(
     state: &mut State,
     id: Person,
@@ -43,7 +48,7 @@ pub(super) fn credit(
     reference: Option<Reference>,
 ) -> RuleResult<(PersonNo, Event)> {
     ensure(!amount.is_zero(), Refusal::AmountZero)?;
-    let person = state.person(id)?;
+    let person = state.require_person(id)?;
     let account = state.persons[person].account.as_ref().ok_or(Refusal::AccountMissing)?;
     ensure_none(&[reference.and_then(|reference| booking::why_reference_used(state, person, reference))])?;
     ensure(!state.is_outside(person), Refusal::AccountOutside)?;

@@ -4,12 +4,13 @@ use super::{RuleResult, Verb, done, ensure, is_agency, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
+use crate::level;
 use crate::stamp::Day;
 use crate::state::{Death, State};
 use serde::{Deserialize, Serialize};
 
-/// Sets the day of a registered death. The last bills are those of treatment up to that day (rule 5g.9). Payments that
-/// were made since then stay.
+/// Corrects the day of a death that [`RegisterDeath`](super::RegisterDeath) has registered. The last bills
+/// are those of treatment up to that day (rule 5g.9). Payments that were made since then stay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DateDeath {
     /// The person.
@@ -30,13 +31,13 @@ impl Verb for DateDeath {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::DEATH_DATES
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &DateDeath { person: id, day, file } = self;
         ensure(day <= state.now.day(), Refusal::DateInFuture)?;
-        let person = state.person(id)?;
+        let person = state.require_person(id)?;
         ensure(state.persons[person].status == InsuranceStatus::Deceased, Refusal::NotDeceased)?;
 
         // From here on it must succeed.

@@ -31,7 +31,7 @@ impl Verb for DeactivateWallet {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let person = state.person(self.person)?;
+        let person = state.require_person(self.person)?;
         let record = &state.persons[person];
         ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
         ensure(record.wallet_active, Refusal::WalletInactive)?;

@@ -4,11 +4,13 @@ use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, kee
 use crate::command::{Caller, DebitReason};
 use crate::decision::Refusal;
 use crate::id::{Person, Reference};
+use crate::level;
 use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Debits available money, whatever the status of the insurance. Frozen and held money is never taken (rule 5g.1).
+/// Debits available money, whatever the status of the insurance. Frozen and held money is never taken
+/// (rule 5g.1).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DebitAccount {
     /// The account's owner.
@@ -31,13 +33,13 @@ impl Verb for DebitAccount {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::BOOKINGS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &DebitAccount { person, amount, reason, reference } = self;
         ensure(amount.is_none_or(|amount| !amount.is_zero()), Refusal::AmountZero)?;
-        let person = state.person(person)?;
+        let person = state.require_person(person)?;
         let available = state.persons[person].account.ok_or(Refusal::AccountMissing)?.available;
         ensure_none(&[booking::why_reference_used(state, person, reference)])?;
         let amount = amount.unwrap_or(available);

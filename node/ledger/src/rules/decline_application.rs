@@ -4,10 +4,12 @@ use super::{RuleResult, Verb, application, done, ensure, is_agency};
 use crate::command::{Caller, DeclineReason};
 use crate::decision::{Event, Refusal};
 use crate::id::ApplicationId;
+use crate::level;
 use crate::state::{ApplicationState, State};
 use serde::{Deserialize, Serialize};
 
-/// The agency that keeps the donor's account declines an application, with a reason for the donor (rule 5g.3).
+/// The agency that keeps the donor's account declines an application, with a reason for the donor
+/// (rule 5g.3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeclineApplication {
     /// The application.
@@ -26,7 +28,7 @@ impl Verb for DeclineApplication {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::OUTSIDE_ACCOUNTS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -8,7 +8,8 @@ use crate::id::RelationId;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// The other party declines a proposal, or the proposer withdraws it.
+/// The other party declines a proposal, or the proposer withdraws it. An active relation ends with
+/// [`ReleaseRelation`](super::ReleaseRelation) instead.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeclineRelation {
     /// The proposal.
@@ -29,7 +30,7 @@ impl Verb for DeclineRelation {
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
-        let relation = state.relation(self.relation)?;
+        let relation = state.require_relation(self.relation)?;
         ensure(state.relations[relation].is_pending(state.now), Refusal::RelationNotPending)?;
 
         // From here on the decline must succeed.

@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 
 /// Enrols a person. Insurance 310 comes with a personal account. A person has one insurance at a
 /// time (rule 5b.22). For a known person, this changes the kind or the area, or begins again after a
-/// termination. From level 5 on, the national agency may enrol, too (rule 5g.5).
+/// termination. From `level::AGENCY_COUNTERS` on, the national agency may enrol, too (rule 5g.5).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrolPerson {
     /// The person.
@@ -41,8 +41,8 @@ impl Verb for EnrolPerson {
         let &EnrolPerson { person, insurance, area, retired } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
         let area = state.effective_area(area);
-        if let Some(known) = state.find_person(person) {
-            return EnrolPerson { area, ..*self }.enrol_again(state, known);
+        if let Some(number) = state.find_person(person) {
+            return EnrolPerson { area, ..*self }.enrol_again(state, number);
         }
 
         // From here on the enrolment must succeed.
@@ -72,23 +72,23 @@ impl Verb for EnrolPerson {
 impl EnrolPerson {
     /// Enrols a known person. Relations end with the old insurance, before the new one begins.
     /// The wallet and a suspension stay.
-    fn enrol_again(&self, state: &mut State, known: PersonNo) -> RuleResult {
+    fn enrol_again(&self, state: &mut State, number: PersonNo) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
-        let record = &state.persons[known];
+        let record = &state.persons[number];
         let areas = state.effective_areas_in(record.areas(), state.month);
         ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
         ensure(!self.is_barred_by(record, areas), Refusal::PersonEnrolled)?;
-        let expired_holds = ensure_no_open_hold(state, known)?;
+        let expired_holds = ensure_no_open_hold(state, number)?;
         // Money of an account that is kept outside stays in that book (rule 5g.5).
         let leaves_money = self.leaves_money(record, areas);
         let previous_areas = record.areas();
-        let may_leave = || state.is_outside(known) && release::all_end_at_once(state, known);
-        ensure(!leaves_money || may_leave(), Refusal::TransferNeeded)?;
+        let may_leave_money = || state.is_outside(number) && release::all_end_at_once(state, number);
+        ensure(!leaves_money || may_leave_money(), Refusal::TransferNeeded)?;
 
         // From here on the enrolment must succeed.
-        let releases = areas.insurance != area
+        let ends_relations = areas.insurance != area
             || match (record.insurance, insurance) {
                 (Insurance::Employee, Insurance::Resident) => true,
                 (Insurance::Resident, Insurance::Employee) => state.policy.change_releases,
@@ -96,14 +96,16 @@ impl EnrolPerson {
                     false
                 }
             };
+
         let mut events = release_expired(state, expired_holds);
-        if releases {
-            release::end_all(state, known, ReleaseCause::InsuranceChange, &mut events);
+        if ends_relations {
+            release::end_all(state, number, ReleaseCause::InsuranceChange, &mut events);
         }
         if leaves_money {
-            events.extend(booking::return_to_province(state, known));
+            events.extend(booking::return_to_province(state, number));
         }
-        let record = &mut state.persons[known];
+
+        let record = &mut state.persons[number];
         record.insurance = insurance;
         record.area = area;
         record.status = InsuranceStatus::Normal;
@@ -115,14 +117,13 @@ impl EnrolPerson {
         if insurance == Insurance::Employee {
             record.account.get_or_insert_with(|| Account::empty(area)).area = area;
         }
-        state.record_move(known, previous_areas);
+        state.record_move(number, previous_areas);
         events.push(Event::PersonEnrolled { person, insurance, area });
         Ok(events)
     }
 
-    /// True if the present insurance prevents this one. A terminated insurance never does. In
-    /// the same area, only the same kind does. In another area, everything does except a
-    /// stopped 310.
+    /// True if the current insurance prevents this one. A terminated insurance never does. In the same area,
+    /// only one of the same kind does. In another area, any does except a stopped employee insurance (310).
     fn is_barred_by(&self, current: &PersonRecord, areas: Areas) -> bool {
         if current.status == InsuranceStatus::Terminated {
             return false;
@@ -133,9 +134,9 @@ impl EnrolPerson {
         !(current.insurance == Insurance::Employee && current.status == InsuranceStatus::Stopped)
     }
 
-    /// True if this enrolment would leave money behind in another area. An account for 310 must
-    /// be in the area of the insurance. Who changes to 390 elsewhere may leave the account
-    /// behind, once the old insurance is terminated.
+    /// True if this enrolment would strand money in another area. An employee's account (310) must be in the
+    /// area of the insurance. A person who changes to resident insurance (390) elsewhere may leave the
+    /// account behind, once the old insurance is terminated.
     fn leaves_money(&self, current: &PersonRecord, areas: Areas) -> bool {
         if current.account.is_none_or(|account| account.is_empty()) {
             return false;

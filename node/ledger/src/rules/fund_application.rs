@@ -6,11 +6,12 @@ use super::{RuleResult, Verb, application, booking, ensure_none, is_agency};
 use crate::command::{Caller, Expiry};
 use crate::decision::Refusal;
 use crate::id::{ApplicationId, Reference};
+use crate::level;
 use crate::state::{ApplicationRecord, ApplicationState, State};
 use serde::{Deserialize, Serialize};
 
-/// The agency that keeps the donor's account has frozen the amount in its own book. The ledger credits and freezes it in
-/// one entry. All conditions are checked again, except the hours (rule 5g.3).
+/// The agency that keeps the donor's account has frozen the amount in its own book. The ledger credits and
+/// freezes it in one entry. All conditions are checked again, except the hours (rule 5g.3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FundApplication {
     /// The application.
@@ -29,7 +30,7 @@ impl Verb for FundApplication {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::OUTSIDE_ACCOUNTS
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {

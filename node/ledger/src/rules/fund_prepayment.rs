@@ -27,7 +27,7 @@ impl Verb for FundPrepayment {
         ensure(state.provinces.get(province).is_some(), Refusal::ProvinceUnknown)?;
         let fund = state.funds.get(province).filter(|fund| !fund.size.is_zero());
         let fund = fund.ok_or(Refusal::FundExceeded)?;
-        ensure(fund.total().plus(amount) <= Sum::ZERO.plus(fund.size), Refusal::FundExceeded)?;
+        ensure(fund.total().plus(amount) <= Sum::from(fund.size), Refusal::FundExceeded)?;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
 
         // From here on the payment must succeed.

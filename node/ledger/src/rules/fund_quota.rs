@@ -5,13 +5,14 @@ use super::{RuleResult, Verb, booking, ensure, ensure_none, import_quota, is_age
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::{ApplicationId, Reference, RelationId};
+use crate::level;
 use crate::money::Fen;
 use crate::state::{RelationNo, State};
 use serde::{Deserialize, Serialize};
 
-/// The agency that keeps the donor's account has frozen an amount in its own book, at its counter or in its own app.
-/// The ledger credits and freezes it in one entry. The conditions are those of [`SetQuota`](super::SetQuota), except
-/// balance and floor, which are the province's to check (rule 5g.3).
+/// The agency that keeps the donor's account has frozen an amount in its own book, at its counter or in its
+/// own app. The ledger credits and freezes it in one entry. The conditions are those of
+/// [`SetQuota`](super::SetQuota), except balance and floor, which are the province's to check (rule 5g.3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FundQuota {
     /// The relation.
@@ -22,7 +23,8 @@ pub struct FundQuota {
     pub reference: Reference,
     /// The change to the quota's expiry. Quota of the first wallet changes none.
     pub expiry: Expiry,
-    /// True for quota of the first wallet. Then the conditions are those of [`ImportQuota`](super::ImportQuota).
+    /// True for quota of the first wallet. Then the conditions are those of
+    /// [`ImportQuota`](super::ImportQuota).
     pub imported: bool,
 }
 
@@ -36,27 +38,29 @@ impl Verb for FundQuota {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::OUTSIDE_ACCOUNTS
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &FundQuota { relation, amount, reference, expiry, imported } = self;
         ensure(imported || !matches!(expiry, Expiry::At(at) if at <= state.now), Refusal::EffectiveInPast)?;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
-        let relation = state.relation(relation)?;
+        let relation = state.require_relation(relation)?;
         let raise = Raise { relation, amount, expiry };
         let not_fundable =
             booking::why_not_fundable(state, state.relations[relation].donor, amount, reference);
-        match imported {
-            true => ensure_none(&[not_fundable, import_quota::check(state, relation, amount).err()])?,
-            false => ensure_none(&[not_fundable, raise.check(state).err(), why_closed_now(state)])?,
+        if imported {
+            ensure_none(&[not_fundable, import_quota::check(state, relation, amount).err()])?;
+        } else {
+            ensure_none(&[not_fundable, raise.check(state).err(), why_closed_now(state)])?;
         }
 
         // From here on the funding must succeed.
         let funded = fund(state, None, relation, amount, reference);
-        let frozen = match imported {
-            true => import_quota::freeze(state, caller, relation, amount),
-            false => raise.freeze(state, caller),
+        let frozen = if imported {
+            import_quota::freeze(state, caller, relation, amount)
+        } else {
+            raise.freeze(state, caller)
         };
         Ok([funded, frozen].into_iter().collect())
     }

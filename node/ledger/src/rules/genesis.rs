@@ -3,6 +3,7 @@
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, Policy};
 use crate::decision::{Event, Refusal};
+use crate::level;
 use crate::stamp::Day;
 use crate::state::{LedgerRecord, State};
 use alloc::vec;
@@ -43,7 +44,7 @@ impl Verb for Genesis {
             day: Day(0), // the end of this entry writes the first day
             accepted: 0,
             forgotten_before_ms: 0,
-            rule_level: 1,
+            rule_level: level::GENESIS,
         });
         state.refresh_policy();
         done(Event::LedgerBegun { cluster })

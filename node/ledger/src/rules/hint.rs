@@ -1,4 +1,5 @@
-//! Says what would have been possible instead of a request that was refused.
+//! Computes the hint that comes with a refusal: the nearest request that would have been accepted, or the
+//! records that prevent this one.
 
 use super::{
     AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
@@ -18,61 +19,44 @@ use alloc::vec::Vec;
 
 /// The hint for a refusal. The state is the one in which the request was refused.
 pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal) -> Option<Hint> {
-    use Refusal as No;
     match (refusal, call) {
         (
-            No::BalanceExceeded | No::BelowFloor | No::RaiseTooLarge,
+            Refusal::BalanceExceeded | Refusal::BelowFloor | Refusal::RaiseTooLarge,
             Call::SetQuota(SetQuota { relation, .. }),
         ) => Some(Hint::AtMost(largest_raise(state, *relation)?)),
-        (No::BalanceExceeded, Call::ImportQuota(ImportQuota { relation, .. })) => {
+        (Refusal::BalanceExceeded, Call::ImportQuota(ImportQuota { relation, .. })) => {
             let donor = &state.persons[state.relations.get(*relation)?.donor];
             Some(Hint::AtMost(donor.account?.available))
         }
-        (No::RaiseTooLarge, Call::FundQuota(FundQuota { relation, .. })) => {
+        (Refusal::RaiseTooLarge, Call::FundQuota(FundQuota { relation, .. })) => {
             Some(Hint::AtMost(largest_raise(state, *relation)?))
         }
-        (No::BalanceExceeded, Call::DebitAccount(DebitAccount { person, .. })) => {
+        (Refusal::BalanceExceeded, Call::DebitAccount(DebitAccount { person, .. })) => {
             frozen_hint(state, state.find_person(*person)?)
         }
-        (No::ReferenceUsed, _) => {
-            let donor_of = |relation| state.relations[relation].donor;
-            let (person, reference) = match *call {
-                Call::BookCredit(BookCredit { person, reference, .. })
-                | Call::DebitAccount(DebitAccount { person, reference, .. }) => {
-                    (state.find_person(person)?, reference)
-                }
-                Call::FundQuota(FundQuota { relation, reference, .. }) => {
-                    (donor_of(state.relations.find(relation)?), reference)
-                }
-                Call::FundApplication(FundApplication { application, reference }) => {
-                    (donor_of(state.applications.get(application)?.relation), reference)
-                }
-                _ => return None,
-            };
-            Some(Hint::Earlier(vec![booking::find_by_reference(state, person, reference)?]))
-        }
-        (No::ClosedHours, Call::SetQuota(_) | Call::FundQuota(_)) => {
+        (Refusal::ReferenceUsed, _) => used_reference_hint(state, call),
+        (Refusal::ClosedHours, Call::SetQuota(_) | Call::FundQuota(_)) => {
             Some(Hint::From(set_quota::open_from(&state.policy, state.now)))
         }
-        (No::RaisesExhausted, Call::SetQuota(_) | Call::FundQuota(_)) => {
+        (Refusal::RaisesExhausted, Call::SetQuota(_) | Call::FundQuota(_)) => {
             let tomorrow = state.now.day().next().start();
             Some(Hint::From(set_quota::open_from(&state.policy, tomorrow)))
         }
         (
-            No::AreaClosed,
+            Refusal::AreaClosed,
             Call::SetQuota(SetQuota { relation, .. })
             | Call::ImportQuota(ImportQuota { relation, .. })
             | Call::FundQuota(FundQuota { relation, .. }),
         ) => Some(Hint::From(next_opening(state, state.relations.get(*relation)?)?)),
-        (No::AreaClosed, Call::AcceptOffer(AcceptOffer { offer, .. })) => {
+        (Refusal::AreaClosed, Call::AcceptOffer(AcceptOffer { offer, .. })) => {
             let relation = state.offers.get(*offer)?.relation;
             Some(Hint::From(next_opening(state, &state.relations[relation])?))
         }
-        (No::QuotaExceeded, Call::ReduceQuota(ReduceQuota { relation, .. })) => {
+        (Refusal::QuotaExceeded, Call::ReduceQuota(ReduceQuota { relation, .. })) => {
             Some(Hint::AtMost(state.relations.get(*relation)?.unused))
         }
         (
-            No::RelationExists,
+            Refusal::RelationExists,
             Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. })
             | Call::ImportRelation(ImportRelation { donor, beneficiary, .. }),
         ) => {
@@ -81,88 +65,110 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             let existing = release::find_between(state, donor, beneficiary)?;
             Some(Hint::Earlier(vec![state.relations.key(existing).0]))
         }
-        (No::NotCovered, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
+        (Refusal::NotCovered, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
             let bill = pay::Bill { all_or_nothing: false, ..pay::check_spend(state, spend).ok()? };
             missing_hint(state, &bill)
         }
-        (No::NotCovered, Call::PayPremium(premium)) => {
+        (Refusal::NotCovered, Call::PayPremium(premium)) => {
             let bill = pay::Bill { all_or_nothing: false, ..premium.bill(state).ok()? };
             missing_hint(state, &bill)
         }
-        (No::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
+        (Refusal::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let area = state.home_area(state.find_person(*beneficiary)?);
             match pay_premium::tariff(state, area, *premium, *year) {
                 Tariff::Exactly(amount) => Some(Hint::Exactly(amount)),
                 Tariff::NotOffered | Tariff::AnyAmount => None,
             }
         }
-        (No::PremiumPaid, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
+        (Refusal::PremiumPaid, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let paid = state.premium_paid(state.find_person(*beneficiary)?, *premium, *year)?;
             Some(Hint::Earlier(vec![state.payments.key(paid).0]))
         }
-        (No::PremiumNotOffered, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
+        (Refusal::PremiumNotOffered, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let area = state.home_area(state.find_person(*beneficiary)?);
             let prices = state.tariffs.get((area, *premium, *year))?;
             let mut later = prices.versions.iter().map(|(from, _)| *from).filter(|from| *from > state.now);
             later.find(|from| prices.in_force(*from) != Some(Tariff::NotOffered)).map(Hint::From)
         }
-        (No::BillPaid, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
+        (Refusal::BillPaid, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
             Some(Hint::Earlier(vec![invoice::earlier_claim(state, spend)?]))
         }
-        (No::ReferenceAmbiguous, Call::ReversePayment(ReversePayment { reference })) => {
+        (Refusal::ReferenceAmbiguous, Call::ReversePayment(ReversePayment { reference })) => {
             let Caller::Institution(institution) = *caller else { return None };
             let payments = state.invoices.get((institution, *reference))?.payments.iter();
             let paid = payments.filter(|(payment, _)| !state.payments[*payment].unrefunded().is_zero());
             let paid: Vec<Position> = paid.map(|(payment, _)| state.payments.key(*payment).0).collect();
-            (!paid.is_empty()).then_some(Hint::Earlier(paid))
+            if paid.is_empty() { None } else { Some(Hint::Earlier(paid)) }
         }
-        (No::HoldExceeded, Call::ConfirmSpend(ConfirmSpend { hold, .. })) => {
+        (Refusal::HoldExceeded, Call::ConfirmSpend(ConfirmSpend { hold, .. })) => {
             Some(Hint::AtMost(state.holds.get(*hold)?.amount))
         }
         (
-            No::RefundExceedsPayment,
+            Refusal::RefundExceedsPayment,
             Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }),
         ) => Some(Hint::AtMost(state.payments.get(*payment)?.unrefunded())),
-        (No::PayoutExceedsBalance, Call::Payout(Payout { person, reason, .. })) => {
+        (Refusal::PayoutExceedsBalance, Call::Payout(Payout { person, reason, .. })) => {
             let available = state.persons[state.find_person(*person)?].account?.available;
             // An estate is paid out as a whole.
             let is_whole = *reason == PayoutReason::Estate && !available.is_zero();
             Some(if is_whole { Hint::Exactly(available) } else { Hint::AtMost(available) })
         }
-        (No::LineDiffers, Call::ConfirmClearing(ConfirmClearing { month, payer, payee, .. })) => {
+        (Refusal::LineDiffers, Call::ConfirmClearing(ConfirmClearing { month, payer, payee, .. })) => {
             Some(Hint::Exactly(state.lines.get((*month, *payer, *payee))?.amount.to_fen()?))
         }
-        (No::LineExceeded, Call::PayClearing(PayClearing { month, payer, payee, .. })) => {
+        (Refusal::LineExceeded, Call::PayClearing(PayClearing { month, payer, payee, .. })) => {
             Some(Hint::AtMost(state.lines.get((*month, *payer, *payee))?.outstanding().to_fen()?))
         }
-        (No::FundExceeded, Call::FundPrepayment(FundPrepayment { province, .. })) => {
+        (Refusal::FundExceeded, Call::FundPrepayment(FundPrepayment { province, .. })) => {
             let fund = state.funds.get(*province)?;
-            Some(Hint::AtMost(Sum::ZERO.plus(fund.size).saturating_sub(fund.total()).to_fen()?))
+            Some(Hint::AtMost(Sum::from(fund.size).saturating_sub(fund.total()).to_fen()?))
         }
-        (No::RecallDiffers, Call::ConfirmRecall(request)) => Some(Hint::Exactly(
+        (Refusal::RecallDiffers, Call::ConfirmRecall(request)) => Some(Hint::Exactly(
             state.lines.get((request.month, request.payer, request.payee))?.recall?.amount,
         )),
-        (No::CorrectionTooLarge, _) => Some(Hint::AtMost(match call {
-            Call::ReturnPayout(request) => {
-                state.persons[state.find_person(request.person)?].account?.paid_out
-            }
-            Call::RecallImport(request) => state.relations.get(request.relation)?.historic(),
-            Call::RecallPrepayment(request) => {
-                state.funds.get(request.province).map_or(Fen::ZERO, |fund| fund.balance)
-            }
-            Call::RecallClearing(request) => {
-                recall_clearing::max_recall(state, (request.month, request.payer, request.payee))
-            }
-            Call::ConfirmRecall(request) => {
-                recall_clearing::max_recall(state, (request.month, request.payer, request.payee))
-            }
-            _ => return None,
-        })),
-        (No::PeriodNotOver, Call::ClosePeriod(ClosePeriod { month })) => {
+        (Refusal::CorrectionTooLarge, _) => Some(Hint::AtMost(largest_correction(state, call)?)),
+        (Refusal::PeriodNotOver, Call::ClosePeriod(ClosePeriod { month })) => {
             Some(Hint::From(month.next().start()))
         }
         _ => None,
     }
+}
+
+/// The booking that has already used the reference of a call.
+fn used_reference_hint(state: &State, call: &Call) -> Option<Hint> {
+    let donor_of = |relation| state.relations[relation].donor;
+    let (person, reference) = match *call {
+        Call::BookCredit(BookCredit { person, reference, .. })
+        | Call::DebitAccount(DebitAccount { person, reference, .. }) => {
+            (state.find_person(person)?, reference)
+        }
+        Call::FundQuota(FundQuota { relation, reference, .. }) => {
+            (donor_of(state.relations.find(relation)?), reference)
+        }
+        Call::FundApplication(FundApplication { application, reference }) => {
+            (donor_of(state.applications.get(application)?.relation), reference)
+        }
+        _ => return None,
+    };
+    Some(Hint::Earlier(vec![booking::find_by_reference(state, person, reference)?]))
+}
+
+/// The largest amount that a correction can take back.
+fn largest_correction(state: &State, call: &Call) -> Option<Fen> {
+    Some(match call {
+        Call::ReturnPayout(request) => state.persons[state.find_person(request.person)?].account?.paid_out,
+        Call::RecallImport(request) => state.relations.get(request.relation)?.historic(),
+        Call::RecallPrepayment(request) => {
+            state.funds.get(request.province).map_or(Fen::ZERO, |fund| fund.balance)
+        }
+        Call::RecallClearing(request) => {
+            recall_clearing::max_recall(state, (request.month, request.payer, request.payee))
+        }
+        Call::ConfirmRecall(request) => {
+            recall_clearing::max_recall(state, (request.month, request.payer, request.payee))
+        }
+        _ => return None,
+    })
 }
 
 /// The amount that accounts and quotas cannot pay.
@@ -182,7 +188,7 @@ fn frozen_hint(state: &State, donor: PersonNo) -> Option<Hint> {
     Some(Hint::Frozen(state.persons[donor].account?.available, holding))
 }
 
-/// The most that can be added to a quota now.
+/// The largest amount that can be added to a quota now.
 fn largest_raise(state: &State, relation: RelationId) -> Option<Fen> {
     let donor = &state.persons[state.relations.get(relation)?.donor];
     let account = donor.account?;
@@ -200,8 +206,12 @@ fn largest_raise(state: &State, relation: RelationId) -> Option<Fen> {
 /// far as it is known.
 fn next_opening(state: &State, relation: &RelationRecord) -> Option<Stamp> {
     let area = |person: PersonNo| state.areas.get(state.home_area(person));
-    let one = area(relation.donor)?;
-    let other = area(relation.beneficiary)?;
-    let openings = one.openings.iter().chain(&other.openings).map(|(from, _)| *from);
-    openings.filter(|from| *from > state.now && one.is_open_at(*from) && other.is_open_at(*from)).min()
+    let donor_area = area(relation.donor)?;
+    let beneficiary_area = area(relation.beneficiary)?;
+    let openings = donor_area.openings.iter().chain(&beneficiary_area.openings).map(|(from, _)| *from);
+    openings
+        .filter(|from| {
+            *from > state.now && donor_area.is_open_at(*from) && beneficiary_area.is_open_at(*from)
+        })
+        .min()
 }

@@ -1,11 +1,13 @@
-//! Ends a hold: the first parts are paid, and the rest is released.
+//! Resolves holds. A confirmation pays the first parts of a hold and releases the rest. A void or a timeout
+//! releases all of it.
 
 use super::{RuleResult, ensure, pay};
 use crate::decision::{Event, Events, LegPaid, LegRefunded, Legs, Refusal};
-use crate::id::HoldId;
+use crate::id::{Area, HoldId};
+use crate::level;
 use crate::limits::HOLDS_PER_TICK;
 use crate::money::Fen;
-use crate::state::{HoldNo, HoldState, Leg, PersonNo, RecordNo, State};
+use crate::state::{HeldLeg, HoldNo, HoldRecord, HoldState, Leg, PersonNo, RecordNo, State};
 use alloc::vec::Vec;
 
 /// The number of a hold that can still be confirmed or voided.
@@ -15,32 +17,32 @@ pub(super) fn require_open(state: &State, hold: HoldId) -> RuleResult<HoldNo> {
     Ok(hold)
 }
 
-/// Refuses if the person is party to an open hold. Returns those that are past their time and that no tick
-/// has released yet: [`release_expired`] must do so before the rule changes anything (rule 5e.3).
+/// Refuses if the person is party to an open hold. Returns the person's expired holds that no tick has
+/// released yet. The rule must pass them to [`release_expired`] before it changes anything else (rule 5e.3).
 pub(super) fn ensure_no_open_hold(state: &State, person: PersonNo) -> RuleResult<Vec<HoldNo>> {
-    let mut open = state.persons[person].holds;
+    let mut open_count = state.persons[person].holds;
     let mut expired_holds = Vec::new();
-    if open > 0 && state.rule_level() >= 3 {
+    if open_count > 0 && state.rule_level() >= level::EXPIRED_HOLDS_RELEASED_FIRST {
         let expired = state.holds_by_expiry.range(..(state.now.plus_ms(1), RecordNo::MIN));
         for (_, hold) in expired {
             let record = &state.holds[hold];
             let donors = record.legs.iter().map(|leg| state.relations[leg.relation].donor);
             let parts = donors.chain([record.beneficiary]).filter(|party| *party == person).count();
             if parts > 0 {
-                open -= parts as u32;
+                open_count -= parts as u32;
                 expired_holds.push(hold);
             }
             // Ticks release the rest soon.
-            if open == 0 || expired_holds.len() >= HOLDS_PER_TICK {
+            if open_count == 0 || expired_holds.len() >= HOLDS_PER_TICK {
                 break;
             }
         }
     }
-    ensure(open == 0, Refusal::HoldOpen)?;
+    ensure(open_count == 0, Refusal::HoldOpen)?;
     Ok(expired_holds)
 }
 
-/// Releases holds that are past their time.
+/// Releases expired holds.
 pub(super) fn release_expired(state: &mut State, expired_holds: Vec<HoldNo>) -> Events {
     expired_holds
         .into_iter()
@@ -62,8 +64,8 @@ pub(super) struct Resolved {
     pub released: Option<Event>,
 }
 
-/// Pays the first parts of a hold, in the order of deduction, and releases the rest. Released money
-/// returns to the quota if it can take it, and otherwise to the donor's account (rule 4.10).
+/// Pays `amount` from the first parts of a hold, in the order of deduction, and releases the rest. Released
+/// money returns to the quota if it can take it, and otherwise to the donor's account (rule 4.10).
 pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state: HoldState) -> Resolved {
     let record = state.holds[hold].clone();
     let mut remaining = amount;
@@ -71,35 +73,15 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state:
     if record.own_first {
         own = pay::take(&mut remaining, record.own);
     }
+
+    // The donors' parts.
     let mut legs = Vec::new();
     let mut paid = Legs::new();
     let mut released_legs = Legs::new();
     for leg in &record.legs {
         let amount = pay::take(&mut remaining, leg.amount);
-        let freed = less(leg.amount, amount);
+        let ResolvedLeg { area, unused, freed, to_quota } = resolve_leg(state, &record, leg, amount);
         let relation = state.relations.key(leg.relation);
-        let now = state.now;
-        let quota = &state.relations[leg.relation];
-        let donor = quota.donor;
-        let to_quota = quota.accepts_refunds(&state.persons[donor], &state.persons[record.beneficiary], now);
-        let quota = &mut state.relations[leg.relation];
-        quota.spend_held(amount);
-        match to_quota {
-            true => quota.release_held(freed),
-            false => {
-                quota.drop_held(freed);
-                quota.uncount_direct_use(freed, record.at.month());
-            }
-        }
-        let unused = quota.unused;
-        let area = state.account_area(donor);
-        let donor = &mut state.persons[donor];
-        donor.hold_resolved();
-        let account = donor.account_mut();
-        account.spend_frozen(amount);
-        if !to_quota {
-            account.unfreeze(freed);
-        }
         if !amount.is_zero() {
             legs.push(Leg::new(leg.relation, area, amount));
             paid.push(LegPaid { relation, amount, unused });
@@ -108,6 +90,8 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state:
             released_legs.push(LegRefunded { relation, amount: freed, to_quota });
         }
     }
+
+    // The part of the own account.
     if !record.own_first {
         own = pay::take(&mut remaining, record.own);
     }
@@ -119,17 +103,57 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state:
         account.spend_held(own);
         account.release_held(own_freed);
     }
+
     let freed = less(record.amount, amount);
     let id = state.holds.key(hold);
-    let released = (!freed.is_zero()).then_some(Event::HoldReleased {
-        hold: id,
-        amount: freed,
-        own: own_freed,
-        legs: released_legs,
-    });
+    let released = if freed.is_zero() {
+        None
+    } else {
+        Some(Event::HoldReleased { hold: id, amount: freed, own: own_freed, legs: released_legs })
+    };
     state.holds_by_expiry.remove((record.expires, hold));
     state.holds[hold].state = final_state;
     Resolved { own, legs, cash: remaining, paid, released }
+}
+
+/// A leg of a hold that has ended.
+struct ResolvedLeg {
+    /// The area that keeps the donor's account.
+    area: Area,
+    /// The unused quota afterwards.
+    unused: Fen,
+    /// The amount that was released.
+    freed: Fen,
+    /// True if that amount has returned to the quota, and false if to the donor's account.
+    to_quota: bool,
+}
+
+/// Pays `amount` of a held leg, and releases the rest of it.
+fn resolve_leg(state: &mut State, hold: &HoldRecord, leg: &HeldLeg, amount: Fen) -> ResolvedLeg {
+    let freed = less(leg.amount, amount);
+    let quota = &state.relations[leg.relation];
+    let donor = quota.donor;
+    let to_quota = quota.accepts_refunds(&state.persons[donor], &state.persons[hold.beneficiary], state.now);
+
+    let quota = &mut state.relations[leg.relation];
+    quota.spend_held(amount);
+    if to_quota {
+        quota.release_held(freed);
+    } else {
+        quota.drop_held(freed);
+        quota.uncount_direct_use(freed, hold.at.month());
+    }
+    let unused = quota.unused;
+
+    let area = state.account_area(donor);
+    let donor = &mut state.persons[donor];
+    donor.hold_resolved();
+    let account = donor.account_mut();
+    account.spend_frozen(amount);
+    if !to_quota {
+        account.unfreeze(freed);
+    }
+    ResolvedLeg { area, unused, freed, to_quota }
 }
 
 fn less(whole: Fen, part: Fen) -> Fen {

@@ -1,16 +1,17 @@
-//! Quota of the first wallet is taken over.
+//! Quota of the first wallet (医保钱包 1.0) is imported.
 
 use super::quota::{Raised, raise};
 use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, keeps_donor_account};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
+use crate::level;
 use crate::money::Fen;
 use crate::state::{RelationNo, State};
 use serde::{Deserialize, Serialize};
 
-/// Takes over the quota that a donor had set in the first wallet (医保钱包 1.0). The agency that keeps
-/// the donor's account does this, once for each relation. The limits for new quotas do not apply. This part of the quota
+/// Imports the quota that a donor had set in the first wallet (医保钱包 1.0). The agency that keeps the donor's
+/// account does this, once for each relation. The limits for new quotas do not apply. This part of the quota
 /// pays first, and is shown apart (历史额度, rule 5c.8).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportQuota {
@@ -32,7 +33,7 @@ impl Verb for ImportQuota {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ImportQuota { relation: id, amount } = self;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
-        let relation = state.relation(id)?;
+        let relation = state.require_relation(id)?;
         let donor = state.relations[relation].donor;
         let outside = state.is_outside(donor).then_some(Refusal::AccountOutside);
         ensure_none(&[outside, check(state, relation, amount).err()])?;
@@ -52,8 +53,9 @@ pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleRes
     ensure_none(&[donor.why_not_insured(), beneficiary.why_not_insured(), record.why_cannot_add(amount)])?;
     ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
     ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
-    // From level 3 on, old quota needs no opening (rule 5e.8).
-    let is_open = state.rule_level() >= 3 || state.is_open_between(donor.area, beneficiary.area);
+    // Imported quota needs no open areas (rule 5e.8).
+    let is_open = state.rule_level() >= level::IMPORT_WITHOUT_OPENING
+        || state.is_open_between(donor.area, beneficiary.area);
     ensure(is_open, Refusal::AreaClosed)?;
     ensure(!record.is_expired(state.now), Refusal::QuotaExpired)?;
     ensure(record.imported.is_none(), Refusal::QuotaImported)
@@ -67,8 +69,8 @@ pub(super) fn freeze(state: &mut State, caller: &Caller, relation: RelationNo, a
     let available = account.available;
     let raised = state.relations[relation].raised;
     let Raised { unused, .. } = raise(state, relation, amount, Expiry::Keep, caller);
-    if state.rule_level() >= 3 {
-        // The quota was set in the first wallet, whatever is open now.
+    if state.rule_level() >= level::IMPORT_WITHOUT_OPENING {
+        // An import is not a raise. The audit checks that the areas were open at the last raise.
         state.relations[relation].raised = raised;
     }
     state.relations[relation].import(amount);

@@ -1,16 +1,18 @@
-//! A relation that exists in the books of a province is taken over.
+//! A relation that exists in the books of a province is imported.
 
-use super::propose_relation::{activate, check_kinship};
+use super::propose_relation::{Parties, activate, check_kinship};
 use super::{ProposeRelation, RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of};
 use crate::command::{Caller, DirectLimits, Kinship};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::Person;
+use crate::level;
 use crate::stamp::Day;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// The donor's agency takes over a binding with its date. Both parties agreed to it then, so it is active at once,
-/// also if the donor could not bind today. Wallets open, unless their owners have closed them (rule 5g.6).
+/// The donor's agency imports a relation with its date. Both parties agreed to it then, so it is active at
+/// once, even if the donor could not begin one today. Wallets open, unless their owners have closed them
+/// (rule 5g.6).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportRelation {
     /// The donor.
@@ -35,22 +37,22 @@ impl Verb for ImportRelation {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::AGENCY_COUNTERS
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ImportRelation { donor, beneficiary, kinship, since, direct } = self;
         let proposal = ProposeRelation { donor, beneficiary, kinship, direct };
         ensure(since <= state.now.day(), Refusal::DateInFuture)?;
-        let donor = state.person(donor)?;
-        let beneficiary = state.person(beneficiary)?;
+        let donor = state.require_person(donor)?;
+        let beneficiary = state.require_person(beneficiary)?;
         ensure_none(&[state.persons[donor].why_not_insured(), state.persons[beneficiary].why_not_insured()])?;
         check_kinship(state, donor, beneficiary, kinship)?;
         proposal.check_can_add(state, donor, beneficiary)?;
 
         // From here on the import must succeed.
         let mut events = Events::new();
-        let relation = proposal.add(state, caller, (donor, beneficiary), &mut events);
+        let relation = proposal.add(state, caller, Parties { donor, beneficiary }, &mut events);
         state.relations[relation].counter.get_or_insert_default().since = Some(since);
         for party in [donor, beneficiary] {
             let record = &state.persons[party];

@@ -1,9 +1,11 @@
-//! Finds payments and holds by the references and bills of their institutions (rule 5c.10).
+//! Finds payments and holds by the references and bill numbers of their institutions, so that a bill is paid
+//! once (rule 5c.10).
 
 use super::{RuleResult, ensure};
 use crate::command::{Invoice, Spend};
 use crate::decision::Refusal;
 use crate::id::{Institution, Position};
+use crate::level;
 use crate::limits::REFERENCES_MAX;
 use crate::state::{PaymentNo, Spent, State};
 
@@ -12,25 +14,31 @@ pub(super) fn ensure_unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
     ensure(earlier_claim(state, spend).is_none(), Refusal::BillPaid)
 }
 
-/// The payment or hold that stands for the same bill, or else the payment that is cancelled at a platform.
+/// The payment or hold that claims the same bill, or else the payment of that bill that is cancelled at a
+/// platform.
 pub(super) fn earlier_claim(state: &State, spend: &Spend) -> Option<Position> {
     claims(state, spend.institution, spend.invoice.as_deref())
         .next()
         .or_else(|| cancelled_payment(state, spend))
 }
 
-/// The last payment of the same bill, if one of its cancellations stands. A late copy of the settlement must not pay
-/// the bill again (rule 5g.16).
+/// The last payment of the same bill, if one of its cancellations is in force. A late retry of the settlement
+/// must not pay the bill again (rule 5g.16).
 fn cancelled_payment(state: &State, spend: &Spend) -> Option<Position> {
-    let bill = spend.invoice.as_ref()?.bill.filter(|_| state.rule_level() >= 5)?;
+    if state.rule_level() < level::CANCELLATIONS {
+        return None;
+    }
+    let bill = spend.invoice.as_ref()?.bill?;
     let Spent::Paid(payment) = state.invoices.get((spend.institution, bill))?.billed? else { return None };
     let record = &state.payments[payment];
-    (record.is_cancelled() && record.invoice.as_ref()?.bill == Some(bill))
-        .then(|| state.payments.key(payment).0)
+    if !record.is_cancelled() || record.invoice.as_ref()?.bill != Some(bill) {
+        return None;
+    }
+    Some(state.payments.key(payment).0)
 }
 
-/// The payments and holds that stand for a bill: open holds, and payments with something left. Each code has one at
-/// most. There are several only if codes had the same bill before one succeeded the other (rule 5g.13).
+/// The claims on a bill: open holds, and payments that are not refunded in full. Each code has one at most.
+/// There are several only if codes had the same bill before one succeeded the other (rule 5g.13).
 pub(crate) fn claims(
     state: &State,
     institution: Institution,
@@ -48,7 +56,7 @@ pub(crate) fn claims(
     })
 }
 
-/// Notes the reference and the bill of a payment.
+/// Indexes a payment by its reference, and lets it claim its bill.
 pub(super) fn record_payment(
     state: &mut State,
     institution: Institution,
@@ -66,7 +74,7 @@ pub(super) fn record_payment(
     claim(state, institution, invoice, Spent::Paid(payment));
 }
 
-/// Notes that this payment or hold stands for its bill now.
+/// Records that this payment or hold claims its bill now.
 pub(super) fn claim(state: &mut State, institution: Institution, invoice: &Invoice, spent: Spent) {
     if let Some(bill) = invoice.bill {
         state.invoices.get_or_default((institution, bill)).billed = Some(spent);

@@ -8,8 +8,9 @@ use crate::id::FileNumber;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Lifts a suspension. The journal keeps the file number of the decision. One that was imposed from level 5 on is
-/// lifted only by who imposed it, or by the nation (rule 5g.12).
+/// Lifts a suspension. The journal keeps the file number of the decision. One that was imposed from
+/// `level::SUSPENSION_BLOCKS_MONEY` on is lifted only by the caller who imposed it, or by the nation
+/// (rule 5g.12).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiftSuspension {
     /// The person or institution.
@@ -46,7 +47,7 @@ impl Verb for LiftSuspension {
         let party = self.party;
         match party {
             Party::Person(person) => {
-                let person = state.person(person)?;
+                let person = state.require_person(person)?;
                 ensure(state.persons[person].suspended.is_some(), Refusal::NotSuspended)?;
 
                 // From here on the lifting must succeed.

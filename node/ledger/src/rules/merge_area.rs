@@ -4,12 +4,14 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
+use crate::level;
 use crate::stamp::Month;
 use crate::state::{MergerRecord, State};
 use serde::{Deserialize, Serialize};
 
-/// From the first day of a month on, the persons and institutions of an area count as the pool's, and so do later
-/// refunds. The pool's openings, terms and tariffs apply to them (rule 5g.13). Until then, the merger can be changed.
+/// From the first day of a month on, the persons and institutions of an area count as the pool's, and so do
+/// later refunds. The pool's openings, terms and tariffs apply to them (rule 5g.13). Until then, the merger
+/// can be changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MergeArea {
     /// The area that ends.
@@ -28,7 +30,7 @@ impl Verb for MergeArea {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::REORGANISATIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -38,15 +40,16 @@ impl Verb for MergeArea {
         ensure(state.areas.get(area).and(state.areas.get(pool)).is_some(), Refusal::AreaUnknown)?;
         let planned = state.mergers.get(area);
         ensure(planned.is_none_or(|merger| merger.month > latest), Refusal::AreaMerged)?;
-        // A pool has no merger of its own yet, so mergers form no circle.
+        // A pool has no merger of its own yet, so mergers cannot form a cycle.
         ensure(pool == area || state.mergers.get(pool).is_none(), Refusal::AreaMerged)?;
         ensure(pool != area || planned.is_some(), Refusal::SameArea)?;
         ensure(pool.province() == area.province(), Refusal::OtherProvince)?;
 
         // From here on the merger must succeed.
-        match pool == area {
-            true => state.mergers.remove(area),
-            false => state.mergers.set(area, MergerRecord { pool, month }),
+        if pool == area {
+            state.mergers.remove(area);
+        } else {
+            state.mergers.set(area, MergerRecord { pool, month });
         }
         done(Event::AreaMergerSet { area, pool, month, file })
     }

@@ -4,11 +4,12 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber, Institution};
+use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Moves an institution. The new area is paid from now on. Earlier payments and holds, and their refunds, stay with the
-/// old one (rule 5g.13).
+/// Moves an institution. The new area is paid from now on. Earlier payments and holds, and their refunds,
+/// stay with the old one (rule 5g.13).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveInstitution {
     /// Its code.
@@ -26,7 +27,7 @@ impl Verb for MoveInstitution {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::REORGANISATIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

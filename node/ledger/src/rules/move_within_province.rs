@@ -2,7 +2,7 @@
 //! 5b.8).
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::{RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of, release};
+use super::{RuleResult, Verb, delayed_return, ensure, ensure_none, is_agency, is_insurer_of};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Person};
@@ -31,7 +31,7 @@ impl Verb for MoveWithinProvince {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &MoveWithinProvince { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
-        let person = state.person(id)?;
+        let person = state.require_person(id)?;
         let record = &state.persons[person];
         let from = state.home_area(person);
         let to = state.effective_area(to);
@@ -44,10 +44,10 @@ impl Verb for MoveWithinProvince {
         let previous_areas = record.areas();
         let takes_account = state.account_area(person) == from;
         let mut events = release_expired(state, expired_holds);
-        release::return_all_delayed(state, person, &mut events);
+        delayed_return::return_all_delayed(state, person, &mut events);
         let record = &mut state.persons[person];
         record.area = to;
-        if let Some(account) = record.account.as_mut().filter(|_| takes_account) {
+        if takes_account && let Some(account) = &mut record.account {
             account.area = to;
         }
         state.record_move(person, previous_areas);

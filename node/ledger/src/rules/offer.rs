@@ -1,5 +1,7 @@
-//! Offers: quotas that wait for the beneficiary, if the policy requires it (rules 4.14, 5b.2 and
-//! 5b.9). The money is frozen in the donor's account from the beginning.
+//! Offers: quotas that wait for the beneficiary, if the policy requires it (rules 4.14, 5b.2 and 5b.9). The
+//! money is frozen in the donor's account from the beginning.
+//!
+//! Offers are deprecated. Only the policy of the pilot of 2024 has them.
 
 use super::{RuleResult, ensure};
 use crate::command::{Caller, Expiry};
@@ -23,8 +25,8 @@ pub(super) fn acts_for_party(
     }
 }
 
-/// Refuses another offer if there are too many already. Expired offers do not count, except in the
-/// number that the account keeps. Only ticks reduce that one.
+/// Refuses another offer if too many are open. Expired offers do not count against the limit of the relation.
+/// They do count against that of the donor until a tick returns them.
 pub(super) fn ensure_capacity(state: &State, relation: RelationNo) -> RuleResult<()> {
     let RelationRecord { donor, offers, .. } = &state.relations[relation];
     if state.policy.one_offer_at_a_time {
@@ -37,7 +39,7 @@ pub(super) fn ensure_capacity(state: &State, relation: RelationNo) -> RuleResult
     ensure(waiting < OFFERS_MAX && open_of_donor < OFFERS_OF_DONOR_MAX, Refusal::OffersFull)
 }
 
-/// Creates an offer of money that is already frozen. It waits until the next hour of return.
+/// Creates an offer of money that is already frozen. It is open until the policy's next time of return.
 pub(super) fn create(state: &mut State, relation: RelationNo, amount: Fen, expiry: Expiry) -> Event {
     let made = state.now;
     let returns = state.now.next_at_minute(state.policy.offer_return_minute);

@@ -1,10 +1,18 @@
-//! Pays a personal share or a premium: from the own account, from quotas in the beneficiary's
-//! order, and the rest in cash.
+//! Pays a personal share or a premium: from the own account, from quotas in the beneficiary's order, and the
+//! rest in cash.
+//!
+//! A payment takes four steps. The first two change nothing, and only they can refuse:
+//!
+//! 1. [`check_spend`] checks the patient, the institution and the invoice, and returns a [`Bill`].
+//! 2. [`plan`] finds the money, and returns a [`Plan`]. Each donor's part of it is a leg.
+//! 3. [`pay`] takes the money from the account and the quotas.
+//! 4. [`book`] posts the obligations between areas, updates the statistics, and stores the payment.
 
 use super::{RuleResult, ensure, invoice, post, tally};
 use crate::command::{InstitutionKind, InsuranceStatus, Invoice, Spend};
 use crate::decision::{Event, LegPaid, Legs, Refusal, Skipped};
 use crate::id::{Area, HoldId, MedType, PaymentId, Person};
+use crate::level;
 use crate::money::{Fen, Sum};
 use crate::stamp::Day;
 use crate::state::{
@@ -34,7 +42,7 @@ pub(crate) struct Bill {
     pub all_or_nothing: bool,
     /// True if the quotas pay before the own account, whatever the policy says.
     pub quota_first: bool,
-    /// The facts for the institution's own books.
+    /// The invoice, for the institution's own bookkeeping.
     pub invoice: Option<Box<Invoice>>,
 }
 
@@ -52,7 +60,7 @@ pub(crate) struct Plan {
     pub cash: Fen,
     /// Relations with money that were skipped while something was left to pay.
     pub skipped: Vec<Skipped>,
-    /// The reason for which the own account was passed over while something was left to pay.
+    /// The reason for which the own account was skipped while something was left to pay.
     pub own_skipped: Option<Refusal>,
 }
 
@@ -68,6 +76,7 @@ pub(crate) struct PlannedLeg {
 pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
     let Spend { institution, med_type, amount, .. } = *spend;
     let treated = spend.invoice.as_ref().and_then(|invoice| invoice.treated_on);
+
     ensure(treated.is_none_or(|day| day <= state.now.day()), Refusal::DateInFuture)?;
     let institution_record = state.institutions.get(institution).ok_or(Refusal::InstitutionUnknown)?;
     ensure(!amount.is_zero(), Refusal::AmountZero)?;
@@ -76,6 +85,7 @@ pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
     ensure(institution_record.suspended.is_none(), Refusal::InstitutionSuspended)?;
     ensure(state.is_same_person(spend.credential.holder, spend.beneficiary), Refusal::CredentialNotOwn)?;
     invoice::ensure_unpaid(state, spend)?;
+
     Ok(Bill {
         beneficiary,
         payee: Payee::Institution(institution, med_type),
@@ -92,6 +102,8 @@ pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
 /// The purpose of a payment at this kind of institution for this kind of service. Unknown kinds of
 /// service are `Other` (rule 4.44).
 pub(crate) fn usage(kind: InstitutionKind, med_type: MedType) -> Use {
+    // The national classes of services: outpatient, inpatient and deferred care, and medicine from a
+    // pharmacy.
     match (kind, med_type.class()) {
         (InstitutionKind::Hospital, 11..=14 | 21..=28 | 51 | 52) => Use::Institution,
         (InstitutionKind::Pharmacy, 41) => Use::Pharmacy,
@@ -101,21 +113,26 @@ pub(crate) fn usage(kind: InstitutionKind, med_type: MedType) -> Use {
 
 /// The person's number, if the person may spend.
 pub(crate) fn require_spender(state: &State, person: Person) -> RuleResult<PersonNo> {
-    let person = state.person(person)?;
-    state.persons[person].why_cannot_act().map_or(Ok(person), Err)
+    let person = state.require_person(person)?;
+    match state.persons[person].why_cannot_act() {
+        Some(refusal) => Err(refusal),
+        None => Ok(person),
+    }
 }
 
-/// The patient's number, if the patient may spend, or has died lately and was treated by then (rule 5g.9).
+/// The patient's number, if the patient may spend, or if this is one of the last bills of a deceased patient
+/// (rule 5g.9).
 fn require_patient(state: &State, person: Person, treated: Option<Day>) -> RuleResult<PersonNo> {
-    let person = state.person(person)?;
+    let person = state.require_person(person)?;
     let record = &state.persons[person];
     let Some(refusal) = record.why_cannot_act() else { return Ok(person) };
-    let (death, treated) = record.life().death.zip(treated).ok_or(refusal)?;
-    let last = Day(death.day.0.saturating_add(state.policy.days_for_last_bills().into()));
-    ensure(
-        treated <= death.day && state.now.day() <= last && death.before != InsuranceStatus::Terminated,
-        refusal,
-    )?;
+
+    // A last bill is for treatment up to the day of the death, and arrives soon after it.
+    let Some(death) = record.life().death else { return Err(refusal) };
+    let was_treated_alive = treated.is_some_and(|day| day <= death.day);
+    let last_day = Day(death.day.0.saturating_add(state.policy.days_for_last_bills().into()));
+    let was_insured = death.before != InsuranceStatus::Terminated;
+    ensure(was_treated_alive && state.now.day() <= last_day && was_insured, refusal)?;
     ensure(record.wallet_active, Refusal::WalletInactive)?;
     ensure(record.suspended.is_none(), Refusal::PersonSuspended)?;
     Ok(person)
@@ -123,16 +140,8 @@ fn require_patient(state: &State, person: Person, treated: Option<Day>) -> RuleR
 
 /// Finds money for the bill. If there is none, the plan is to pay everything in cash (rule 5b.24).
 pub(crate) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
-    let beneficiary = &state.persons[bill.beneficiary];
-    let is_outside = bill.use_own_account && state.is_outside(bill.beneficiary);
-    let spendable = match &beneficiary.account {
-        Some(account) if bill.use_own_account && !is_outside && beneficiary.can_use_own_account() => {
-            account.available
-        }
-        Some(_) | None => Fen::ZERO,
-    };
+    let own_account = own_account(state, bill);
     let own_first = state.policy.own_account_first && !bill.quota_first;
-    let mut remaining = bill.amount;
     let mut plan = Plan {
         own: Fen::ZERO,
         own_area: state.account_area(bill.beneficiary),
@@ -142,55 +151,93 @@ pub(crate) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
         skipped: Vec::new(),
         own_skipped: None,
     };
+
+    let mut remaining = bill.amount;
     if own_first {
-        plan.own = take(&mut remaining, spendable);
+        plan.own = take(&mut remaining, own_account.spendable);
     }
-    // The quotas of the dead have ended, even if a tick has yet to release them.
-    let shortfalls = match beneficiary.status {
+    // The quotas of a deceased person have ended, even if a tick has yet to release them.
+    let shortfalls = match state.persons[bill.beneficiary].status {
         InsuranceStatus::Deceased => Shortfalls::new(),
         _ => plan_legs(state, bill, &mut plan, &mut remaining),
     };
     if !own_first {
-        plan.own = take(&mut remaining, spendable);
+        plan.own = take(&mut remaining, own_account.spendable);
     }
     plan.cash = remaining;
-    if !remaining.is_zero() && state.rule_level() >= 5 {
-        let named = |(relation, reason)| Skipped { relation: state.relations.key(relation), reason };
-        plan.skipped.extend(shortfalls.into_iter().map(named));
+
+    // Explain which sources have not paid although they were needed.
+    let leaves_cash = !plan.cash.is_zero();
+    if leaves_cash && state.rule_level() >= level::SHORTFALL_REASONS {
+        for Shortfall { relation, reason } in shortfalls {
+            plan.skipped.push(Skipped { relation: state.relations.key(relation), reason });
+        }
     }
-    let is_frozen =
-        bill.use_own_account && beneficiary.account.is_some() && !beneficiary.can_use_own_account();
-    let frozen = (is_frozen && state.rule_level() >= 5).then_some(Refusal::AccountFrozen);
-    let barred = is_outside.then_some(Refusal::AccountOutside).or(frozen);
-    plan.own_skipped = barred.filter(|_| own_first || !remaining.is_zero());
-    ensure(plan.cash.is_zero() || !bill.all_or_nothing, Refusal::NotCovered)?;
+    if own_first || leaves_cash {
+        plan.own_skipped = own_account.skipped;
+    }
+
+    ensure(!leaves_cash || !bill.all_or_nothing, Refusal::NotCovered)?;
     Ok(plan)
 }
 
-/// Relations that could not give enough, with the reasons. They are named if cash is left (rule 5g.15).
-type Shortfalls = SmallVec<[(RelationNo, Refusal); 4]>;
+/// The beneficiary's own account as a source of money for a bill.
+#[derive(Default)]
+struct OwnAccount {
+    spendable: Fen,
+    /// The reason for which it pays nothing, although the bill asks for it.
+    skipped: Option<Refusal>,
+}
 
-/// Finds the parts that the quotas pay, in the beneficiary's order. Notes relations that have money
-/// but are skipped. If the payee's area is closed, all donors of other provinces are skipped.
-fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -> Shortfalls {
+fn own_account(state: &State, bill: &Bill) -> OwnAccount {
     let beneficiary = &state.persons[bill.beneficiary];
+    let Some(account) = &beneficiary.account else { return OwnAccount::default() };
+    if !bill.use_own_account {
+        return OwnAccount::default();
+    }
+    if state.is_outside(bill.beneficiary) {
+        return OwnAccount { spendable: Fen::ZERO, skipped: Some(Refusal::AccountOutside) };
+    }
+    if !beneficiary.can_use_own_account() {
+        let is_named = state.rule_level() >= level::SHORTFALL_REASONS;
+        return OwnAccount { spendable: Fen::ZERO, skipped: is_named.then_some(Refusal::AccountFrozen) };
+    }
+    OwnAccount { spendable: account.available, skipped: None }
+}
+
+/// A relation that could not give enough. The answer names it only if cash is left (rule 5g.15).
+struct Shortfall {
+    relation: RelationNo,
+    reason: Refusal,
+}
+
+type Shortfalls = SmallVec<[Shortfall; 4]>;
+
+/// Plans the legs, in the beneficiary's order of deduction. Relations that have money but may not pay go to
+/// [`Plan::skipped`]. If the payee's area is closed, these are all donors of other provinces.
+fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -> Shortfalls {
     let home = state.home_area(bill.beneficiary);
     let mut shortfalls = Shortfalls::new();
-    for relation in &beneficiary.donors {
+    for &relation in &state.persons[bill.beneficiary].donors {
         if remaining.is_zero() {
             break;
         }
-        let record = &state.relations[*relation];
+        let record = &state.relations[relation];
         let donor = &state.persons[record.donor];
         let area = state.effective_area(donor.paying_area());
         let spendable = spendable(state, record);
         let amount = spendable.min(*remaining);
         let is_direct = record.direct.is_some();
-        // From level 3 on, a donor of direct aid is named who has reached a limit.
-        if spendable.is_zero() && !(is_direct && state.rule_level() >= 3) {
-            shortfalls.extend(why_quota_empty(state, record).map(|reason| (*relation, reason)));
+
+        // An empty quota is a shortfall. Direct aid that has reached a limit counts as skipped instead.
+        let is_skipped_if_empty = is_direct && state.rule_level() >= level::SKIPPED_DONORS;
+        if spendable.is_zero() && !is_skipped_if_empty {
+            if let Some(reason) = why_quota_empty(state, record) {
+                shortfalls.push(Shortfall { relation, reason });
+            }
             continue;
         }
+
         let reason = match why_cannot_pay(state, record) {
             Some(reason) => Some(reason),
             None if spendable.is_zero() => Some(why_direct_exhausted(state, donor, Fen::ZERO)),
@@ -200,27 +247,32 @@ fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -
             None => None,
         };
         if let Some(reason) = reason {
-            plan.skipped.push(Skipped { relation: state.relations.key(*relation), reason });
+            plan.skipped.push(Skipped { relation: state.relations.key(relation), reason });
             continue;
         }
+
         take(remaining, amount);
-        plan.parts.push(PlannedLeg { relation: *relation, donor: record.donor, area, amount });
+        plan.parts.push(PlannedLeg { relation, donor: record.donor, area, amount });
         if is_direct && !remaining.is_zero() {
-            shortfalls.push((*relation, why_direct_exhausted(state, donor, amount)));
+            shortfalls.push(Shortfall { relation, reason: why_direct_exhausted(state, donor, amount) });
         }
     }
     shortfalls
 }
 
-/// The reason for which a quota has nothing to give. There is none if the donor has given nothing, or taken it back.
+/// The reason for which a quota is empty. There is none if the donor has given nothing, or has taken it all
+/// back.
 pub(crate) fn why_quota_empty(state: &State, relation: &RelationRecord) -> Option<Refusal> {
-    match relation.is_expired(state.now) {
-        true => Some(Refusal::QuotaExpired),
-        false => (!relation.limit.is_zero()).then_some(Refusal::QuotaUsedUp),
+    if relation.is_expired(state.now) {
+        Some(Refusal::QuotaExpired)
+    } else if relation.limit.is_zero() {
+        None
+    } else {
+        Some(Refusal::QuotaUsedUp)
     }
 }
 
-/// The most that a relation can pay now: its unused quota, or what direct aid allows.
+/// The largest amount that a relation can pay now: its unused quota, or what direct aid allows.
 pub(super) fn spendable(state: &State, relation: &RelationRecord) -> Fen {
     let Some(direct) = &relation.direct else { return relation.spendable(state.now) };
     let donor = &state.persons[relation.donor];
@@ -246,15 +298,26 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
     if relation.direct.is_none() {
         return donor.why_cannot_pay();
     }
-    let is_allowed = state.allows_direct(relation.donor, relation.beneficiary);
-    let not_allowed = (!is_allowed).then_some(Refusal::DirectNotAllowed);
-    // Before level 3, direct aid ended while the donor could not set a quota (rule 5e.4).
-    let not_giving = if state.rule_level() < 3 { donor.why_cannot_give(&state.policy) } else { None };
-    let outside = state.is_outside(relation.donor).then_some(Refusal::AccountOutside);
-    not_giving.or(donor.why_cannot_pay()).or(outside).or(not_allowed)
+
+    // Under the first rules, direct aid pauses while the donor could not set a quota (rule 5e.4).
+    if state.rule_level() < level::DIRECT_AID_WHILE_STOPPED
+        && let Some(refusal) = donor.why_cannot_give(&state.policy)
+    {
+        return Some(refusal);
+    }
+    if let Some(refusal) = donor.why_cannot_pay() {
+        return Some(refusal);
+    }
+    if state.is_outside(relation.donor) {
+        return Some(Refusal::AccountOutside);
+    }
+    if !state.allows_direct(relation.donor, relation.beneficiary) {
+        return Some(Refusal::DirectNotAllowed);
+    }
+    None
 }
 
-/// True if a quota may pay this bill under the terms of the beneficiary's `home_area`. Inside one province,
+/// True if a quota may pay this bill under the terms of the beneficiary's `home`. Inside one province,
 /// quotas pay at every institution (rules 5c.5 and 5c.6).
 fn terms_allow(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
     let terms = state.area_terms(home);
@@ -267,7 +330,7 @@ fn terms_allow(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
     }
 }
 
-/// True if the prepayment fund of the donor's province can bear this part. The running month and
+/// True if the prepayment fund of the donor's province covers this part. The running month and
 /// the parts already planned count against it. A province without a fund has no limit (rule 4.37).
 fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen) -> bool {
     let province = area.province();
@@ -275,6 +338,7 @@ fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen)
         return true;
     }
     let Some(fund) = state.funds.get(province).filter(|fund| !fund.size.is_zero()) else { return true };
+
     let month = state.month;
     let mut owed = state.usages.get((month, province)).copied().unwrap_or(Sum::ZERO);
     // The debt changes by the net amount between each pair of areas. If the payee's area owes
@@ -286,34 +350,39 @@ fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen)
             *planned.entry(area).or_default() += i128::from(amount.get());
         }
     }
+
     for (area, amount) in planned {
         let net = post::net(state, month, area, payee);
         owed = owed.plus_sum(post::positive(net + amount)).saturating_sub(post::positive(net));
     }
-    owed <= Sum::ZERO.plus(fund.size)
+    owed <= Sum::from(fund.size)
 }
 
-/// Takes as much of the rest as is available.
+/// Takes as much of the remaining amount as is spendable, and returns that part.
 pub(super) fn take(remaining: &mut Fen, spendable: Fen) -> Fen {
     let part = spendable.min(*remaining);
     *remaining = remaining.checked_sub(part).expect("a part is within the rest");
     part
 }
 
-/// For direct aid, freezes the part of a payment in the donor's account, as if it were a quota.
+/// Freezes a leg of direct aid in the donor's account, so that it can be paid or held like a quota. A leg of
+/// a quota is frozen already.
 fn freeze_direct_aid(state: &mut State, relation: RelationNo, donor: PersonNo, amount: Fen) {
-    let month = state.month;
-    if state.relations[relation].direct.is_some() {
-        let open = (state.rule_level() >= 5).then(|| state.ledger_mut().clearing);
-        if let (Some(direct), Some(open)) = (&mut state.relations[relation].direct, open) {
-            direct.switch_to_month(month, open);
-        }
-        state.relations[relation].draw_direct(amount, month);
-        state.persons[donor].account_mut().freeze(amount);
+    if state.relations[relation].direct.is_none() {
+        return;
     }
+    let month = state.month;
+    if state.rule_level() >= level::LIMIT_USAGE_HISTORY {
+        let first_open_month = state.ledger_mut().clearing;
+        if let Some(direct) = &mut state.relations[relation].direct {
+            direct.switch_to_month(month, first_open_month);
+        }
+    }
+    state.relations[relation].draw_direct(amount, month);
+    state.persons[donor].account_mut().freeze(amount);
 }
 
-/// Holds the donors' parts. They stay frozen in the donors' accounts.
+/// Holds the legs, which stay frozen in the donors' accounts. Returns them for the record and for the event.
 pub(super) fn hold_legs(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLeg>, Legs<LegPaid>) {
     let mut legs = Vec::with_capacity(parts.len());
     let mut held = Legs::with_capacity(parts.len());
@@ -335,6 +404,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
     let beneficiary = &state.persons[bill.beneficiary];
     let insurance = beneficiary.insurance;
     let home = state.effective_area(beneficiary.area);
+
     if !own.is_zero() {
         state.persons[bill.beneficiary].account_mut().spend(own);
     }
@@ -349,6 +419,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
         state.persons[donor].account_mut().spend_frozen(amount);
         legs.push(Leg::new(relation, area, amount));
     }
+
     let record = PaymentRecord {
         beneficiary: bill.beneficiary,
         insurance,
@@ -376,9 +447,13 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
     book(state, record, None, paid, skipped)
 }
 
-/// The relations that were passed over, as records keep them. Before level 3, only the answer named them.
+/// The skipped relations for the record of a payment or a hold. Under the first rules, only the answer names
+/// them.
 pub(super) fn skipped_for_record(state: &State, skipped: &[Skipped]) -> Option<Box<[Skipped]>> {
-    (state.rule_level() >= 3 && !skipped.is_empty()).then(|| skipped.into())
+    if state.rule_level() < level::SKIPPED_DONORS || skipped.is_empty() {
+        return None;
+    }
+    Some(skipped.into())
 }
 
 /// Books a payment whose money was taken: debts between areas, statistics, and the record.
@@ -390,12 +465,14 @@ pub(super) fn book(
     skipped: Vec<Skipped>,
 ) -> Event {
     let payment = PaymentId(state.position);
+
     // The own account is money of the area that keeps it, so it counts too (rule 5b.1).
     post::charge(state, record.own.area, record.area, record.usage, record.own.amount);
     for leg in &record.legs {
         post::charge(state, leg.area, record.area, record.usage, leg.amount);
     }
     tally::count_payment(state, &record);
+
     let premium = match record.payee {
         Payee::Premium(premium, year) => Some((premium, year)),
         Payee::Institution(..) => None,
@@ -405,12 +482,15 @@ pub(super) fn book(
     let own_skipped = record.own_skipped;
     let payee = record.payee;
     let invoice = record.invoice.as_deref().copied();
+
+    // Link the payment into the histories of the beneficiary and the donors.
     let number = state.payments.next_number();
     record.previous = state.persons[record.beneficiary].last.payment.replace(number);
     for leg in &mut record.legs {
         let donor = state.relations[leg.relation].donor;
         leg.previous = state.persons[donor].last.aid.replace(number);
     }
+
     state.payments.add(payment, record);
     if let (Payee::Institution(institution, _), Some(invoice)) = (payee, invoice) {
         invoice::record_payment(state, institution, &invoice, number);

@@ -35,7 +35,7 @@ impl Verb for PayClearing {
         let record = require_line(state, month, payer, payee)?;
         let confirmed = record.payer_confirmed && record.payee_confirmed;
         ensure(confirmed || !state.policy.confirm_before_payment, Refusal::LineUnconfirmed)?;
-        ensure(Sum::ZERO.plus(amount) <= record.outstanding(), Refusal::LineExceeded)?;
+        ensure(Sum::from(amount) <= record.outstanding(), Refusal::LineExceeded)?;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
 
         // From here on the payment must succeed.

@@ -5,6 +5,7 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, Insurance, Invoice, Premium, Tariff};
 use crate::decision::Refusal;
 use crate::id::{Area, Person};
+use crate::level;
 use crate::money::Fen;
 use crate::state::{Payee, State, Use};
 use alloc::boxed::Box;
@@ -18,7 +19,8 @@ pub struct PayPremium {
     pub beneficiary: Person,
     /// The kind of premium.
     pub premium: Premium,
-    /// The year of the premium. From level 5 on, it is this one, the next, or one with a tariff (rule 5g.11).
+    /// The year of the premium. From `level::PREMIUM_YEARS` on, it is this one, the next, or one with a
+    /// tariff (rule 5g.11).
     pub year: u16,
     /// The amount.
     pub amount: Fen,
@@ -28,7 +30,7 @@ pub struct PayPremium {
     pub all_or_nothing: bool,
     /// True if the quotas pay before the own account, whatever the policy says.
     pub quota_first: bool,
-    /// The facts for the payer's own books. A premium is found by its person, kind and year.
+    /// The invoice, for the payer's own bookkeeping. A premium is found by its person, kind and year.
     pub invoice: Option<Box<Invoice>>,
 }
 
@@ -38,7 +40,7 @@ impl Verb for PayPremium {
     }
 
     fn level(&self) -> u16 {
-        self.invoice.as_ref().map_or(1, |invoice| invoice.level())
+        self.invoice.as_ref().map_or(level::GENESIS, |invoice| invoice.level())
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -65,7 +67,9 @@ impl PayPremium {
         };
         let area = state.home_area(beneficiary);
         let is_near = year.checked_sub(state.month.year).is_some_and(|years_ahead| years_ahead <= 1);
-        let is_open = state.rule_level() < 5 || is_near || in_force(state, area, premium, year).is_some();
+        let is_open = state.rule_level() < level::PREMIUM_YEARS
+            || is_near
+            || in_force(state, area, premium, year).is_some();
         ensure(is_open, Refusal::PremiumYearNotOpen)?;
         let tariff = tariff(state, area, premium, year);
         ensure(tariff != Tariff::NotOffered, Refusal::PremiumNotOffered)?;

@@ -32,7 +32,7 @@ impl Verb for Payout {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &Payout { person: id, reason, amount } = self;
         ensure(amount.is_none_or(|amount| !amount.is_zero()), Refusal::AmountZero)?;
-        let person = state.person(id)?;
+        let person = state.require_person(id)?;
         let record = &state.persons[person];
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
         let is_estate = reason == PayoutReason::Estate;
@@ -55,7 +55,7 @@ impl Verb for Payout {
 fn is_allowed(person: &PersonRecord, reason: PayoutReason) -> bool {
     match reason {
         PayoutReason::Estate => person.status == InsuranceStatus::Deceased,
-        // The reason of a termination is kept from level 5 on (rule 5g.12).
+        // The reason of a termination is kept from `level::TERMINATION_REASONS` on (rule 5g.12).
         PayoutReason::Emigration => {
             person.status == InsuranceStatus::Terminated
                 && person.life().termination != Some(Termination::Other)

@@ -24,15 +24,18 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is
     if payer == payee || amount.is_zero() {
         return;
     }
+
     let month = state.month;
     let key = (month, payer, payee);
     let debts = state.obligations.find_and_index(key).unwrap_or_else(|| {
         state.obligations_by_pair.add(key);
         state.obligations.add(key, Default::default())
     });
-    let record = &mut state.obligations[debts][usage as usize - 1];
+    let record = &mut state.obligations[debts][usage.index()];
     let sum = if is_refund { &mut record.refunded } else { &mut record.charged };
     *sum = sum.plus(amount);
+
+    // Only debts between provinces use a prepayment fund.
     if payer.province() == payee.province() {
         return;
     }

@@ -4,6 +4,7 @@ use super::{RuleResult, Verb, acts_for, ensure, ensure_none, is_agency, release}
 use crate::command::{Caller, DirectLimits, Insurance, Kinship, KinshipScope};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{Person, RelationId};
+use crate::level;
 use crate::limits::PROPOSALS_MAX;
 use crate::money::{Fen, Sum};
 use crate::stamp::DAY_MS;
@@ -46,7 +47,7 @@ impl Verb for ProposeRelation {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         // An agency that insures both parties acts for the donor.
         let binds_alone = acts_for(state, caller, self.donor) && state.policy.donor_binds_alone;
-        let (donor, beneficiary) =
+        let parties @ Parties { donor, beneficiary } =
             check_parties(state, self.donor, self.beneficiary, self.kinship, binds_alone)?;
         self.check_can_add(state, donor, beneficiary)?;
         if !binds_alone {
@@ -55,7 +56,7 @@ impl Verb for ProposeRelation {
 
         // From here on the proposal must succeed.
         let mut events = Events::new();
-        let relation = self.add(state, caller, (donor, beneficiary), &mut events);
+        let relation = self.add(state, caller, parties, &mut events);
         if binds_alone {
             for party in [donor, beneficiary] {
                 if state.persons[party].open_wallet() {
@@ -78,7 +79,7 @@ impl ProposeRelation {
     ) -> RuleResult<()> {
         let existing = release::find_between(state, donor, beneficiary);
         ensure(
-            !existing.is_some_and(|existing| is_live(state, &state.relations[existing])),
+            !existing.is_some_and(|existing| state.relations[existing].is_live(state.now)),
             Refusal::RelationExists,
         )?;
         ensure(self.direct.is_none() || state.allows_direct(donor, beneficiary), Refusal::DirectNotAllowed)?;
@@ -90,7 +91,7 @@ impl ProposeRelation {
         &self,
         state: &mut State,
         caller: &Caller,
-        (donor, beneficiary): (PersonNo, PersonNo),
+        Parties { donor, beneficiary }: Parties,
         events: &mut Events,
     ) -> RelationNo {
         let by_donor = acts_for(state, caller, self.donor);
@@ -98,6 +99,7 @@ impl ProposeRelation {
             release::close_proposal(state, lapsed);
             events.push(Event::ProposalLapsed { relation: state.relations.key(lapsed) });
         }
+
         let id = RelationId(state.position);
         let lapses = state.now.plus_ms(u64::from(state.policy.proposal_days) * DAY_MS);
         let record = RelationRecord {
@@ -123,6 +125,7 @@ impl ProposeRelation {
             counter: None,
             end: None,
         };
+
         let relation = state.relations.add(id, record);
         state.relations[relation].record_agency(caller, |counter| &mut counter.proposed);
         state.relations_by_donor.add((donor, relation));
@@ -137,36 +140,41 @@ impl ProposeRelation {
     }
 }
 
-/// True for an active relation, and for a proposal that can still be answered.
-pub(super) fn is_live(state: &State, relation: &RelationRecord) -> bool {
-    relation.is_active() || relation.is_pending(state.now)
+/// The records of the two persons of a relation.
+#[derive(Clone, Copy)]
+pub(super) struct Parties {
+    pub donor: PersonNo,
+    pub beneficiary: PersonNo,
 }
 
-/// Checks that these two persons may have a relation, and returns their numbers. A donor who binds
-/// `alone` must be able to give, and the wallets open by themselves, unless the beneficiary has closed
-/// the own one. From level 5 on, every donor must be able to give (rule 5g.15). Other relations between them
-/// are not checked here.
+/// Checks that these two persons may have a relation. Other relations between them are not checked here.
+///
+/// If the donor binds alone, the wallets need not be active, because the binding opens them. But it does not
+/// open a wallet that the beneficiary has closed.
 pub(super) fn check_parties(
     state: &State,
     donor: Person,
     beneficiary: Person,
     kinship: Kinship,
     binds_alone: bool,
-) -> RuleResult<(PersonNo, PersonNo)> {
-    let donor_no = state.person(donor)?;
-    let beneficiary_no = state.person(beneficiary)?;
-    let donor_record = &state.persons[donor_no];
-    let beneficiary_record = &state.persons[beneficiary_no];
-    let barred = if binds_alone { PersonRecord::why_barred } else { PersonRecord::why_cannot_act };
-    let giving =
-        donor_record.why_cannot_give(&state.policy).filter(|_| binds_alone || state.rule_level() >= 5);
-    let closed = beneficiary_record.wallet_closed.then_some(Refusal::WalletInactive);
-    ensure_none(&[barred(donor_record), giving, barred(beneficiary_record), closed])?;
-    check_kinship(state, donor_no, beneficiary_no, kinship)?;
-    Ok((donor_no, beneficiary_no))
+) -> RuleResult<Parties> {
+    let parties =
+        Parties { donor: state.require_person(donor)?, beneficiary: state.require_person(beneficiary)? };
+    let donor = &state.persons[parties.donor];
+    let beneficiary = &state.persons[parties.beneficiary];
+
+    let why_barred = if binds_alone { PersonRecord::why_barred } else { PersonRecord::why_cannot_act };
+    // Under the first rules, only a donor who binds alone must be able to give (rule 5g.15).
+    let must_give = binds_alone || state.rule_level() >= level::DONOR_STATUS_CHECKS;
+    let cannot_give = if must_give { donor.why_cannot_give(&state.policy) } else { None };
+    let wallet_closed = beneficiary.wallet_closed.then_some(Refusal::WalletInactive);
+    ensure_none(&[why_barred(donor), cannot_give, why_barred(beneficiary), wallet_closed])?;
+
+    check_kinship(state, parties.donor, parties.beneficiary, kinship)?;
+    Ok(parties)
 }
 
-/// Checks that the one may be a donor of the other, whatever their status is.
+/// Checks the insurance of the donor and the kinship of the two persons, whatever their status is.
 pub(super) fn check_kinship(
     state: &State,
     donor: PersonNo,
@@ -181,7 +189,7 @@ pub(super) fn check_kinship(
     // Only an active relation or a pending proposal can contradict (rule 5b.18).
     let reverse = release::find_between(state, beneficiary, donor).map(|reverse| &state.relations[reverse]);
     let contradicts =
-        reverse.is_some_and(|reverse| is_live(state, reverse) && reverse.kinship != kinship.reversed());
+        reverse.is_some_and(|reverse| reverse.is_live(state.now) && reverse.kinship != kinship.reversed());
     ensure(!contradicts, Refusal::KinshipContradicts)
 }
 
@@ -216,10 +224,10 @@ pub(super) fn activate(state: &mut State, relation: RelationNo) -> Event {
     let sequence = ledger.accepted;
     let record = &mut state.relations[relation];
     let beneficiary = record.beneficiary;
-    let before = record.state;
+    let previous_state = record.state;
     record.state = RelationState::Active;
     record.sequence = sequence;
-    if let RelationState::Proposed { lapses, .. } = before {
+    if let RelationState::Proposed { lapses, .. } = previous_state {
         state.proposals_by_deadline.remove((lapses, relation));
         state.proposals_by_beneficiary.remove((beneficiary, relation));
     }

@@ -2,6 +2,7 @@
 
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Events};
+use crate::level;
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use crate::state::{GrantRecord, RelationNo, State};
@@ -13,10 +14,10 @@ pub(super) struct Raised {
 }
 
 /// True if the quota does not expire earlier than before.
-pub(super) fn keeps_expiry(before: Option<Stamp>, expiry: Expiry) -> bool {
+pub(super) fn keeps_expiry(previous_expiry: Option<Stamp>, expiry: Expiry) -> bool {
     match expiry {
         Expiry::Keep | Expiry::Never => true,
-        Expiry::At(at) => before.is_some_and(|before| before <= at),
+        Expiry::At(at) => previous_expiry.is_some_and(|previous_expiry| previous_expiry <= at),
     }
 }
 
@@ -29,26 +30,28 @@ pub(super) fn raise(
     caller: &Caller,
 ) -> Raised {
     let record = &mut state.relations[relation];
-    let before = record.expires;
+    let previous_expiry = record.expires;
     record.limit = record.limit.checked_add(amount).expect("checked before");
     record.unused = record.unused.checked_add(amount).expect("no more than was credited");
     record.raised = Some(state.now);
     record.swept = false;
     record.expires = match expiry {
-        Expiry::Keep => before,
+        Expiry::Keep => previous_expiry,
         Expiry::Never => None,
         Expiry::At(at) => Some(at),
     };
     let donor = record.donor;
     let raised = Raised { unused: record.unused, expires: record.expires };
-    if let Some(at) = before {
+
+    if let Some(at) = previous_expiry {
         state.quotas_by_expiry.remove((at, relation));
     }
     if let Some(at) = raised.expires {
         state.quotas_by_expiry.add((at, relation));
     }
+
     let previous = state.persons[donor].last.grant;
-    let agency = caller.agency().filter(|_| state.rule_level() >= 5);
+    let agency = if state.rule_level() >= level::AGENCY_COUNTERS { caller.agency() } else { None };
     let grant = GrantRecord { relation, amount, at: state.now, previous, agency };
     state.persons[donor].last.grant = Some(state.grants.add(state.position, grant));
     raised

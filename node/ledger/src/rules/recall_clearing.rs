@@ -5,14 +5,15 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
+use crate::level;
 use crate::money::Fen;
 use crate::stamp::Month;
 use crate::state::{Recall, State, min_of};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
-/// Asks to take back what was paid of a line, or a part. Nothing moves until the payee's province confirms it. This
-/// replaces an earlier wish for the line (rule 5g.14).
+/// Asks to take back what was paid of a line, or a part. Nothing moves until the payee's province confirms
+/// it. This replaces an earlier request for the line (rule 5g.14).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallClearing {
     /// The month.
@@ -33,7 +34,7 @@ impl Verb for RecallClearing {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::CORRECTIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -48,9 +49,12 @@ impl Verb for RecallClearing {
     }
 }
 
-/// The most that can be taken back of a line: what reached the payee, and what refilled the fund and is still there.
+/// The largest amount of a line that can be recalled: what has reached the payee, and what has refilled the
+/// fund and is still there.
 pub(super) fn max_recall(state: &State, key @ (_, payer, _): (Month, Area, Area)) -> Fen {
     let record = state.lines.get(key).unwrap_or_default();
     let balance = state.funds.get(payer.province()).map_or(Fen::ZERO, |fund| fund.balance);
-    min_of(Fen::MAX, record.paid.saturating_sub(record.refilled).plus(min_of(balance, record.refilled)))
+    let paid_to_payee = record.paid.saturating_sub(record.refilled);
+    let still_in_fund = min_of(balance, record.refilled);
+    min_of(Fen::MAX, paid_to_payee.plus(still_in_fund))
 }

@@ -1,15 +1,16 @@
-//! Quota of the first wallet that was taken over by mistake is taken back.
+//! Quota of the first wallet that was imported by mistake is taken back.
 
 use super::{RuleResult, Verb, ensure, is_agency, keeps_donor_account};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, RelationId};
+use crate::level;
 use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Returns unused quota of the first wallet to the donor, also where quotas are final. If all of it returns, the
-/// relation may take over the right amount (rule 5g.14).
+/// Returns unused quota of the first wallet to the donor, also where quotas are final. If all of it returns,
+/// the relation may import the right amount (rule 5g.14).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallImport {
     /// The relation.
@@ -30,13 +31,13 @@ impl Verb for RecallImport {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::CORRECTIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &RecallImport { relation: id, amount, file } = self;
         ensure(amount != Some(Fen::ZERO), Refusal::AmountZero)?;
-        let relation = state.relation(id)?;
+        let relation = state.require_relation(id)?;
         let record = &state.relations[relation];
         let donor = record.donor;
         let amount = amount.unwrap_or(record.historic());

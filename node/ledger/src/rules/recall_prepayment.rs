@@ -4,6 +4,7 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Province};
+use crate::level;
 use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
@@ -25,7 +26,7 @@ impl Verb for RecallPrepayment {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::CORRECTIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

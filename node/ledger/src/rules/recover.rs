@@ -5,13 +5,15 @@ use super::{RuleResult, Verb, ensure, insures_now, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, PaymentId};
+use crate::level;
 use crate::money::Fen;
 use crate::state::{Recovery, State};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
-/// The area that was paid, or its province, refunds a payment of an institution or a premium. The institution may be
-/// suspended or closed, and the policy's time limit for refunds does not apply (rules 5g.10 and 5g.11).
+/// The area that was paid, or its province, refunds a payment of an institution or a premium. The institution
+/// may be suspended or closed, and the policy's time limit for refunds does not apply (rules 5g.10 and
+/// 5g.11).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recover {
     /// The payment.
@@ -35,7 +37,7 @@ impl Verb for Recover {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::RECOVERIES
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {

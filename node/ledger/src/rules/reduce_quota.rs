@@ -34,7 +34,7 @@ impl Verb for ReduceQuota {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let amount = self.amount;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
-        let relation = state.relation(self.relation)?;
+        let relation = state.require_relation(self.relation)?;
         let record = &state.relations[relation];
         let donor = record.donor;
         let is_usable = record.is_usable(&state.persons[donor], &state.persons[record.beneficiary]);

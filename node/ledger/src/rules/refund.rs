@@ -1,16 +1,18 @@
-//! A payment is refunded, in part or whole (退费).
+//! A payment is refunded, in part or in full (退费). `refunding` divides and books the refund.
 
 use super::refunding::{RefundWindow, refund_payment};
 use super::{RuleResult, Verb, done, ensure, owns_hold_or_payment};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::Refusal;
 use crate::id::PaymentId;
+use crate::level;
 use crate::money::Fen;
 use crate::state::{Payee, State};
 use serde::{Deserialize, Serialize};
 
-/// Refunds a payment. The institution that was paid does this, or its successor, or the beneficiary for a premium.
-/// From level 5 on, the beneficiary may only before the year of the premium begins (rule 5g.11).
+/// Refunds a payment. The institution that was paid does this, or its successor, or the beneficiary for a
+/// premium. From `level::PREMIUM_YEARS` on, the beneficiary may do so only before the year of the premium
+/// begins (rule 5g.11).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refund {
     /// The payment.
@@ -32,7 +34,9 @@ impl Verb for Refund {
         ensure(self.amount != Some(Fen::ZERO), Refusal::AmountZero)?;
         let payment = state.payments.find(self.payment).ok_or(Refusal::PaymentUnknown)?;
         let record = &state.payments[payment];
-        if let (Payee::Premium(_, year), 5..) = (record.payee, state.rule_level()) {
+        if let Payee::Premium(_, year) = record.payee
+            && state.rule_level() >= level::PREMIUM_YEARS
+        {
             let status = state.persons[state.owner(record.beneficiary)].status;
             ensure(status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
             ensure(state.month.year < year, Refusal::RefundTooLate)?;

@@ -1,9 +1,13 @@
-//! Refunds a payment, in part or in full. Cash returns first, then the part that was deducted last
-//! (rule 5b.11). So a smaller payment remains, with the same order of deduction.
+//! Decides and books the refund of a payment, in part or in full. Refunds, reversals, recoveries and
+//! cancellations all come here.
+//!
+//! Cash is refunded first, and then the part that was deducted last (rule 5b.11). So a smaller payment
+//! remains, with the same order of deduction.
 
 use super::{RuleResult, ensure, post, tally, transfer};
 use crate::decision::{Event, LegRefunded, Refusal};
 use crate::id::{Area, RefundId};
+use crate::level;
 use crate::money::Fen;
 use crate::stamp::DAY_MS;
 use crate::state::{
@@ -31,15 +35,18 @@ pub(super) fn refund_payment(
     let days = u64::from(state.policy.refund_days);
     let is_too_late = days > 0 && state.now > record.at.plus_ms(days * DAY_MS);
     ensure(window == RefundWindow::Ignored || !is_too_late, Refusal::RefundTooLate)?;
-    let left = record.unrefunded();
-    let amount = amount.unwrap_or(left);
-    ensure(!amount.is_zero() && amount <= left, Refusal::RefundExceedsPayment)?;
+    let unrefunded = record.unrefunded();
+    let amount = amount.unwrap_or(unrefunded);
+    ensure(!amount.is_zero() && amount <= unrefunded, Refusal::RefundExceedsPayment)?;
     let late = state.now >= record.at.plus_years(1);
 
     // From here on the refund must succeed.
-    let (record, split) = (record.clone(), split(record, amount));
+    let split = split(record, amount);
+    let record = record.clone();
+
+    // Return the money, and correct the obligations between areas.
     let mut legs = Vec::with_capacity(split.legs.len());
-    for &(index, amount) in &split.legs {
+    for &LegShare { index, amount } in &split.legs {
         let leg = &record.legs[index];
         let to = refund_leg(state, &record, leg, amount);
         post_refund(state, &record, leg.area, amount, to);
@@ -51,9 +58,10 @@ pub(super) fn refund_payment(
         post_refund(state, &record, record.own.area, split.own, to);
         own = Some(RefundPart { place: 0, amount: split.own, to });
     }
-    let refund = RefundId(state.position);
+
+    let id = RefundId(state.position);
     let event = Event::Refunded {
-        refund,
+        refund: id,
         payment: state.payments.key(payment),
         amount,
         cash: split.cash,
@@ -61,38 +69,55 @@ pub(super) fn refund_payment(
         own: split.own,
         late,
     };
-    let after = &mut state.payments[payment];
-    after.cash_refunded = after.cash_refunded.checked_add(split.cash).expect("within the cash paid");
-    after.own.refunded = after.own.refunded.checked_add(split.own).expect("within the own part");
-    for &(index, amount) in &split.legs {
-        let leg = &mut after.legs[index];
-        leg.refunded = leg.refunded.checked_add(amount).expect("within the leg");
-    }
-    let after = after.clone();
-    if let (Payee::Premium(premium, year), true) = (after.payee, after.unrefunded().is_zero()) {
+
+    let record = mark_refunded(state, payment, &split);
+    if let Payee::Premium(premium, year) = record.payee
+        && record.unrefunded().is_zero()
+    {
         // The premium can be paid again (rule 5b.21).
-        state.premiums.remove((after.beneficiary, premium, year));
+        state.premiums.remove((record.beneficiary, premium, year));
     }
-    if !split.legs.is_empty() {
-        tally::count_refund(state, &after, &split.legs);
+    if !legs.is_empty() {
+        tally::count_refund(state, &record, &legs);
     }
-    let at = state.now;
-    let cash = split.cash;
+
     let previous = link_next_refund(state, payment);
-    let undoes = None;
-    let undone = false;
-    let recovery = None;
-    state.refunds.add(
-        refund,
-        RefundRecord { payment, at, amount, cash, own, legs, undoes, undone, recovery, previous },
-    );
+    let refund = RefundRecord {
+        payment,
+        at: state.now,
+        amount,
+        cash: split.cash,
+        own,
+        legs,
+        undoes: None,
+        undone: false,
+        recovery: None,
+        previous,
+    };
+    state.refunds.add(id, refund);
     Ok(event)
 }
 
-/// Makes the next record of a refund the last one of its payment. Returns the one before it.
+/// Adds a refund to the refunded amounts of its payment. Returns a copy of the changed payment.
+fn mark_refunded(state: &mut State, payment: PaymentNo, split: &Split) -> PaymentRecord {
+    let record = &mut state.payments[payment];
+    record.cash_refunded = record.cash_refunded.checked_add(split.cash).expect("within the cash paid");
+    record.own.refunded = record.own.refunded.checked_add(split.own).expect("within the own part");
+    for &LegShare { index, amount } in &split.legs {
+        let leg = &mut record.legs[index];
+        leg.refunded = leg.refunded.checked_add(amount).expect("within the leg");
+    }
+    record.clone()
+}
+
+/// Makes the refund that is about to be added the head of its payment's list of refunds. Returns the previous
+/// head.
 pub(super) fn link_next_refund(state: &mut State, payment: PaymentNo) -> Option<RefundNo> {
+    if state.rule_level() < level::REFUND_HISTORY {
+        return None;
+    }
     let next = state.refunds.next_number();
-    if state.rule_level() >= 5 { state.payments[payment].last_refund.replace(next) } else { None }
+    state.payments[payment].last_refund.replace(next)
 }
 
 /// A donor's part of a refund, for the event.
@@ -102,21 +127,30 @@ pub(super) fn leg_refunded(state: &State, record: &PaymentRecord, part: &RefundP
     LegRefunded { relation: state.relations.key(leg.relation), amount: part.amount, to_quota }
 }
 
-/// The parts of a refund. Legs come by their place in the payment, and the one deducted last comes
-/// first.
+/// The division of a refund among the parts of its payment.
 struct Split {
     cash: Fen,
-    legs: SmallVec<[(usize, Fen); 2]>,
+    /// The leg that was deducted last comes first.
+    legs: SmallVec<[LegShare; 2]>,
     own: Fen,
 }
 
+/// The share of one leg in a refund.
+struct LegShare {
+    /// The index of the leg in the payment.
+    index: usize,
+    amount: Fen,
+}
+
+/// Divides a refund among the parts of a payment, in the reverse order of deduction.
 fn split(record: &PaymentRecord, amount: Fen) -> Split {
-    let mut rest = amount;
+    let mut remaining = amount;
     let mut take_from = |paid: Fen, refunded: Fen| {
-        let part = rest.min(paid.checked_sub(refunded).expect("no more given back than was paid"));
-        rest = rest.checked_sub(part).expect("a part is within the rest");
+        let part = remaining.min(paid.checked_sub(refunded).expect("no more given back than was paid"));
+        remaining = remaining.checked_sub(part).expect("a part is within the rest");
         part
     };
+
     let cash = take_from(record.cash, record.cash_refunded);
     let mut own = Fen::ZERO;
     if !record.own_first {
@@ -126,7 +160,7 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
     for (index, leg) in record.legs.iter().enumerate().rev() {
         let part = take_from(leg.amount, leg.refunded);
         if !part.is_zero() {
-            legs.push((index, part));
+            legs.push(LegShare { index, amount: part });
         }
     }
     if record.own_first {
@@ -140,10 +174,11 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
 fn refund_leg(state: &mut State, record: &PaymentRecord, leg: &Leg, amount: Fen) -> Destination {
     let quota = &state.relations[leg.relation];
     let donor = quota.donor;
-    // A leg that was paid again from the account is not a part of the used quota (rule 5g.15).
-    if !quota.accepts_refunds(&state.persons[donor], &state.persons[record.beneficiary], state.now)
-        || quota.used < amount
-    {
+    let accepts_refunds =
+        quota.accepts_refunds(&state.persons[donor], &state.persons[record.beneficiary], state.now);
+    // The used quota may be too small: a leg that an undoing has taken from the account is not a part of it
+    // (rule 5g.15).
+    if !accepts_refunds || quota.used < amount {
         state.relations[leg.relation].uncount_direct_use(amount, record.authorised.month());
         return refund_to_account(state, record.usage, leg.area, donor, amount);
     }
@@ -152,32 +187,32 @@ fn refund_leg(state: &mut State, record: &PaymentRecord, leg: &Leg, amount: Fen)
     Destination::Quota(state.account_area(donor))
 }
 
-/// Returns money to an account, whatever the status of its owner. If the account is moving to
-/// another province, the balance of that case gets the money. The case then posts the line for the
-/// area that had `paid` (rules 5b.13 and 5b.14).
+/// Returns money to an account, whatever the status of its owner. If the account is in transit to another
+/// province, the money is added to the balance of that transfer, and the end of the transfer posts the debt
+/// of the `paying_area` (rules 5b.13 and 5b.14).
 fn refund_to_account(
     state: &mut State,
     usage: Use,
-    paid: Area,
+    paying_area: Area,
     person: PersonNo,
     amount: Fen,
 ) -> Destination {
     let person = state.owner(person);
     if let Some(case) = transfer::in_transit(state, person) {
-        transfer::add_in_transit(state, case, amount, Some((paid, usage)));
+        transfer::add_in_transit(state, case, amount, Some((paying_area, usage)));
         return Destination::Transit(case);
     }
     state.persons[person].account_mut().restore(amount);
     Destination::Account(state.account_area(person))
 }
 
-/// Corrects the debts between areas. The payee's area owes the area that had `paid`. If another
-/// area keeps the account now, the area that had `paid` owes that one (rules 4.7 and 5b.1).
-fn post_refund(state: &mut State, record: &PaymentRecord, paid: Area, amount: Fen, to: Destination) {
-    post::refund(state, paid, record.area, record.usage, amount);
+/// Corrects the obligations between areas. The payee's area owes the money to the area that had paid. If
+/// another area keeps the account now, the area that had paid owes it to that one (rules 4.7 and 5b.1).
+fn post_refund(state: &mut State, record: &PaymentRecord, paying_area: Area, amount: Fen, to: Destination) {
+    post::refund(state, paying_area, record.area, record.usage, amount);
     match to {
         Destination::Quota(keeper) | Destination::Account(keeper) => {
-            post::charge(state, paid, keeper, record.usage, amount);
+            post::charge(state, paying_area, keeper, record.usage, amount);
         }
         Destination::Transit(_) => {}
     }

@@ -4,11 +4,12 @@ use super::{RuleResult, Verb, ensure, is_agency, is_insurer_of, release, transfe
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::Person;
+use crate::level;
 use crate::state::{Death, State};
 use serde::{Deserialize, Serialize};
 
-/// Registers a death (rule 5b.14). An open transfer ends in its present state, all relations end,
-/// and the account is frozen. The day of the death is today, until [`DateDeath`](super::DateDeath) says another.
+/// Registers a death (rule 5b.14). An open transfer ends in its current state, all relations end, and the
+/// account is frozen. The day of the death is today, until [`DateDeath`](super::DateDeath) says another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterDeath {
     /// The person.
@@ -25,7 +26,7 @@ impl Verb for RegisterDeath {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let person = state.person(self.person)?;
+        let person = state.require_person(self.person)?;
         ensure(state.persons[person].status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
 
         // From here on the registration must succeed.
@@ -35,7 +36,8 @@ impl Verb for RegisterDeath {
         }
         release::end_all(state, person, ReleaseCause::Death, &mut events);
         let before = core::mem::replace(&mut state.persons[person].status, InsuranceStatus::Deceased);
-        let death = (state.rule_level() >= 5).then_some(Death { day: state.now.day(), before });
+        let is_dated = state.rule_level() >= level::DEATH_DATES;
+        let death = if is_dated { Some(Death { day: state.now.day(), before }) } else { None };
         state.persons[person].change_life(|life| life.death = death);
         events.push(Event::DeathRegistered { person: self.person });
         Ok(events)

@@ -8,8 +8,8 @@ use crate::id::RelationId;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Either party, or its agency, ends the relation at once. The other party need not agree. The unused quota returns
-/// to the donor (rules 4.10 and 4.11).
+/// Either party, or its agency, ends the relation at once. The other party need not agree. The unused quota
+/// returns to the donor (rules 4.10 and 4.11).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReleaseRelation {
     /// The relation.
@@ -30,7 +30,7 @@ impl Verb for ReleaseRelation {
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
-        let relation = state.relation(self.relation)?;
+        let relation = state.require_relation(self.relation)?;
         let record = &state.relations[relation];
         let is_usable = record.is_usable(&state.persons[record.donor], &state.persons[record.beneficiary]);
         ensure(is_usable, Refusal::RelationNotActive)?;

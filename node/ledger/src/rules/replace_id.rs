@@ -5,16 +5,18 @@ use super::{RuleResult, Verb, ensure, is_agency, is_insurer_of, release};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{FileNumber, Person};
+use crate::level;
 use crate::limits::IDS_MAX;
 use crate::money::Fen;
 use crate::state::{Account, AliasRecord, HoldNo, PersonNo, State};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// Gives a person a new id. Everything stays with the person, and all former ids still lead there (rule 5g.8).
+/// Gives a person a new id. Everything stays with the person, and all former ids still lead there
+/// (rule 5g.8).
 ///
-/// If the new id is enrolled, the two records are joined. One of them must be idle, and the insurance of the other one
-/// goes on. If both are idle, that of `person` does. The caller must insure both, or be the nation.
+/// If the new id is enrolled, the two records are joined. One of them must be idle, and the insurance of the
+/// other one goes on. If both are idle, that of `person` does. The caller must insure both, or be the nation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplaceId {
     /// The person, by any id.
@@ -35,12 +37,12 @@ impl Verb for ReplaceId {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::ID_REPLACEMENT
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ReplaceId { person, new_id, file } = self;
-        let person = state.person(person)?;
+        let person = state.require_person(person)?;
         let former = state.current_id(person);
         let known = state.find_person(new_id);
         let other = known.filter(|other| *other != person);
@@ -82,19 +84,23 @@ impl ReplaceId {
             both.iter().all(|record| record.status != InsuranceStatus::Deceased),
             Refusal::PersonDeceased,
         )?;
-        let join = |absorbed, survivor| {
+
+        let try_join = |absorbed, survivor| {
             Some(Join { absorbed, survivor, expired_holds: expired_holds_if_idle(state, absorbed)? })
         };
-        let join = join(other, person).or_else(|| join(person, other)).ok_or(Refusal::BothIdsInUse)?;
+        let join =
+            try_join(other, person).or_else(|| try_join(person, other)).ok_or(Refusal::BothIdsInUse)?;
         ensure(id_change_count(state, person) + id_change_count(state, other) < IDS_MAX, Refusal::IdsFull)?;
-        let [one, two] = both.map(|record| record.account.map_or(Fen::ZERO, |account| account.credited));
-        ensure(one.checked_add(two).is_some(), Refusal::AmountOverflow)?;
+        let [credited, other_credited] =
+            both.map(|record| record.account.map_or(Fen::ZERO, |account| account.credited));
+        ensure(credited.checked_add(other_credited).is_some(), Refusal::AmountOverflow)?;
         // The suspension would end with its record.
         ensure(state.persons[join.absorbed].suspended.is_none(), Refusal::PersonSuspended)?;
         Ok(join)
     }
 }
 
+/// True if the caller may change the person's id.
 fn may_change(state: &State, caller: &Caller, person: Person) -> bool {
     *caller == Caller::National || is_insurer_of(state, caller, person)
 }
@@ -105,23 +111,26 @@ fn id_change_count(state: &State, person: PersonNo) -> usize {
     life.ids.len() + life.joined.len()
 }
 
-/// The holds that are past their time, if a record has no money, open hold, open transfer or live relation.
+/// Returns none unless a record is idle: without money, an open hold, an open transfer and a live relation.
+/// For an idle record, it returns the expired holds that no tick has released yet.
 fn expired_holds_if_idle(state: &State, person: PersonNo) -> Option<Vec<HoldNo>> {
     let record = &state.persons[person];
     let is_inactive = record.transfer.is_none()
         && record.releasing.is_none()
         && release::has_no_live_relation(state, person);
-    ensure_no_open_hold(state, person)
-        .ok()
-        .filter(|_| is_inactive && record.account.is_none_or(|account| account.is_empty()))
+    let has_no_money = record.account.is_none_or(|account| account.is_empty());
+    if !is_inactive || !has_no_money {
+        return None;
+    }
+    ensure_no_open_hold(state, person).ok()
 }
 
 /// Two records of one person.
 struct Join {
-    /// The idle one.
+    /// The idle record, which is joined to the other one.
     absorbed: PersonNo,
     survivor: PersonNo,
-    /// The holds of the idle one that no tick has released yet.
+    /// The expired holds of the idle record that no tick has released yet.
     expired_holds: Vec<HoldNo>,
 }
 

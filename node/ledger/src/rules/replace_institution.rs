@@ -4,12 +4,13 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Institution};
+use crate::level;
 use crate::limits::PREDECESSORS_MAX;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Names the successor of a code, which stops accepting the wallet. The successor may refund its payments, and a bill
-/// is paid once under both codes (rule 5g.13).
+/// Names the successor of a code, which stops accepting the wallet. The successor may refund its payments,
+/// and a bill is paid once under both codes (rule 5g.13).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplaceInstitution {
     /// The old code.
@@ -28,7 +29,7 @@ impl Verb for ReplaceInstitution {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::REORGANISATIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -4,6 +4,7 @@ use super::{RuleResult, Verb, done, ensure, is_agency, keeps_account_of};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
+use crate::level;
 use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
@@ -29,13 +30,13 @@ impl Verb for ReturnPayout {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::CORRECTIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &ReturnPayout { person: id, amount, file } = self;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
-        let person = state.person(id)?;
+        let person = state.require_person(id)?;
         ensure(state.persons[person].transfer.is_none(), Refusal::CaseOpen)?;
         let paid_out = state.persons[person].account.ok_or(Refusal::AccountMissing)?.paid_out;
         ensure(!state.is_outside(person), Refusal::AccountOutside)?;

@@ -36,6 +36,7 @@ impl Verb for Reverse {
         let cutoff = state.ledger_mut().forgotten_before_ms;
         let first = state.requests.get(key).filter(|first| first.is_remembered(original, cutoff));
         let Some(mut first) = first.cloned() else { return self.store_tombstone(state, caller) };
+
         let mut refund_stays = false;
         let mut undone: Events = match first.outcome() {
             Outcome::Done(events) => match reversible(&events).ok_or(Refusal::NotReversible)? {
@@ -46,16 +47,19 @@ impl Verb for Reverse {
                 Reversible::Held(hold) => reverse_hold(state, hold)?.into_iter().collect(),
                 Reversible::Refunded(refund) => {
                     let refund = state.refunds.find(refund).expect("refunds are kept");
-                    let undone = match state.payments[state.refunds[refund].payment].is_cancelled() {
-                        true => Events::new(),
-                        false => undo_refund(state, caller, refund)?,
+                    let undone = if state.payments[state.refunds[refund].payment].is_cancelled() {
+                        Events::new()
+                    } else {
+                        undo_refund(state, caller, refund)?
                     };
-                    refund_stays = undone.is_empty(); // the payment was reversed or cancelled, so its refund stays
+                    // Nothing is undone if the payment was reversed or cancelled. Then its refund stays.
+                    refund_stays = undone.is_empty();
                     undone
                 }
             },
             Outcome::Refused(..) => Events::new(),
         };
+
         if !refund_stays {
             first.reversed_by.get_or_insert_with(|| Box::new(state.position));
             state.requests.set(key, first);
@@ -75,7 +79,7 @@ impl Reverse {
         let window = state.ledger_mut().forgotten_before_ms..=latest;
         ensure(window.contains(&original.time_ms()), Refusal::OriginalOutOfWindow)?;
 
-        // From here on the tombstone must stand.
+        // From here on the reversal must succeed.
         let outcome = Outcome::Refused(Refusal::ReversedBeforeArrival, None);
         let position = state.position;
         let at = state.now;
@@ -95,9 +99,10 @@ pub(super) fn reverse_payment(
     payment: PaymentNo,
     window: RefundWindow,
 ) -> RuleResult<Option<Event>> {
-    let undone = match state.payments[payment].unrefunded().is_zero() {
-        true => None,
-        false => Some(refund_payment(state, payment, None, window)?),
+    let undone = if state.payments[payment].unrefunded().is_zero() {
+        None
+    } else {
+        Some(refund_payment(state, payment, None, window)?)
     };
     state.payments[payment].reversed = true;
     Ok(undone)
@@ -124,16 +129,15 @@ enum Reversible {
     Refunded(RefundId),
 }
 
-/// The reversible effect among the events of a request. There is none if the request was itself a
-/// reversal.
+/// The reversible effect among the events of a request. There is none if the request was itself a reversal.
 fn reversible(events: &[Event]) -> Option<Reversible> {
-    let is_reversal =
-        events.iter().any(|event| matches!(event, Event::Reversed { .. } | Event::PaymentReversed { .. }));
-    let mut found = events.iter().rev().filter_map(|event| match event {
+    if events.iter().any(|event| matches!(event, Event::Reversed { .. } | Event::PaymentReversed { .. })) {
+        return None;
+    }
+    events.iter().rev().find_map(|event| match event {
         Event::Settled { payment, .. } => Some(Reversible::Paid(*payment)),
         Event::SpendAuthorised { hold, .. } => Some(Reversible::Held(*hold)),
         Event::Refunded { refund, .. } => Some(Reversible::Refunded(*refund)),
         _ => None,
-    });
-    found.next().filter(|_| !is_reversal)
+    })
 }

@@ -32,17 +32,22 @@ impl Verb for ReversePayment {
         let payments = state.invoices.get((institution, self.reference));
         let payments: &[(PaymentNo, RequestId)] = payments.map_or(&[], |record| &record.payments);
         let last = *payments.last().ok_or(Refusal::ReferenceUnknown)?;
-        let mut paid =
+
+        // The reference must lead to one payment. A second unrefunded one is ambiguous. So is an unrefunded
+        // one beside a reversed one, because this request may be a repetition of that reversal.
+        let mut unrefunded =
             payments.iter().copied().filter(|(payment, _)| !state.payments[*payment].unrefunded().is_zero());
-        let first = paid.next();
-        let second = paid.next();
+        let first = unrefunded.next();
+        let second = unrefunded.next();
         let was_reversed = payments.iter().any(|(payment, _)| state.payments[*payment].reversed);
         let is_unambiguous = second.is_none() && !(first.is_some() && was_reversed);
         // A full list may lack older payments.
         ensure(is_unambiguous && payments.len() < REFERENCES_MAX, Refusal::ReferenceAmbiguous)?;
+
         let (payment, request) = first.unwrap_or(last);
         let undone = reverse_payment(state, payment, RefundWindow::Enforced)?;
         let payment = state.payments.key(payment);
+
         // A repeated request of the payment gets an answer that names the reversal. If the payment's
         // request has been forgotten, another one may have taken its id.
         let first = state.requests.get((request, *caller)).filter(|first| first.position == payment.0);

@@ -4,11 +4,12 @@ use super::{RuleResult, Verb, done, ensure, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
+use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// The province revokes a false death. The person is insured as before, with what is in the account. Relations and a
-/// transfer stay ended (rule 5g.9).
+/// The province revokes a false death. The person is insured as before, with what is in the account.
+/// Relations and a transfer stay ended (rule 5g.9).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokeDeath {
     /// The person.
@@ -27,12 +28,12 @@ impl Verb for RevokeDeath {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::DEATH_DATES
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &RevokeDeath { person: id, file } = self;
-        let person = state.person(id)?;
+        let person = state.require_person(id)?;
         ensure(state.persons[person].status == InsuranceStatus::Deceased, Refusal::NotDeceased)?;
 
         // From here on it must succeed.

@@ -1,17 +1,20 @@
-//! A province says who keeps its accounts.
+//! A province sets whether its accounts are kept in the ledger or outside, in its own book.
 
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, Keeping};
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
+use crate::level;
 use crate::limits::{APPLICATION_SECONDS_MAX, POLICIES_MAX};
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
 
-/// Sets from a date on if a province keeps its accounts outside the ledger (rule 5g.2). This is no part of
-/// [`ProvinceTerms`](crate::command::ProvinceTerms), which are set as a whole: a program that does not know it would
-/// bring the accounts back, and money could be spent twice.
+/// Sets whether a province keeps its accounts outside the ledger, from a date on (rule 5g.2).
+///
+/// This is not a field of [`ProvinceTerms`](crate::command::ProvinceTerms), because these are set as a whole.
+/// A client that did not know the field would move the accounts back into the ledger, and money could be
+/// spent twice.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetAccountKeeping {
     /// The province.
@@ -30,7 +33,7 @@ impl Verb for SetAccountKeeping {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::OUTSIDE_ACCOUNTS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

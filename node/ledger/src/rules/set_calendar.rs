@@ -46,13 +46,15 @@ impl Verb for SetCalendar {
     }
 }
 
+/// True if both lists have the same days up to today.
 fn same_until(today: Day, current: &[Day], wanted: &[Day]) -> bool {
     let current = current.iter().filter(|day| **day <= today);
     current.eq(wanted.iter().filter(|day| **day <= today))
 }
 
+/// True if all days lie in the year, and are sorted without duplicates.
 fn are_ascending_days_of(year: u16, days: &[Day]) -> bool {
     days.len() <= CALENDAR_DAYS_MAX
         && days.is_sorted_by(|day, next| day < next)
-        && days.iter().all(|day| *day <= Day::MAX && day.civil().0 == year)
+        && days.iter().all(|day| *day <= Day::MAX && day.month().year == year)
 }

@@ -4,12 +4,14 @@ use super::{RuleResult, Verb, acts_for_party, done, ensure, ensure_none, is_agen
 use crate::command::{Caller, DirectLimits};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
+use crate::level;
 use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Sets how much a beneficiary may draw on the donor's account. Payments of this month count against a
-/// new limit. From level 5 on, a donor who could not set a quota can only lower the limits (rule 5g.15).
+/// Sets how much a beneficiary may draw on the donor's account. Payments of this month count against a new
+/// limit. From `level::DONOR_STATUS_CHECKS` on, a donor who could not set a quota can only lower the limits
+/// (rule 5g.15).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetDirectLimits {
     /// The relation.
@@ -32,11 +34,12 @@ impl Verb for SetDirectLimits {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let relation = state.relation(self.relation)?;
+        let relation = state.require_relation(self.relation)?;
         let record = &state.relations[relation];
-        let raises_limit = record.direct.as_ref().is_some_and(|direct| self.raises_limit(direct.limits))
-            && state.rule_level() >= 5;
-        ensure_none(&[state.persons[record.donor].why_cannot_give(&state.policy).filter(|_| raises_limit)])?;
+        let raises_limit = record.direct.as_ref().is_some_and(|direct| self.raises_limit(direct.limits));
+        if raises_limit && state.rule_level() >= level::DONOR_STATUS_CHECKS {
+            ensure_none(&[state.persons[record.donor].why_cannot_give(&state.policy)])?;
+        }
         let is_usable = record.is_usable(&state.persons[record.donor], &state.persons[record.beneficiary]);
         ensure(is_usable, Refusal::RelationNotActive)?;
         ensure(record.direct.is_some(), Refusal::RelationKindDiffers)?;

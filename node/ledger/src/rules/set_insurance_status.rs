@@ -44,7 +44,7 @@ impl Verb for SetInsuranceStatus {
 
 /// The number of a person whose insurance is neither terminated nor being transferred.
 pub(super) fn require_insured(state: &State, person: Person) -> RuleResult<PersonNo> {
-    let person = state.person(person)?;
+    let person = state.require_person(person)?;
     let record = &state.persons[person];
     ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
     ensure(record.status != InsuranceStatus::Terminated, Refusal::InsuranceTerminated)?;

@@ -35,7 +35,7 @@ impl Verb for SetPriority {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let number = state.person(self.beneficiary)?;
+        let number = state.require_person(self.beneficiary)?;
         let beneficiary = &state.persons[number];
         ensure(self.order.len() <= beneficiary.donors.len(), Refusal::OrderInvalid)?;
         let mut unlisted: BTreeSet<RelationNo> = beneficiary.donors.iter().copied().collect();

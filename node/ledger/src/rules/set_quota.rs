@@ -5,15 +5,16 @@ use super::{RuleResult, Verb, acts_for_party, application, done, ensure, ensure_
 use crate::command::{Caller, Expiry, Policy};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
+use crate::level;
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use crate::state::{PersonRecord, RelationNo, State};
 use serde::{Deserialize, Serialize};
 
-/// The donor freezes more money for a relation. It becomes quota at once, or an offer if the policy
-/// requires that. If the parties live in different provinces, both areas must be open (rule 5b.4).
-/// A relation may exist without that, but gets no money. If the account is kept outside, this makes an application
-/// instead (rule 5g.3).
+/// The donor freezes more money for a relation. It becomes quota at once, or an offer if the policy requires
+/// that. If the parties live in different provinces, both areas must be open (rule 5b.4). A relation may
+/// exist without that, but gets no money. If the account is kept outside, this makes an application instead
+/// (rule 5g.3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetQuota {
     /// The relation.
@@ -43,17 +44,18 @@ impl Verb for SetQuota {
             ensure(at > state.now, Refusal::EffectiveInPast)?;
         }
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
-        let relation = state.relation(id)?;
+        let relation = state.require_relation(id)?;
         let raise = Raise { relation, amount, expiry };
         ensure_none(&[raise.check(state).err(), why_closed_now(state)])?;
+
         let donor = state.relations[relation].donor;
         if state.is_outside(donor) {
             application::ensure_capacity(state, relation)?;
             return Ok(application::create(state, caller, relation, amount, expiry));
         }
         let account = state.persons[donor].account.expect("an active relation's donor has an account");
-        let left = account.available.checked_sub(amount).ok_or(Refusal::BalanceExceeded)?;
-        ensure(left >= state.area_terms(account.area).floor, Refusal::BelowFloor)?;
+        let balance_after = account.available.checked_sub(amount).ok_or(Refusal::BalanceExceeded)?;
+        ensure(balance_after >= state.area_terms(account.area).floor, Refusal::BelowFloor)?;
 
         // From here on the raise must succeed.
         done(raise.freeze(state, caller))
@@ -108,11 +110,14 @@ impl Raise {
         let today = state.now.day();
         let record = &state.persons[donor];
         let is_limited = raises_max(state, record) > 0 || !record.life().raises.is_empty();
-        let first_open_month = (is_limited && state.rule_level() >= 5).then(|| state.ledger_mut().clearing);
+        let keeps_history = is_limited && state.rule_level() >= level::LIMIT_USAGE_HISTORY;
+        let first_open_month = if keeps_history { Some(state.ledger_mut().clearing) } else { None };
         state.persons[donor].count_raise(today, first_open_month);
+
         let account = state.persons[donor].account_mut();
         account.freeze(amount);
         let available = account.available;
+
         if state.policy.offers {
             return offer::create(state, relation, amount, expiry);
         }
@@ -136,10 +141,7 @@ fn is_closed_at(policy: &Policy, now: Stamp) -> bool {
     let from = policy.closed_from_minute;
     let until = policy.closed_until_minute;
     let minute = now.minute();
-    match from <= until {
-        true => (from..until).contains(&minute),
-        false => minute >= from || minute < until,
-    }
+    if from <= until { (from..until).contains(&minute) } else { minute >= from || minute < until }
 }
 
 /// The first moment from this one on at which quotas can be set.

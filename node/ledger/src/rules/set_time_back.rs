@@ -30,10 +30,12 @@ impl Verb for SetTimeBack {
         // From here on it must succeed.
         if to < from {
             let since = forget_days_after(state, to.day());
+
             let past = &mut state.past;
             past.since = if past.latest == Stamp(0) { since } else { past.since.min(since) };
             past.latest = past.latest.max(from);
             let cutoff = past.forgotten_until_ms;
+
             let ledger = state.ledger_mut();
             ledger.begun = ledger.begun.min(to);
             ledger.day = to.day();
@@ -47,7 +49,7 @@ impl Verb for SetTimeBack {
     }
 }
 
-/// Counts the log entries of later days as entries of this day. Returns the index of the first one.
+/// Merges the later days into this one in the table of days. Returns the index of their first log entry.
 fn forget_days_after(state: &mut State, day: Day) -> u64 {
     let later: Vec<(Day, u64)> = state.days.range(day.next()..).map(|(day, index)| (*day, *index)).collect();
     let index = later.first().map_or(state.position.index, |(_, index)| *index);

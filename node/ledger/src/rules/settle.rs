@@ -2,6 +2,7 @@
 
 use super::{RuleResult, Verb, done, pay};
 use crate::command::{Caller, Spend};
+use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +17,7 @@ impl Verb for Settle {
     }
 
     fn level(&self) -> u16 {
-        self.0.invoice.as_ref().map_or(1, |invoice| invoice.level())
+        self.0.invoice.as_ref().map_or(level::GENESIS, |invoice| invoice.level())
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -4,12 +4,13 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, Party, SuspensionReason};
 use crate::decision::{Event, Refusal};
 use crate::id::FileNumber;
+use crate::level;
 use crate::state::{State, Suspension};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
-/// Suspends a person or an institution, who can spend and offer nothing new. Refunds and releases
-/// stay possible. From level 5 on, no money leaves for the party either (rule 5g.12).
+/// Suspends a person or an institution, who can spend and offer nothing new. Refunds and releases stay
+/// possible. From `level::SUSPENSION_BLOCKS_MONEY` on, no money leaves for the party either (rule 5g.12).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Suspend {
     /// The person or institution.
@@ -35,11 +36,11 @@ impl Verb for Suspend {
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &Suspend { party, reason, file } = self;
-        let by = (state.rule_level() >= 5).then_some(*caller);
+        let by = if state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY { Some(*caller) } else { None };
         let suspension = Suspension { reason, file, since: state.now, by };
         match party {
             Party::Person(person) => {
-                let person = state.person(person)?;
+                let person = state.require_person(person)?;
                 ensure(state.persons[person].suspended.is_none(), Refusal::AlreadySuspended)?;
 
                 // From here on the suspension must succeed.

@@ -7,8 +7,9 @@
 use crate::id::Province;
 use crate::money::{Fen, Sum};
 use crate::stamp::Month;
-use crate::state::{Leg, PaymentRecord, Scope, State, TallyRecord, Use};
+use crate::state::{Leg, PaymentRecord, RefundPart, Scope, State, TallyRecord, Use};
 
+/// The month, the donor's province, the beneficiary's province, the scope and the use.
 type TallyKey = (Month, Province, Province, Scope, Use);
 
 /// Counts a payment.
@@ -17,11 +18,11 @@ pub(super) fn count_payment(state: &mut State, record: &PaymentRecord) {
     post(state, record, legs, |tally| &mut tally.paid, Some(|tally| &mut tally.count));
 }
 
-/// Counts a refund of legs, given by their places. The payment is as it is after the refund.
-pub(super) fn count_refund(state: &mut State, record: &PaymentRecord, legs: &[(usize, Fen)]) {
+/// Counts the legs of a refund. `record` is the payment after the refund.
+pub(super) fn count_refund(state: &mut State, record: &PaymentRecord, legs: &[RefundPart]) {
     // A refund without legs does not change the count.
     let is_fully_refunded = !legs.is_empty() && record.legs.iter().all(|leg| leg.refunded == leg.amount);
-    let legs = legs.iter().map(|(index, amount)| (&record.legs[*index], *amount));
+    let legs = legs.iter().map(|part| (&record.legs[usize::from(part.place)], part.amount));
     let count: Option<CountField> =
         if is_fully_refunded { Some(|tally| &mut tally.count_back) } else { None };
     post(state, record, legs, |tally| &mut tally.refunded, count);
@@ -29,48 +30,48 @@ pub(super) fn count_refund(state: &mut State, record: &PaymentRecord, legs: &[(u
 
 /// Counts the undoing of a refund. The payment is as it is afterwards. The money counts as paid
 /// again in the month of the undoing, so the refunds of a closed month do not change.
-pub(super) fn count_undoing(state: &mut State, record: &PaymentRecord, legs: &[(usize, Fen)]) {
+pub(super) fn count_undoing(state: &mut State, record: &PaymentRecord, legs: &[RefundPart]) {
     let paid = sum(record.legs.iter().map(|leg| leg.amount));
     let refunded = sum(record.legs.iter().map(|leg| leg.refunded));
-    let was_fully_refunded = refunded.get() + sum(legs.iter().map(|(_, amount)| *amount)).get() == paid.get();
-    // Before, everything was refunded. Now it is not.
+    let undone = sum(legs.iter().map(|part| part.amount));
+    let was_fully_refunded = refunded.plus_sum(undone) == paid;
+    // A payment whose aid was refunded in full counts as a payment again.
     let count: Option<CountField> =
         if !legs.is_empty() && was_fully_refunded { Some(|tally| &mut tally.count) } else { None };
-    let legs = legs.iter().map(|(index, amount)| (&record.legs[*index], *amount));
+    let legs = legs.iter().map(|part| (&record.legs[usize::from(part.place)], part.amount));
     post(state, record, legs, |tally| &mut tally.paid, count);
 }
 
-/// Selects a sum of a record.
+/// Selects a sum of a tally.
 type SumField = fn(&mut TallyRecord) -> &mut Sum;
+/// Selects a count of a tally.
 type CountField = fn(&mut TallyRecord) -> &mut u64;
 
-/// Adds the money of each leg to its record. If the payment's count changes, adds one to the record
-/// for it.
+/// Adds the money of each leg to its tally. If the payment's count changes, this also adds one to the tally
+/// of [`count_key`].
 fn post<'r>(
     state: &mut State,
     record: &'r PaymentRecord,
     legs: impl Iterator<Item = (&'r Leg, Fen)>,
-    money: SumField,
-    count: Option<CountField>,
+    sum_field: SumField,
+    count_field: Option<CountField>,
 ) {
     let month = state.month;
-    let key = |leg: &Leg| -> TallyKey {
-        let scope = Scope::between(leg.area, record.home);
-        (month, leg.area.province(), record.home.province(), scope, record.usage)
-    };
-    let mut counted = count.and_then(|count| Some((count_key(record, month)?, count)));
+    let mut pending_count = count_field.and_then(|field| Some((count_key(record, month)?, field)));
     for (leg, amount) in legs {
-        let key = key(leg);
+        let scope = Scope::between(leg.area, record.home);
+        let key: TallyKey = (month, leg.area.province(), record.home.province(), scope, record.usage);
         let tally = state.tallies.get_or_default(key);
-        let sum = money(tally);
+        let sum = sum_field(tally);
         *sum = sum.plus(amount);
-        // The count is usually in the same record as the money.
-        if let Some((_, count)) = counted.take_if(|(counted, _)| *counted == key) {
-            *count(tally) += 1;
+
+        // The count is usually in the same tally as the money, which saves a lookup.
+        if let Some((_, field)) = pending_count.take_if(|(count_key, _)| *count_key == key) {
+            *field(tally) += 1;
         }
     }
-    if let Some((key, count)) = counted {
-        *count(state.tallies.get_or_default(key)) += 1;
+    if let Some((key, field)) = pending_count {
+        *field(state.tallies.get_or_default(key)) += 1;
     }
 }
 

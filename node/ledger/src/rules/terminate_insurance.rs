@@ -5,6 +5,7 @@ use super::{RuleResult, Verb, is_agency, is_insurer_of, release};
 use crate::command::{Caller, InsuranceStatus, Termination};
 use crate::decision::{Event, Events, ReleaseCause};
 use crate::id::Person;
+use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
@@ -34,7 +35,7 @@ impl Verb for TerminateInsurance {
         let mut events = Events::new();
         release::end_all(state, person, ReleaseCause::Termination, &mut events);
         state.persons[person].status = InsuranceStatus::Terminated;
-        let reason = (state.rule_level() >= 5).then_some(self.reason);
+        let reason = if state.rule_level() >= level::TERMINATION_REASONS { Some(self.reason) } else { None };
         state.persons[person].change_life(|life| life.termination = reason);
         events.push(Event::InsuranceTerminated { person: self.person });
         Ok(events)

@@ -2,7 +2,7 @@
 //! continues.
 
 use super::hold::resolve;
-use super::{RuleResult, Verb, application, close_period, offer, quota, release, transfer};
+use super::{RuleResult, Verb, application, close_period, delayed_return, offer, quota, release, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Events};
 use crate::limits::{
@@ -11,13 +11,13 @@ use crate::limits::{
 };
 use crate::money::Fen;
 use crate::stamp::Stamp;
-use crate::state::{HoldState, KeySet, OfferState, RecordNo, State, policy_at};
+use crate::state::{Forgotten, HoldState, KeySet, OfferState, RecordNo, State, policy_at};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// Forgets expired request ids, the oldest first. Then it releases expired proposals, quotas,
-/// offers, applications and holds, and reports overdue transfers. Finally it continues to release relations and
-/// to close a month.
+/// Forgets expired request ids, the oldest first. Then it releases expired proposals, quotas, offers,
+/// applications and holds, and reports overdue transfers. Finally it continues to release relations and to
+/// close a month.
 ///
 /// All of this is limited for each tick. The exact time of a tick does not matter, because rules
 /// treat a record as expired from its own time on.
@@ -32,45 +32,13 @@ impl Verb for Tick {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let mut events = Events::new();
         let forgotten = forget_requests(state);
-        let due_before = state.now.plus_ms(1);
-        for (_, relation) in state.proposals_by_deadline.due((due_before, RecordNo::MIN), PROPOSALS_PER_TICK)
-        {
-            release::close_proposal(state, relation);
-            events.push(Event::ProposalLapsed { relation: state.relations.key(relation) });
-        }
-        for (_, relation) in state.quotas_by_expiry.due((due_before, RecordNo::MIN), QUOTAS_PER_TICK) {
-            quota::expire(state, relation, &mut events);
-        }
-        for (returns, donor) in
-            release::returns_beyond_delay(state, state.now).take(QUOTAS_PER_TICK).collect::<Vec<_>>()
-        {
-            release::reschedule_return(state, returns, donor);
-        }
-        let due = state.returns.range(..(due_before, RecordNo::MIN)).map(|(key, _)| *key);
-        for (returns, donor) in due.take(QUOTAS_PER_TICK).collect::<Vec<_>>() {
-            release::return_delayed(state, returns, donor, &mut events);
-        }
-        for (_, offer) in state.offers_by_return.due((due_before, RecordNo::MIN), OFFERS_PER_TICK) {
-            let amount = offer::return_to_donor(state, offer, OfferState::Returned);
-            let relation = state.relations.key(state.offers[offer].relation);
-            events.push(Event::OfferReturned { offer: state.offers.key(offer), relation, amount });
-        }
-        for (_, due) in state.applications_by_deadline.due((due_before, RecordNo::MIN), APPLICATIONS_PER_TICK)
-        {
-            events.push(application::lapse(state, due));
-        }
-        // A hold may have as many legs as the beneficiary has donors, so legs are limited, too.
-        let mut legs = 0;
-        for (_, hold) in state.holds_by_expiry.due((due_before, RecordNo::MIN), HOLDS_PER_TICK) {
-            if legs >= HELD_LEGS_PER_TICK {
-                break;
-            }
-            legs += state.holds[hold].legs.len();
-            events.extend(resolve(state, hold, Fen::ZERO, HoldState::TimedOut).released);
-        }
-        for (at, case) in state.transfers_by_deadline.due((due_before, RecordNo::MIN), CASES_PER_TICK) {
-            transfer::report_overdue(state, at, case, &mut events);
-        }
+        lapse_proposals(state, &mut events);
+        expire_quotas(state, &mut events);
+        return_delayed_quotas(state, &mut events);
+        return_offers(state, &mut events);
+        lapse_applications(state, &mut events);
+        time_out_holds(state, &mut events);
+        report_overdue_transfers(state, &mut events);
         continue_releases(state, &mut events);
         close_period::continue_closing(state, &mut events);
         events.push(Event::Ticked { forgotten });
@@ -78,22 +46,88 @@ impl Verb for Tick {
     }
 }
 
-/// True if the time of a record in this schedule has come.
-fn is_due<R>(schedule: &KeySet<(Stamp, RecordNo<R>)>, now: Stamp) -> bool {
-    schedule.range(..(now.plus_ms(1), RecordNo::MIN)).next().is_some()
+/// The first key of a schedule that is not due at this moment. A schedule is an index that is sorted by time.
+fn first_not_due<R>(now: Stamp) -> (Stamp, RecordNo<R>) {
+    (now.plus_ms(1), RecordNo::MIN)
 }
 
+/// True if a record in this schedule is due.
+fn is_due<R>(schedule: &KeySet<(Stamp, RecordNo<R>)>, now: Stamp) -> bool {
+    schedule.range(..first_not_due(now)).next().is_some()
+}
+
+/// Forgets expired request ids, and returns their number.
 fn forget_requests(state: &mut State) -> u32 {
     let cutoff = state.ledger_mut().forgotten_before_ms;
-    let (forgotten, last) = state.requests.forget_expired(cutoff, REQUESTS_PER_TICK);
-    if let Some(newest) = last {
+    let Forgotten { count, newest } = state.requests.forget_expired(cutoff, REQUESTS_PER_TICK);
+    if let Some(newest) = newest {
         state.past.forgotten_until_ms = state.past.forgotten_until_ms.max(newest.time_ms() + 1);
     }
-    forgotten as u32 // REQUESTS_PER_TICK at most
+    count as u32 // REQUESTS_PER_TICK at most
 }
 
-/// Releases a full step of one person, or smaller steps of several persons. The last one may exceed
-/// the limit.
+fn lapse_proposals(state: &mut State, events: &mut Events) {
+    for (_, relation) in state.proposals_by_deadline.due(first_not_due(state.now), PROPOSALS_PER_TICK) {
+        release::close_proposal(state, relation);
+        events.push(Event::ProposalLapsed { relation: state.relations.key(relation) });
+    }
+}
+
+fn expire_quotas(state: &mut State, events: &mut Events) {
+    for (_, relation) in state.quotas_by_expiry.due(first_not_due(state.now), QUOTAS_PER_TICK) {
+        quota::expire(state, relation, events);
+    }
+}
+
+/// Reschedules the returns that lie too far in the future, and carries out those that are due.
+fn return_delayed_quotas(state: &mut State, events: &mut Events) {
+    let too_late: Vec<_> =
+        delayed_return::returns_beyond_delay(state, state.now).take(QUOTAS_PER_TICK).collect();
+    for (returns, donor) in too_late {
+        delayed_return::reschedule_return(state, returns, donor);
+    }
+
+    let due = state.returns.range(..first_not_due(state.now)).map(|(key, _)| *key);
+    let due: Vec<_> = due.take(QUOTAS_PER_TICK).collect();
+    for (returns, donor) in due {
+        delayed_return::return_delayed(state, returns, donor, events);
+    }
+}
+
+fn return_offers(state: &mut State, events: &mut Events) {
+    for (_, offer) in state.offers_by_return.due(first_not_due(state.now), OFFERS_PER_TICK) {
+        let amount = offer::return_to_donor(state, offer, OfferState::Returned);
+        let relation = state.relations.key(state.offers[offer].relation);
+        events.push(Event::OfferReturned { offer: state.offers.key(offer), relation, amount });
+    }
+}
+
+fn lapse_applications(state: &mut State, events: &mut Events) {
+    for (_, due) in state.applications_by_deadline.due(first_not_due(state.now), APPLICATIONS_PER_TICK) {
+        events.push(application::lapse(state, due));
+    }
+}
+
+fn time_out_holds(state: &mut State, events: &mut Events) {
+    // A hold may have as many legs as the beneficiary has donors, so legs are limited, too.
+    let mut legs = 0;
+    for (_, hold) in state.holds_by_expiry.due(first_not_due(state.now), HOLDS_PER_TICK) {
+        if legs >= HELD_LEGS_PER_TICK {
+            break;
+        }
+        legs += state.holds[hold].legs.len();
+        events.extend(resolve(state, hold, Fen::ZERO, HoldState::TimedOut).released);
+    }
+}
+
+fn report_overdue_transfers(state: &mut State, events: &mut Events) {
+    for (at, case) in state.transfers_by_deadline.due(first_not_due(state.now), CASES_PER_TICK) {
+        transfer::report_overdue(state, at, case, events);
+    }
+}
+
+/// Ends a full batch of relations of one person, or smaller batches of several persons. The last batch may
+/// exceed the limit.
 fn continue_releases(state: &mut State, events: &mut Events) {
     let under_way: Vec<_> = state.persons_releasing.range(..).take(RELEASES_PER_STEP).collect();
     let mut released = 0;
@@ -115,8 +149,8 @@ pub fn tick_due(state: &State, now: Stamp) -> bool {
     state.requests.oldest_expired(cutoff).is_some()
         || is_due(&state.proposals_by_deadline, now)
         || is_due(&state.quotas_by_expiry, now)
-        || state.returns.range(..(now.plus_ms(1), RecordNo::MIN)).next().is_some()
-        || release::returns_beyond_delay(state, now).next().is_some()
+        || state.returns.range(..first_not_due(now)).next().is_some()
+        || delayed_return::returns_beyond_delay(state, now).next().is_some()
         || is_due(&state.offers_by_return, now)
         || is_due(&state.applications_by_deadline, now)
         || is_due(&state.holds_by_expiry, now)

@@ -1,4 +1,7 @@
-//! A payment is cancelled at a platform (撤销), and the ledger follows (rule 5g.16).
+//! The ledger tracks a cancellation (撤销) of a payment that a platform decides (rule 5g.16).
+//!
+//! A cancellation may reach the platform several times, from retries or from several gateways. Each attempt
+//! is a copy. Its sender reports it here before sending it, and again with the platform's answer.
 
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::undo_refund;
@@ -6,13 +9,15 @@ use super::{RuleResult, Verb, invoice, owns_hold_or_payment};
 use crate::command::{Caller, CancellationStep, Invoice};
 use crate::decision::{Events, Refusal};
 use crate::id::{PaymentId, Reference, RefundId};
+use crate::level;
 use crate::limits::CANCELLATIONS_MAX;
 use crate::stamp::Day;
 use crate::state::{Cancellation, Cancellations, Payee, Spent, State};
 use serde::{Deserialize, Serialize};
 
-/// Notes a step of a cancellation. The payment is refunded while one of its cancellations stands, and that refund is
-/// undone when none does. So a sender whose copy the platform refuses takes nothing back on which another one relies.
+/// Records a step of a cancellation. The payment is refunded while one of its cancellations is in force, and
+/// that refund is undone when none is. So the failure of one copy does not undo a refund that another copy
+/// still needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrackCancellation {
     /// The payment.
@@ -21,9 +26,9 @@ pub struct TrackCancellation {
     pub reference: Reference,
     /// The step.
     pub step: CancellationStep,
-    /// The platform's id of the cancellation. Only a confirmation notes it.
+    /// The platform's id of the cancellation. Only a confirmation records it.
     pub number: Option<Reference>,
-    /// The day on which the platform counts the cancellation. Only a confirmation notes it.
+    /// The day on which the platform counts the cancellation. Only a confirmation records it.
     pub booked_on: Option<Day>,
 }
 
@@ -37,7 +42,7 @@ impl Verb for TrackCancellation {
     }
 
     fn level(&self) -> u16 {
-        5
+        level::CANCELLATIONS
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
@@ -49,7 +54,8 @@ impl Verb for TrackCancellation {
         let cancellation = self.find_or_add(&mut cancellations)?;
         self.advance(cancellation);
         let names = [Some(cancellation.reference), cancellation.number];
-        // Both of these check everything before they change anything.
+
+        // The refund and the undoing may refuse, but only before their first change.
         let mut events = Events::new();
         if !cancellations.all.iter().any(Cancellation::is_in_force) {
             if let Some(refund) = cancellations.refund.take() {
@@ -62,6 +68,8 @@ impl Verb for TrackCancellation {
 
         // From here on it must succeed.
         state.payments[payment].cancellations = Some(cancellations);
+        // Index the payment under the reference and the number of the cancellation, unless a bill has claimed
+        // them.
         for bill in names {
             let name = Invoice { bill, ..Invoice::default() };
             if invoice::claims(state, institution, Some(&name)).next().is_none() {
@@ -98,7 +106,8 @@ impl TrackCancellation {
         Ok(all.last_mut().expect("it was added"))
     }
 
-    /// Takes the step. Answers may come in another order than the platform has decided in, so they are counted.
+    /// Applies the step. Answers may arrive in another order than the platform has decided in, so the copies
+    /// are counted.
     fn advance(&self, cancellation: &mut Cancellation) {
         match self.step {
             CancellationStep::Sent => {
@@ -115,13 +124,16 @@ impl TrackCancellation {
                 cancellation.number = self.number;
                 cancellation.booked_on = self.booked_on;
             }
-            CancellationStep::Withdrawn => (cancellation.unanswered, cancellation.confirmed) = (0, false),
+            CancellationStep::Withdrawn => {
+                cancellation.unanswered = 0;
+                cancellation.confirmed = false;
+            }
             CancellationStep::Reversed => {
-                (cancellation.possible, cancellation.reversed) =
-                    (cancellation.possible.saturating_sub(1), true)
+                cancellation.possible = cancellation.possible.saturating_sub(1);
+                cancellation.reversed = true;
             }
         }
-        // The platform has reversed every copy that it can have done.
+        // Once the platform has reversed as many copies as it may have carried out, none is in force.
         if cancellation.reversed && cancellation.possible == 0 {
             cancellation.unanswered = 0;
             cancellation.confirmed = false;

@@ -42,8 +42,8 @@ pub(super) fn in_transit(state: &State, person: PersonNo) -> Option<CaseNo> {
     state.persons[person].transfer.filter(|case| state.cases[*case].state == CaseState::Sent)
 }
 
-/// Adds money to a balance that has been sent and not received. For the refund of a leg, `line` is
-/// the leg's area and use. The end of the case posts a line for it (rule 5b.13).
+/// Adds money to a balance that is in transit. For a refund, `refunded_leg` is the area that had paid and the
+/// use. The end of the case posts that area's debt (rule 5b.13).
 pub(super) fn add_in_transit(
     state: &mut State,
     case: CaseNo,
@@ -52,7 +52,11 @@ pub(super) fn add_in_transit(
 ) {
     let record = &mut state.cases[case];
     record.balance = record.balance.checked_add(amount).expect("no more than was credited");
-    let Some((area, usage)) = refunded_leg.filter(|_| !amount.is_zero()) else { return };
+
+    let Some((area, usage)) = refunded_leg else { return };
+    if amount.is_zero() {
+        return;
+    }
     match record.waiting.binary_search_by_key(&(area, usage), |(area, usage, _)| (*area, *usage)) {
         Ok(index) => {
             let (_, _, sum) = &mut record.waiting[index];
@@ -64,8 +68,8 @@ pub(super) fn add_in_transit(
 
 /// Reports that a step has missed its deadline, once. Nothing ends. Ticks call this.
 pub(super) fn report_overdue(state: &mut State, at: Stamp, case: CaseNo, events: &mut Events) {
-    let awaited = state.cases[case].pending_deadlines();
-    let late: Vec<CaseStep> = awaited.filter(|(due, _)| *due == at).map(|(_, step)| step).collect();
+    let pending = state.cases[case].pending_deadlines();
+    let late: Vec<CaseStep> = pending.filter(|(due, _)| *due == at).map(|(_, step)| step).collect();
     change(state, case, |record| {
         for step in &late {
             record.overdue[step.index()] = true;
@@ -75,9 +79,13 @@ pub(super) fn report_overdue(state: &mut State, at: Stamp, case: CaseNo, events:
     events.extend(late.into_iter().map(|step| Event::TransferOverdue { case: id, step }));
 }
 
-/// Ends an open case. Before the balance was sent, nothing has moved. After that, it returns, and
-/// may be paid out. Once it has been received, the new insurance begins. Then the lines for refunds
-/// are posted, as debts to the area that has the balance now.
+/// Ends an open case. The result depends on how far it has come:
+///
+/// * Before the balance was sent, the transfer is abandoned, and nothing has moved.
+/// * While the balance is in transit, the transfer fails. The balance returns, and may be paid out.
+/// * After the balance was received, the transfer is completed, and the new insurance begins.
+///
+/// The debts for refunds that arrived in transit are posted to the area that has the balance now.
 pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
     let record = &state.cases[case];
     let id = state.cases.key(case);
@@ -91,6 +99,7 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
         CaseState::Received => (CaseState::Completed, record.to, Event::TransferCompleted { case: id }),
         CaseState::Completed | CaseState::Abandoned | CaseState::Failed => return,
     };
+
     let owner = &mut state.persons[person];
     owner.transfer = None;
     owner.account_mut().restore(returned);
@@ -101,6 +110,7 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
         owner.failed_transfer = None;
         owner.status = InsuranceStatus::Normal;
     }
+
     let mut waiting = Vec::new();
     let now = state.now;
     change(state, case, |record| {
@@ -109,6 +119,7 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
         record.ended = Some(now);
         waiting = core::mem::take(&mut record.waiting);
     });
+
     // The area that keeps the balance owes itself nothing.
     waiting.retain(|(area, ..)| *area != keeper);
     for (area, usage, amount) in &waiting {

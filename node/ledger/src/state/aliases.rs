@@ -1,17 +1,14 @@
 //! The ids of a person, and records of persons that were joined (rule 5g.8).
 //!
-//! A record keeps its first id as its key. If two records are joined, one of them stays, and the other one leads to
-//! it. Old payments and relations still name the record that they had, so their money goes to its
-//! [owner](State::owner).
+//! A record keeps its first id as its key, and later ids are aliases. If two records are joined, one of them
+//! survives, and the other one points to it. Old payments and relations still name the record that they had,
+//! so their money goes to its [owner](State::owner).
 
 use super::{PaymentNo, PersonNo, State};
 use crate::command::Premium;
 use crate::id::{Person, Position};
 use core::iter::{once, successors};
 use serde::{Deserialize, Serialize};
-
-/// A position behind all transactions.
-const END: Position = Position { index: u64::MAX, offset: u16::MAX };
 
 /// An id that a person got after the first one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +20,7 @@ pub struct AliasRecord {
 impl State {
     /// The person who has or had this id.
     pub fn find_person(&self, id: Person) -> Option<PersonNo> {
-        self.person_before(id, END)
+        self.person_before(id, Position::MAX)
     }
 
     /// The record to which an id led before the transaction at this position.
@@ -37,25 +34,25 @@ impl State {
         one == other || self.find_person(one).is_some_and(|person| self.find_person(other) == Some(person))
     }
 
-    /// The record itself, or the one to which it was joined.
+    /// The surviving record of a person: this one, or the one to which it was joined.
     pub fn owner(&self, record: PersonNo) -> PersonNo {
-        self.owner_before(record, END)
+        self.owner_before(record, Position::MAX)
     }
 
-    /// The same before the transaction at this position. The audit asks this of damaged states, too, so it follows
-    /// later joins only.
+    /// The owner of a record before the transaction at this position. The audit also calls this on corrupt
+    /// states, so it follows only joins in ascending order, and cannot loop.
     pub(crate) fn owner_before(&self, record: PersonNo, position: Position) -> PersonNo {
         let joined = |record: PersonNo| self.persons[record].life().joined_to;
         let joins = successors(joined(record), |(at, to)| joined(*to).filter(|(later, _)| later > at));
         joins.take_while(|(at, _)| *at < position).last().map_or(record, |(_, owner)| owner)
     }
 
-    /// The present id of a record's owner.
+    /// The current id of a record's owner.
     pub fn current_id(&self, record: PersonNo) -> Person {
-        self.id_before(record, END)
+        self.id_before(record, Position::MAX)
     }
 
-    /// The same before the transaction at this position.
+    /// The id of a record's owner before the transaction at this position.
     pub(crate) fn id_before(&self, record: PersonNo, position: Position) -> Person {
         let owner = self.owner_before(record, position);
         let changed = self.persons[owner].life().ids.iter().rfind(|(at, _)| *at < position);

@@ -46,7 +46,7 @@ pub enum ApplicationState {
 }
 
 impl State {
-    /// The open applications of a relation, the oldest first. Some may be past their time.
+    /// The open applications of a relation, the oldest first. Some may be expired.
     pub fn applications_of(&self, relation: RelationNo) -> impl Iterator<Item = ApplicationNo> {
         let range = (relation, RecordNo::MIN)..=(relation, RecordNo::MAX);
         self.applications_by_relation.range(range).map(|(_, application)| application)

@@ -1,13 +1,15 @@
-//! The entries of accounts that have a name, and the areas that persons have left.
+//! Bookings, which are the debits, fundings and referenced credits of accounts, and the history of persons'
+//! moves between areas.
 
 use super::{MoveNo, PersonNo, State};
 use crate::command::{CreditKind, DebitReason};
 use crate::id::{Area, Position, Reference};
+use crate::level;
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use serde::{Deserialize, Serialize};
 
-/// The name of a booking in its area.
+/// The key of a booking within its area.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum BookingName {
     /// The reference that an agency gave it.
@@ -51,7 +53,8 @@ pub struct Areas {
     pub account: Area,
 }
 
-/// A change of a person's areas. Events belong to the areas of their moment (rule 5g.7), so the old ones are kept.
+/// A change of a person's areas. Events belong to the areas of their moment (rule 5g.7), so the old ones are
+/// kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveRecord {
     /// The person.
@@ -63,23 +66,24 @@ pub struct MoveRecord {
 }
 
 impl State {
-    /// The areas of a person before the transaction at this position. Changes below level 5 are not known.
+    /// The areas of a person before the transaction at this position. Changes below `level::MOVE_HISTORY` are
+    /// not known.
     pub fn areas_before(&self, person: PersonNo, position: Position) -> Areas {
         let since = self.moves_of(person).take_while(|change| self.moves.key(*change) >= position);
         since.last().map_or(self.persons[person].areas(), |change| self.moves[change].left)
     }
 
-    /// The changes of a person's areas, the newest first. The audit asks this of damaged states, too, so it ends where
-    /// a change names no earlier one.
+    /// The changes of a person's areas, the newest first. The audit also calls this on corrupt states, so it
+    /// follows only links to earlier records, and cannot loop.
     pub(crate) fn moves_of(&self, person: PersonNo) -> impl Iterator<Item = MoveNo> {
         let earlier = |change: &MoveNo| self.moves[*change].previous.filter(|previous| previous < change);
         core::iter::successors(self.persons[person].moved, earlier)
     }
 
-    /// Notes that a person's areas may have changed in this transaction.
+    /// Records a move if the person's areas now differ from those that the person has `left`.
     pub(crate) fn record_move(&mut self, person: PersonNo, left: Areas) {
         let record = &self.persons[person];
-        if self.rule_level() >= 5 && record.areas() != left {
+        if self.rule_level() >= level::MOVE_HISTORY && record.areas() != left {
             let moved = MoveRecord { person, left, previous: record.moved };
             self.persons[person].moved = Some(self.moves.add(self.position, moved));
         }

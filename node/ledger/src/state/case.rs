@@ -40,17 +40,21 @@ pub struct CaseRecord {
 }
 
 impl CaseRecord {
-    /// The steps that are still expected and not reported as overdue, in order. Each comes with
-    /// the moment from which on it is overdue.
+    /// The steps that are still pending and not yet reported as overdue, in order. Each comes with the moment
+    /// from which it is overdue.
     pub(crate) fn pending_deadlines(&self) -> impl DoubleEndedIterator<Item = (Stamp, CaseStep)> {
-        let sending = self.state == CaseState::Accepted;
-        let completing = matches!(self.state, CaseState::Accepted | CaseState::Sent | CaseState::Received);
-        let steps = [(CaseStep::Send, sending, self.source_due), (CaseStep::Complete, completing, self.due)];
-        let overdue = self.overdue;
-        steps.into_iter().filter_map(move |(step, awaited, day)| {
-            let day = day.filter(|_| awaited && !overdue[step.index()])?;
-            Some((day.next().start(), step))
-        })
+        let deadline = |step: CaseStep, is_pending: bool, last_day: Option<Day>| {
+            if !is_pending || self.overdue[step.index()] {
+                return None;
+            }
+            Some((last_day?.next().start(), step))
+        };
+        let awaits_sending = self.state == CaseState::Accepted;
+        let awaits_completion =
+            matches!(self.state, CaseState::Accepted | CaseState::Sent | CaseState::Received);
+        let sending = deadline(CaseStep::Send, awaits_sending, self.source_due);
+        let completion = deadline(CaseStep::Complete, awaits_completion, self.due);
+        sending.into_iter().chain(completion)
     }
 }
 

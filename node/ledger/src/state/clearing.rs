@@ -29,6 +29,11 @@ impl Use {
     /// All uses, in the order of stored keys.
     pub const ALL: [Use; 5] =
         [Use::Institution, Use::Pharmacy, Use::ResidentPremium, Use::CarePremium, Use::Other];
+
+    /// The index in [`Use::ALL`], and in the obligations of a pair of areas.
+    pub(crate) const fn index(self) -> usize {
+        self as usize - 1
+    }
 }
 
 /// The distance between the donor's area and the beneficiary's (rule 5b.15).
@@ -69,15 +74,19 @@ impl ObligationRecord {
     /// The part of this obligation in the digest of its month.
     pub fn digest(&self, month: Month, payer: Area, payee: Area, usage: Use) -> Digest {
         // These bytes must never change, because provinces compare digests over years.
+        const KEY_PREFIX: u8 = 12;
+        const VALUE_PREFIX: u8 = 3;
+
         let mut key = Vec::with_capacity(13);
-        key.push(12);
+        key.push(KEY_PREFIX);
         key.extend_from_slice(&month.year.to_be_bytes());
         key.push(month.month);
         key.extend_from_slice(&payer.code().to_be_bytes());
         key.extend_from_slice(&payee.code().to_be_bytes());
         key.push(usage as u8);
+
         let mut value = Vec::with_capacity(33);
-        value.push(3);
+        value.push(VALUE_PREFIX);
         codec::append(self, &mut value);
         Digest::of(&key, &value)
     }
@@ -97,7 +106,7 @@ pub struct PeriodRecord {
     pub closed: Option<Stamp>,
     /// True once all obligations have become lines. The next steps calculate totals and advances.
     pub posted: bool,
-    /// The last payer and payee that the steps have reached.
+    /// The payer and the payee at which the next step continues.
     pub reached: Option<(Area, Area)>,
     /// The number of obligations.
     pub obligations: u32,
@@ -107,8 +116,8 @@ pub struct PeriodRecord {
     pub total: Sum,
     /// The sum of the hashes of its obligations. It never changes once the month is closed.
     pub digest: Digest,
-    /// The sums that each province owes to others and is owed by others, in the order of
-    /// provinces. Lines inside a province do not count.
+    /// For each province, in their order: the sum that it owes to others, and the sum that others owe to it.
+    /// Lines inside a province do not count.
     pub provinces: Vec<(Province, Sum, Sum)>,
 }
 
@@ -134,7 +143,7 @@ pub struct ClearingRecord {
     pub recall: Option<Box<Recall>>,
 }
 
-/// The wish to take back a payment of a clearing line (rule 5g.14).
+/// A pending request to recall a payment of a clearing line (rule 5g.14).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recall {
     /// The amount.
@@ -189,7 +198,7 @@ impl PrepaymentRecord {
 
     /// Puts the payment of an advance back into the fund.
     pub(crate) fn refill(&mut self, amount: Fen) {
-        self.drawn = self.drawn.saturating_sub(Sum::ZERO.plus(amount));
+        self.drawn = self.drawn.saturating_sub(Sum::from(amount));
         self.balance = self.balance.checked_add(amount).expect("no more than was paid in");
     }
 }

@@ -1,4 +1,5 @@
-//! The beginning and the end of an entry, and forecasts.
+//! Begins and ends a log entry: sets its time and policy, and hashes its changes into the digest. A forecast
+//! is an entry that is rolled back.
 
 use super::schema::{TABLE_SPECS, TableSpec};
 use super::{State, policy_at};
@@ -23,15 +24,17 @@ impl State {
         self.set_entry_time(at);
     }
 
+    /// Starts to track the changes of all tables. With an undo log, they can be rolled back.
     fn begin_changes(&mut self, keep_undo_log: bool) {
         self.for_each_collection(|_, table| table.begin_entry(keep_undo_log));
     }
 
+    /// Sets ledger time to the leader's stamp, unless that would move it backwards.
     fn set_entry_time(&mut self, at: At) {
         self.stamp = at.stamp;
         self.now = self.ledger.as_ref().map_or(at.stamp, |ledger| ledger.now.max(at.stamp));
         self.month = self.now.month();
-        self.position = Position { index: at.index, offset: 0 };
+        self.position = Position::first_of(at.index);
         self.refresh_policy();
     }
 
@@ -46,46 +49,60 @@ impl State {
         }
     }
 
-    /// Ends an entry: notes the first one of a day, and hashes all changes.
+    /// Ends an entry: records it if it is the first of its day, and hashes all changes into the digest.
     pub(crate) fn end_entry(&mut self) {
         let today = self.now.day();
         let index = self.position.index;
-        if let Some(ledger) = self.ledger.as_mut().filter(|ledger| ledger.day < today) {
+        if let Some(ledger) = &mut self.ledger
+            && ledger.day < today
+        {
             ledger.day = today;
             self.days.set(today, index);
         }
+
         let mut changes = ChangeHasher::chained_to(&self.digest, core::mem::take(&mut self.buffer));
-        self.write_changes(&mut changes);
+        self.hash_changes(&mut changes);
         (self.digest, self.buffer) = changes.finish();
     }
 
-    /// Adds all records that the last entry has changed.
-    fn write_changes(&mut self, out: &mut ChangeHasher) {
-        out.add(&(&self.ledger, &self.past, &self.policies));
-        TABLE_SPECS.iter().for_each(|table| self.write_table(table, out));
+    /// Hashes the ledger's own record, and all records that the entry has changed.
+    fn hash_changes(&mut self, hasher: &mut ChangeHasher) {
+        hasher.add(&(&self.ledger, &self.past, &self.policies));
+        for table in TABLE_SPECS {
+            self.hash_table(table, hasher);
+        }
     }
 
-    /// Adds the number of a table and its changes, from its level on. Below that level, the digest is that of an older
-    /// program without the table.
-    pub(super) fn write_table(&mut self, table: &TableSpec, out: &mut ChangeHasher) {
+    /// Hashes the number of a table and its changes, from the table's level on. Below that level, the digest
+    /// must equal that of an older program without the table.
+    pub(super) fn hash_table(&mut self, table: &TableSpec, hasher: &mut ChangeHasher) {
         if self.rule_level() >= table.since {
-            out.add(&table.number);
-            return table.field.get_mut(self).hash_changes(out);
+            hasher.add(&table.number);
+            return table.field.get_mut(self).hash_changes(hasher);
         }
-        // Every table must hear of the end of an entry.
+        // Hashing also ends the entry for the table, so it runs anyway, and its result is dropped.
         let mut ignored = ChangeHasher::chained_to(&self.digest, Vec::new());
         table.field.get_mut(self).hash_changes(&mut ignored);
         debug_assert!(ignored.is_empty(), "a rule has changed table {} below its level", table.number);
     }
 
-    /// Makes a decision as if in a new entry, and undoes its changes.
+    /// Runs `decide` as if in a new entry, and rolls its changes back.
     pub(crate) fn forecast<T>(&mut self, at: At, decide: impl FnOnce(&mut State) -> T) -> T {
-        let before = (self.ledger.clone(), self.past.clone(), self.policies.clone(), self.position);
+        // These are not tables, so they have no undo log.
+        let ledger = self.ledger.clone();
+        let past = self.past.clone();
+        let policies = self.policies.clone();
+        let position = self.position;
+
         self.begin_changes(true);
         self.set_entry_time(at);
         let result = decide(self);
+
         self.for_each_collection(|_, table| table.undo());
-        (self.ledger, self.past, self.policies, self.position) = before;
+        self.ledger = ledger;
+        self.past = past;
+        self.policies = policies;
+        self.position = position;
         result
     }
 }

@@ -1,4 +1,5 @@
-//! The indexes of the state follow from its records: they are built from them, and compared with them.
+//! Derives the keys of the indexes from the records. Loading builds the indexes in this way, and the audit
+//! compares them with the records.
 
 use super::schema::{self, INDEX_SPECS};
 use super::{ApplicationState, HoldState, OfferState, PersonNo, RecordNo, RelationState, State};
@@ -8,7 +9,7 @@ use core::cmp::Reverse;
 use core::ops::Range;
 use tables::{CHUNK_LEN, StoredKey, checksum, stored_key};
 
-/// Places in the tables whose records are in indexes.
+/// A range of rows for each table that has an index.
 #[derive(Default)]
 pub(crate) struct IndexedRanges {
     pub(crate) obligations: Range<usize>,
@@ -22,7 +23,7 @@ pub(crate) struct IndexedRanges {
 }
 
 impl State {
-    /// The places of the records that were added behind these.
+    /// The rows that were added after those in `known`.
     pub(super) fn added_since(&self, known: &IndexedRanges) -> IndexedRanges {
         IndexedRanges {
             obligations: known.obligations.end..self.obligations.len(),
@@ -36,11 +37,10 @@ impl State {
         }
     }
 
-    /// The places of the records in a chunk of one table.
+    /// The rows of one chunk of one table.
     pub(super) fn in_chunk(&self, table: u8, chunk: usize) -> IndexedRanges {
-        let ranges = |number: u8, len: usize| match number == table {
-            true => len.min(chunk * CHUNK_LEN)..len.min((chunk + 1) * CHUNK_LEN),
-            false => 0..0,
+        let ranges = |number: u8, len: usize| {
+            if number == table { len.min(chunk * CHUNK_LEN)..len.min((chunk + 1) * CHUNK_LEN) } else { 0..0 }
         };
         IndexedRanges {
             obligations: ranges(schema::OBLIGATIONS, self.obligations.len()),
@@ -60,10 +60,16 @@ impl State {
     /// An offer or an application refers to a relation that does not exist.
     pub(super) fn derive_index_keys(&self, ranges: IndexedRanges) -> Result<Vec<StoredKey>, DecodeError> {
         let mut keys = Vec::new();
-        let pairs = self.obligations.within(ranges.obligations);
-        keys.extend(pairs.map(|(_, pair, _)| stored_key(schema::OBLIGATIONS_BY_PAIR, *pair)));
-        let releasing = self.persons.within(ranges.persons).filter(|(.., record)| record.releasing.is_some());
-        keys.extend(releasing.map(|(_, person, _)| stored_key(schema::PERSONS_RELEASING, *person)));
+        for (_, pair, _) in self.obligations.within(ranges.obligations) {
+            keys.push(stored_key(schema::OBLIGATIONS_BY_PAIR, *pair));
+        }
+
+        for (_, person, record) in self.persons.within(ranges.persons) {
+            if record.releasing.is_some() {
+                keys.push(stored_key(schema::PERSONS_RELEASING, *person));
+            }
+        }
+
         for (relation, _, record) in self.relations.within(ranges.relations) {
             if matches!(record.state, RelationState::Proposed { .. } | RelationState::Active) {
                 keys.push(stored_key(schema::RELATIONS_BY_DONOR, (record.donor, relation)));
@@ -72,7 +78,10 @@ impl State {
                 keys.push(stored_key(schema::PROPOSALS_BY_BENEFICIARY, (record.beneficiary, relation)));
                 keys.push(stored_key(schema::PROPOSALS_BY_DEADLINE, (lapses, relation)));
             }
-            if let Some(expires) = record.expires.filter(|_| record.is_active() && !record.swept) {
+            if let Some(expires) = record.expires
+                && record.is_active()
+                && !record.swept
+            {
                 keys.push(stored_key(schema::QUOTAS_BY_EXPIRY, (expires, relation)));
             }
             if record.end.is_some() {
@@ -80,6 +89,7 @@ impl State {
                 keys.push(stored_key(schema::ENDED_BY_BENEFICIARY, (record.beneficiary, Reverse(relation))));
             }
         }
+
         for (offer, _, record) in self.offers.within(ranges.offers) {
             if record.state == OfferState::Open {
                 if record.relation >= self.relations.next_number() {
@@ -90,13 +100,17 @@ impl State {
                 keys.push(stored_key(schema::OFFERS_BY_DONOR, (donor, record.returns, offer)));
             }
         }
-        let open = self.holds.within(ranges.holds).filter(|(.., record)| record.state == HoldState::Held);
-        keys.extend(
-            open.map(|(hold, _, record)| stored_key(schema::HOLDS_BY_EXPIRY, (record.expires, hold))),
-        );
+
+        for (hold, _, record) in self.holds.within(ranges.holds) {
+            if record.state == HoldState::Held {
+                keys.push(stored_key(schema::HOLDS_BY_EXPIRY, (record.expires, hold)));
+            }
+        }
+
         for (booking, _, record) in self.bookings.within(ranges.bookings) {
             keys.push(stored_key(schema::BOOKINGS_BY_PERSON, (record.person, Reverse(booking))));
         }
+
         for (application, _, record) in self.applications.within(ranges.applications) {
             if record.relation >= self.relations.next_number() {
                 return Err(DecodeError::Layout);
@@ -108,6 +122,7 @@ impl State {
                 keys.push(stored_key(schema::APPLICATIONS_BY_RELATION, (record.relation, application)));
             }
         }
+
         let mut deadlines = Vec::new();
         for (case, _, record) in self.cases.within(ranges.cases) {
             deadlines.extend(record.pending_deadlines().map(|(at, _)| (at, case)));

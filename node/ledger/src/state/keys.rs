@@ -1,4 +1,5 @@
-//! The types that are keys of tables and of indexes.
+//! Declares the types that are keys of tables and of indexes, and encodes them so that their bytes sort like
+//! their values.
 
 use super::BookingName;
 use super::clearing::{Scope, Use};
@@ -34,12 +35,13 @@ fn sort_key(position: Position) -> [u8; 10] {
     bytes
 }
 
-/// Ids that are positions in the log, with the usual size of the lists in their records.
+/// Declares ids that are log positions as keys, each with the usual heap size of its table's records in
+/// bytes.
 macro_rules! positions {
-    ($($id:ty: $lists:literal,)*) => {$(
+    ($($id:ty: $heap_bytes:literal,)*) => {$(
         impl Key for $id {
             const LOG_POSITION: Option<fn($id) -> [u8; 10]> = Some(|id| sort_key(id.0));
-            const HEAP_BYTES: usize = $lists;
+            const HEAP_BYTES: usize = $heap_bytes;
         }
     )*};
 }

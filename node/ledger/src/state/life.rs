@@ -1,4 +1,5 @@
-//! The facts that few persons have. They lie apart, so that the records of all others stay small.
+//! The optional details that few persons have, such as later ids or a death. They are boxed, so that the
+//! records of all other persons stay small.
 
 use super::PersonNo;
 use crate::command::{InsuranceStatus, Termination};
@@ -7,16 +8,17 @@ use crate::stamp::Day;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// The rare facts of a person, from level 5 on.
+/// The optional details of a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Life {
-    /// The changes of the id, the oldest first (rule 5g.8).
+    /// The changes of the id, each with the position of its transaction, the oldest first (rule 5g.8).
     pub ids: Vec<(Position, Person)>,
     /// All records that were joined to this one, or to one of them.
     pub joined: Vec<PersonNo>,
     /// Other days on which the person set quotas under a daily limit, with the number of times (rule 5g.15).
     pub raises: Vec<(Day, u16)>,
-    /// The record to which this one was joined. Then no rule changes this one any more.
+    /// The position of the join and the surviving record, if this record was joined to another one. No rule
+    /// changes it after that.
     pub joined_to: Option<(Position, PersonNo)>,
     /// The reason for which the insurance is terminated (rule 5g.12).
     pub termination: Option<Termination>,
@@ -24,7 +26,7 @@ pub struct Life {
     pub death: Option<Death>,
 }
 
-/// The facts of everybody else.
+/// The details of a person who has none.
 pub(super) static EMPTY_LIFE: Life = Life {
     ids: Vec::new(),
     joined: Vec::new(),

@@ -1,15 +1,19 @@
-//! The use of a limit in other periods than the present one. Ledger time may be set back into any month that is not
-//! closed, and must find it there (rule 5g.15).
+//! Keeps the usage of a daily or monthly limit for other periods than the latest one.
+//!
+//! Ledger time may be set back into any month that is not closed. The limit must then count what was already
+//! used in that period (rule 5g.15).
 
 use crate::limits::USAGE_PERIODS_MAX;
 use alloc::vec::Vec;
 
-/// The use in a period: in the last one with any, or in one of the others.
+/// The usage in a period. `last` is the period that was used last, and `others` are the ones before it, each
+/// with its usage.
 pub(super) fn usage_in<P: Copy + Eq, U: Copy + Default>(period: P, last: (P, U), others: &[(P, U)]) -> U {
     [last].iter().chain(others).find(|(other, _)| *other == period).map(|(_, used)| *used).unwrap_or_default()
 }
 
-/// Leaves a period for another one. Only periods that may return are kept.
+/// Stores the usage of the `previous` period when another one begins. It keeps only periods that can recur,
+/// and drops the oldest one if there are too many.
 pub(super) fn switch_period<P: Copy + Eq, U>(
     others: &mut Vec<(P, U)>,
     previous: (P, U),

@@ -1,4 +1,4 @@
-//! The codes before and after that of an institution (rule 5g.13).
+//! The predecessors and successors of an institution's code (rule 5g.13).
 
 use super::{InstitutionRecord, State};
 use crate::id::Institution;
@@ -24,15 +24,17 @@ impl State {
             .take(1 + PREDECESSORS_MAX)
     }
 
-    /// The last heir of a code, and all its predecessors. A bill is paid once among them.
+    /// The last successor of a code, and all its predecessors. A bill is paid once among them.
     pub fn codes_sharing_bills(&self, institution: Institution) -> impl Iterator<Item = Institution> {
-        let record = self.institutions.get(institution);
-        let (last, record) =
-            match record.and_then(InstitutionRecord::successor).and_then(|next| self.succession(next).last())
-            {
-                Some(last) => (last, self.institutions.get(last)),
-                None => (institution, record),
-            };
-        once(last).chain(record.into_iter().flat_map(InstitutionRecord::predecessors).copied())
+        let mut latest = institution;
+        let mut record = self.institutions.get(institution);
+        if let Some(successor) = record.and_then(InstitutionRecord::successor)
+            && let Some(last) = self.succession(successor).last()
+        {
+            latest = last;
+            record = self.institutions.get(last);
+        }
+        let predecessors = record.into_iter().flat_map(InstitutionRecord::predecessors);
+        once(latest).chain(predecessors.copied())
     }
 }

@@ -1,8 +1,8 @@
 //! Areas that are merged into others (rule 5g.13).
 //!
-//! A merger changes no person and no institution. Their records keep the old area, and whoever reads one asks which
-//! area it counts as. A merger begins with a month in which nothing was decided yet. So the answer for a month with
-//! decisions never changes.
+//! A merger changes no person and no institution. Their records keep the old area, and every reader looks up
+//! its effective area: the pool into which it was merged. A merger begins with a month in which nothing was
+//! decided yet, so the effective area of a month with decisions never changes.
 
 use super::{Areas, PersonNo, State};
 use crate::id::Area;
@@ -20,7 +20,7 @@ pub struct MergerRecord {
 }
 
 impl State {
-    /// The area as which another one counts in a month.
+    /// The effective area in a month: the area itself, or the pool into which it was merged by then.
     pub fn effective_area_in(&self, area: Area, month: Month) -> Area {
         self.mergers_from(area)
             .take_while(|merger| merger.month <= month)
@@ -28,18 +28,18 @@ impl State {
             .map_or(area, |merger| merger.pool)
     }
 
-    /// The area as which another one counts now.
+    /// The effective area at the current ledger time.
     pub fn effective_area(&self, area: Area) -> Area {
         if self.mergers.is_empty() { area } else { self.effective_area_in(area, self.time().month()) }
     }
 
-    /// An area, and all as which it counts at some time.
+    /// An area, and all pools into which it was or will be merged.
     pub(crate) fn pools_of(&self, area: Area) -> impl Iterator<Item = Area> {
         core::iter::once(area).chain(self.mergers_from(area).map(|merger| merger.pool))
     }
 
-    /// The merger of an area, that of its pool, and so on. The audit asks this of damaged states, too, so it ends in
-    /// a circle.
+    /// The merger of an area, that of its pool, and so on. The audit also calls this on corrupt states, so
+    /// the length is limited in case they form a cycle.
     fn mergers_from(&self, area: Area) -> impl Iterator<Item = &MergerRecord> {
         successors(self.mergers.get(area), |merger| self.mergers.get(merger.pool)).take(self.mergers.len())
     }
@@ -54,7 +54,7 @@ impl State {
         self.effective_area(self.persons[person].paying_area())
     }
 
-    /// The areas as which those of a person count in a month.
+    /// The effective areas of a person's insurance and account in a month.
     pub(crate) fn effective_areas_in(&self, areas: Areas, month: Month) -> Areas {
         Areas {
             insurance: self.effective_area_in(areas.insurance, month),

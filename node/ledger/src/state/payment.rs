@@ -52,20 +52,20 @@ pub struct PaymentRecord {
     /// True if the request of this payment was ever reversed. Then its refunds cannot be undone
     /// any more.
     pub reversed: bool,
-    /// The facts for the institution's own books.
+    /// The invoice, for the institution's own bookkeeping.
     pub invoice: Option<Box<Invoice>>,
     /// The beneficiary's payment before this one.
     pub previous: Option<PaymentNo>,
-    /// Relations that were passed over while something was left to pay, from level 3 on.
+    /// Relations that were skipped while something was left to pay, from `level::SKIPPED_DONORS` on.
     #[serde(with = "codec::later")]
     pub skipped: Option<Box<[Skipped]>>,
-    /// The reason for which the own account was passed over.
+    /// The reason for which the own account was skipped.
     #[serde(with = "codec::later")]
     pub own_skipped: Option<Refusal>,
-    /// The cancellations that a platform decides, from level 5 on.
+    /// The cancellations that a platform decides, from `level::CANCELLATIONS` on.
     #[serde(with = "codec::later")]
     pub cancellations: Option<Box<Cancellations>>,
-    /// Its last refund or undoing, from level 5 on. Each one names the one before it.
+    /// Its last refund or undoing, from `level::REFUND_HISTORY` on. Each one names the one before it.
     #[serde(with = "codec::later")]
     pub last_refund: Option<RefundNo>,
 }
@@ -73,14 +73,14 @@ pub struct PaymentRecord {
 /// The cancellations of a payment (rule 5g.16).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cancellations {
-    /// The refund that they have made. It is undone when none of them stands.
+    /// The refund that they have made. It is undone when none of them is in force.
     pub refund: Option<RefundNo>,
     /// The cancellations, the oldest first.
     #[serde(deserialize_with = "codec::list")]
     pub all: ThinVec<Cancellation>,
 }
 
-/// A cancellation with all its copies.
+/// A cancellation. The gateway may send it to the platform several times, and each attempt is a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cancellation {
     /// The institution's own name for it.
@@ -91,7 +91,8 @@ pub struct Cancellation {
     pub booked_on: Option<Day>,
     /// The number of its copies that have no answer.
     pub unanswered: u16,
-    /// The number of its copies that may be in force: those that were sent, less failures and reversals.
+    /// The number of its copies that the platform may have carried out: those that were sent, less failures
+    /// and reversals.
     pub possible: u16,
     /// True if the platform has cancelled the settlement, and no reversal has begun.
     pub confirmed: bool,
@@ -109,8 +110,8 @@ impl Cancellation {
 /// The payments and holds of an institution with one reference or one bill.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InvoiceRecord {
-    /// The spending that took the bill with this number last: a payment, a hold, or a payment whose
-    /// refund was undone.
+    /// The payment or hold that claimed the bill with this number last. A payment claims it again when its
+    /// refund is undone.
     pub billed: Option<Spent>,
     /// The last payments with this reference, the oldest first, and the requests that paid.
     #[serde(deserialize_with = "codec::list")]
@@ -147,7 +148,7 @@ pub struct OwnPart {
 }
 
 impl PaymentRecord {
-    /// True if one of its cancellations stands. Then none of its refunds is undone.
+    /// True if one of its cancellations is in force. Then none of its refunds is undone.
     pub fn is_cancelled(&self) -> bool {
         self.cancellations
             .as_ref()
@@ -217,12 +218,12 @@ pub struct HoldRecord {
     pub own_first: bool,
     /// The state of the hold.
     pub state: HoldState,
-    /// The facts for the institution's own books.
+    /// The invoice, for the institution's own bookkeeping.
     pub invoice: Option<Box<Invoice>>,
-    /// Relations that were passed over while something was left to pay, from level 3 on.
+    /// Relations that were skipped while something was left to pay, from `level::SKIPPED_DONORS` on.
     #[serde(with = "codec::later")]
     pub skipped: Option<Box<[Skipped]>>,
-    /// The reason for which the own account was passed over.
+    /// The reason for which the own account was skipped.
     #[serde(with = "codec::later")]
     pub own_skipped: Option<Refusal>,
 }
@@ -279,7 +280,7 @@ pub struct RefundRecord {
     /// Set if the payee's agency has made the refund.
     #[serde(with = "codec::later")]
     pub recovery: Option<Box<Recovery>>,
-    /// The payment's refund or undoing before this one, if that was of level 5 or later.
+    /// The payment's refund or undoing before this one, if that was made from `level::REFUND_HISTORY` on.
     #[serde(with = "codec::later")]
     pub previous: Option<RefundNo>,
 }
@@ -296,7 +297,7 @@ pub struct Recovery {
 /// A part of a refund.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefundPart {
-    /// The place of the leg in the payment, from 0.
+    /// The index of the leg in the payment.
     pub place: u16,
     /// The amount.
     pub amount: Fen,

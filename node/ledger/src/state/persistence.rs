@@ -1,4 +1,8 @@
-//! Stores and loads the state: images, parts and keys, and the records that leave memory.
+//! Persists the state: takes images of its parts and index keys for checkpoints, loads them, and evicts
+//! records from memory.
+//!
+//! An image is a consistent view of the state at one log index. It is taken in portions, while entries go on
+//! being applied.
 
 use super::schema::{INDEX_SPECS, TABLE_SPECS, field};
 use super::{IndexedRanges, LEDGER_TABLE, State};
@@ -22,34 +26,38 @@ impl State {
 
     /// The part with the ledger's own record.
     fn ledger_part(&self) -> Part {
-        let own = (&self.ledger, &self.past, &self.policies, self.position, self.digest);
-        Part::record(LEDGER_TABLE, (), Some(own), true)
+        let record = (&self.ledger, &self.past, &self.policies, self.position, self.digest);
+        Part::record(LEDGER_TABLE, (), Some(record), true)
     }
 
-    /// Begins an image of the present state. It has the parts that have changed
-    /// since the last image, or all with records in memory. The newest part of each name is
+    /// Begins an image of the current state. It has the parts that have changed since the last image. With
+    /// `include_resident`, it also has all parts with records in memory. The newest part of each name is
     /// enough to rebuild the state.
-    pub fn begin_image(&mut self, all: bool) {
+    pub fn begin_image(&mut self, include_resident: bool) {
         self.pending_ledger_part = Some(self.ledger_part());
         self.is_image_pending = true;
-        TABLE_SPECS.iter().for_each(|table| table.field.get_mut(self).begin_image(table.number, all));
+        for table in TABLE_SPECS {
+            table.field.get_mut(self).begin_image(table.number, include_resident);
+        }
         self.begin_keys();
     }
 
-    /// Returns about so many parts of the image, and none at its end. Entries
-    /// may be applied between two calls. They do not change the image.
+    /// Returns about `limit` parts of the image, and none at its end. Entries that are applied between two
+    /// calls do not change the image.
     pub fn take_image(&mut self, limit: usize) -> Vec<Part> {
         let mut parts: Vec<Part> = self.pending_ledger_part.take().into_iter().collect();
-        TABLE_SPECS
-            .iter()
-            .for_each(|table| table.field.get_mut(self).take_image(table.number, limit, &mut parts));
+        for table in TABLE_SPECS {
+            table.field.get_mut(self).take_image(table.number, limit, &mut parts);
+        }
         parts
     }
 
     /// All parts, whether they have changed or not.
     pub fn parts(&self) -> Vec<Part> {
         let mut parts = alloc::vec![self.ledger_part()];
-        TABLE_SPECS.iter().for_each(|table| table.field.get(self).parts(table.number, &mut parts));
+        for table in TABLE_SPECS {
+            table.field.get(self).parts(table.number, &mut parts);
+        }
         parts
     }
 
@@ -58,8 +66,8 @@ impl State {
         self.for_each_collection(|_, table| table.begin_key_image());
     }
 
-    /// Returns up to so many key changes of the image, and none at its end.
-    /// Entries may be applied between two calls.
+    /// Returns up to `limit` key changes of the image, and none at its end. Entries may be applied between
+    /// two calls.
     pub fn take_keys(&mut self, limit: usize) -> Vec<KeyChange> {
         let mut keys = Vec::new();
         self.for_each_collection(|number, table| table.take_key_changes(number, limit, &mut keys));
@@ -72,6 +80,7 @@ impl State {
         let [table, chunk @ ..] = PartName::try_from(name).ok()?;
         let chunk = u32::from_be_bytes(chunk) as usize;
         let mut changes = field(table)?.keys_added_since(self, older, table, chunk)?;
+
         let [old, new] = [older, self].map(|state| state.derive_index_keys(state.in_chunk(table, chunk)));
         let old = BTreeSet::from_iter(old.ok()?);
         let new = BTreeSet::from_iter(new.ok()?);
@@ -79,32 +88,34 @@ impl State {
         Some(changes)
     }
 
-    /// Notes that the parts and keys of the last image are stored.
+    /// Marks the parts and keys of the last image as stored, so that they can be evicted.
     pub fn image_stored(&mut self) {
         self.is_image_pending = false;
         self.for_each_collection(|_, table| table.mark_image_stored());
     }
 
-    /// A state before genesis whose records may leave memory.
+    /// A state before genesis whose records can be evicted, and read again from `storage`.
     pub fn with_storage(storage: &Arc<dyn Storage>) -> State {
         let mut state = State::new();
         state.for_each_collection(|number, table| table.attach_storage(storage, number));
         state
     }
 
-    /// The size in bytes of the records that may leave memory, and of the
-    /// indexes. Lists inside records count with their usual size.
+    /// The size in bytes of the evictable records and of the indexes. Lists inside records count with their
+    /// usual size.
     pub fn resident_bytes(&self) -> usize {
         let tables = TABLE_SPECS.iter().map(|table| table.field.get(self).resident_bytes());
         tables.chain(INDEX_SPECS.iter().map(|index| (index.get)(self).resident_bytes())).sum()
     }
 
-    /// Removes records from memory that were not used lately. Each call looks
-    /// at a part of them, and [`EVICTION_STEPS`](super::EVICTIONS) calls look at all. Nothing is
-    /// removed until an image that has begun is stored.
+    /// Evicts records that were not used recently. Each call examines a share of them, and
+    /// [`EVICTION_STEPS`](super::EVICTION_STEPS) calls examine all. Nothing is evicted while an image is
+    /// pending.
     pub fn evict(&mut self) {
         if !self.is_image_pending {
-            TABLE_SPECS.iter().for_each(|table| table.field.get_mut(self).evict());
+            for table in TABLE_SPECS {
+                table.field.get_mut(self).evict();
+            }
         }
     }
 
@@ -116,12 +127,16 @@ impl State {
 
     /// Drops the records that were fetched only because they are stored beside others.
     pub fn trim_fetched(&mut self) {
-        TABLE_SPECS.iter().for_each(|table| table.field.get_mut(self).trim_fetched());
+        for table in TABLE_SPECS {
+            table.field.get_mut(self).trim_fetched();
+        }
     }
 
-    /// Says if there is room for the whole chunks of the records that are read.
+    /// Sets whether a read keeps the whole chunk of its record in memory, or only the record.
     pub fn keep_whole_chunks(&mut self, has_spare_memory: bool) {
-        TABLE_SPECS.iter().for_each(|table| table.field.get_mut(self).keep_whole_chunks(has_spare_memory));
+        for table in TABLE_SPECS {
+            table.field.get_mut(self).keep_whole_chunks(has_spare_memory);
+        }
     }
 
     /// True if [`State::open_table`] needs only the last part of this table.
@@ -129,8 +144,8 @@ impl State {
         field(table).is_some_and(|field| field.loads_lazily())
     }
 
-    /// Takes over a whole table that is stored. The last part is given.
-    /// [`State::loaded`] must follow the last table.
+    /// Opens a stored table from its last part. The other parts are read on demand.
+    /// [`State::finish_loading`] must follow the last table.
     ///
     /// # Errors
     /// The part is damaged, or the table must be loaded.
@@ -140,7 +155,7 @@ impl State {
     }
 
     /// Loads a stored part, and returns the number of its records. Parts must
-    /// come in the order of their names. [`State::loaded`] must follow the last
+    /// come in the order of their names. [`State::finish_loading`] must follow the last
     /// one.
     ///
     /// # Errors
@@ -151,10 +166,12 @@ impl State {
             return Ok(1);
         }
         let (table, name) = name.split_first().ok_or(DecodeError::Layout)?;
-        let known = self.added_since(&IndexedRanges::default());
+        let existing = self.added_since(&IndexedRanges::default());
         let loaded = field(*table).ok_or(DecodeError::Layout)?.get_mut(self).load(name, value)?;
-        let keys = self.derive_index_keys(self.added_since(&known))?;
-        INDEX_SPECS.iter().for_each(|index| (index.get_mut)(self).add_stored_keys(index.number, &keys));
+        let keys = self.derive_index_keys(self.added_since(&existing))?;
+        for index in INDEX_SPECS {
+            (index.get_mut)(self).add_stored_keys(index.number, &keys);
+        }
         Ok(loaded)
     }
 

@@ -1,12 +1,13 @@
 //! Insured persons and their accounts.
 
-use super::{Areas, CaseNo, GrantNo, Life, MoveNo, PaymentNo, RelationNo, Suspension};
+use super::life::EMPTY_LIFE;
+use super::{Areas, CaseNo, GrantNo, Life, MoveNo, PaymentNo, RelationNo, Suspension, limit_usage};
 use crate::codec;
 use crate::command::{Insurance, InsuranceStatus, Policy};
 use crate::decision::{Refusal, ReleaseCause};
 use crate::id::Area;
 use crate::money::Fen;
-use crate::stamp::Day;
+use crate::stamp::{Day, Month};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -16,7 +17,8 @@ use smallvec::SmallVec;
 pub struct PersonRecord {
     /// The kind of insurance.
     pub insurance: Insurance,
-    /// The area of insurance. After a merger it counts as another one: see [`State::home`](super::State::home).
+    /// The area of insurance. After a merger it counts as another one: see
+    /// [`State::home`](super::State::home_area).
     pub area: Area,
     /// The status of the insurance.
     pub status: InsuranceStatus,
@@ -43,17 +45,18 @@ pub struct PersonRecord {
     /// The beneficiary's active relations, in the order of deduction.
     #[serde(deserialize_with = "codec::list")]
     pub donors: SmallVec<[RelationNo; 4]>,
-    /// The newest records of the person. Each one names the one before it.
+    /// The heads of the person's histories.
     pub last: Last,
-    /// The last change of the person's areas, from level 5 on.
+    /// The last change of the person's areas, from `level::MOVE_HISTORY` on.
     #[serde(with = "codec::later")]
     pub moved: Option<MoveNo>,
-    /// Later ids, the day of a death, and other facts that few persons have, from level 5 on.
+    /// Later ids, the day of a death, and other optional details.
     #[serde(with = "codec::later")]
     pub life: Option<Box<Life>>,
 }
 
-/// The newest records of a person.
+/// The heads of a person's histories. Each history is a linked list, in which a record names the previous
+/// one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Last {
     /// The last payment for this person.
@@ -98,7 +101,8 @@ impl PersonRecord {
         self.why_not_insured().or(wallet).or(self.why_barred())
     }
 
-    /// The same for a person whose wallet opens by itself.
+    /// The reason for which the person may not act even if the wallet were active. A binding by the donor
+    /// alone checks this, because it opens the wallets.
     pub(crate) fn why_barred(&self) -> Option<Refusal> {
         self.why_not_insured().or(self.suspended.as_ref().map(|_| Refusal::PersonSuspended))
     }
@@ -120,20 +124,71 @@ impl PersonRecord {
         self.why_not_insured().or(frozen).or(self.why_cannot_act()).or(resident)
     }
 
-    /// True if the own account can pay a bill that was accepted for its owner, who may have died (rule 5g.9).
+    /// True unless the account is frozen. For a deceased person, whose last bills are still paid, the status
+    /// before the death counts (rule 5g.9).
     pub(crate) fn can_use_own_account(&self) -> bool {
         self.life().death.map_or(self.status, |death| death.before) != InsuranceStatus::Frozen
     }
 
     /// Opens the wallet. Returns false if it was active already.
     pub(crate) fn open_wallet(&mut self) -> bool {
+        let was_active = self.wallet_active;
+        self.wallet_active = true;
         self.wallet_closed = false;
-        !core::mem::replace(&mut self.wallet_active, true)
+        !was_active
     }
 
     /// Counts the end of a hold.
     pub(crate) fn hold_resolved(&mut self) {
         self.holds = self.holds.checked_sub(1).expect("counted when it was authorised");
+    }
+
+    /// The optional details of the person. They are empty for most persons.
+    pub fn life(&self) -> &Life {
+        self.life.as_deref().unwrap_or(&EMPTY_LIFE)
+    }
+
+    /// Changes the optional details. Empty details are not stored.
+    pub(crate) fn change_life(&mut self, change: impl FnOnce(&mut Life)) {
+        let mut life = self.life.take().map(|life| *life).unwrap_or_default();
+        change(&mut life);
+        self.life = (life != EMPTY_LIFE).then(|| Box::new(life));
+    }
+
+    /// The status that a deceased person had. It was not recorded below
+    /// [`DEATH_DATES`](crate::level::DEATH_DATES), and then counts as stopped.
+    pub(crate) fn status_before_death(&self) -> InsuranceStatus {
+        self.life().death.map_or(InsuranceStatus::Stopped, |death| death.before)
+    }
+
+    /// The number of times that the person has set or raised a quota on this day.
+    pub(crate) fn raises_on(&self, day: Day) -> u16 {
+        self.account.map_or(0, |account| {
+            limit_usage::usage_in(day, (account.raised_on, account.raises), &self.life().raises)
+        })
+    }
+
+    /// Counts that the person sets or raises a quota today. With a `first_open_month`, the counts of other
+    /// days are kept until their month is closed.
+    pub(crate) fn count_raise(&mut self, today: Day, first_open_month: Option<Month>) {
+        let count = self.raises_on(today).saturating_add(1);
+        let account = self.account_mut();
+        let previous_day = core::mem::replace(&mut account.raised_on, today);
+        let previous_count = core::mem::replace(&mut account.raises, count);
+
+        if let Some(first_open_month) = first_open_month
+            && previous_day != today
+        {
+            let can_recur = |day: Day| day.month() >= first_open_month;
+            self.change_life(|life| {
+                limit_usage::switch_period(
+                    &mut life.raises,
+                    (previous_day, previous_count),
+                    today,
+                    can_recur,
+                );
+            });
+        }
     }
 }
 
@@ -214,13 +269,14 @@ impl Account {
         self.restore(amount);
     }
 
-    /// Takes over the totals of an account without money. The credits of both must fit into one amount.
+    /// Adds the totals of a joined account that has no money. The credits of both must fit into one amount.
     pub(crate) fn merge_totals(&mut self, joined: &Account) {
         let sum = |one: Fen, other| one.checked_add(other).expect("no more than both were credited");
         self.credited = sum(self.credited, joined.credited);
         self.paid_out = sum(self.paid_out, joined.paid_out);
-        self.debited =
-            joined.debited.map(|debited| sum(debited, self.debited.unwrap_or_default())).or(self.debited);
+        if let Some(debited) = joined.debited {
+            self.debited = Some(sum(debited, self.debited.unwrap_or_default()));
+        }
     }
 
     /// True if no money is left.

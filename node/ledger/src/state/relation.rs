@@ -54,9 +54,9 @@ pub struct RelationRecord {
     pub held: Fen,
     /// The part that is left. It is frozen in the donor's account.
     pub unused: Fen,
-    /// The quota that was taken over from the first wallet (历史额度), once that was done.
+    /// The quota that was imported from the first wallet (历史额度), once that was done.
     pub imported: Option<Fen>,
-    /// Quota of the first wallet pays first, until so much of the limit is used or held.
+    /// Quota of the first wallet pays first, until this much of the limit is used or held.
     pub historic_until: Fen,
     /// The quota is unusable from this moment on. The value stays after the quota has expired,
     /// until it is set again.
@@ -66,18 +66,18 @@ pub struct RelationRecord {
     /// Open offers. Their money is frozen in the donor's account, in addition to the limit.
     #[serde(deserialize_with = "codec::list")]
     pub offers: ThinVec<OfferNo>,
-    /// Quota that returned to the donor without being spent, or zero for direct aid. All that was granted is in the limit
-    /// or here.
+    /// Quota that returned to the donor without being spent, or zero for direct aid. All that was granted is
+    /// in the limit or here.
     pub returned: Sum,
-    /// The moment at which the quota was last set or raised, or an offer was accepted. From level 3 on, quota
-    /// that was taken over does not count.
+    /// The moment at which the quota was last set or raised, or an offer was accepted. From
+    /// `level::IMPORT_WITHOUT_OPENING` on, quota that was imported does not count.
     pub raised: Option<Stamp>,
     /// Set for direct aid. There is no quota then: `limit` is all that was spent or is held.
     pub direct: Option<Box<Direct>>,
     /// Set once an agency has acted for a party.
     #[serde(with = "codec::later")]
     pub counter: Option<Box<Counter>>,
-    /// Set once it is released or closed, from level 5 on.
+    /// Set once it is released or closed, from `level::RELATION_HISTORY` on.
     #[serde(with = "codec::later")]
     pub end: Option<Box<End>>,
 }
@@ -91,7 +91,7 @@ pub struct End {
     pub at: Stamp,
 }
 
-/// The agencies that have acted for the parties of a relation (rule 5g.6).
+/// The agencies that have acted for the parties of a relation at their service counters (rule 5g.6).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counter {
     /// The day on which an imported relation began in the books of its province.
@@ -113,7 +113,7 @@ pub struct Direct {
     pub month: Month,
     /// The amount that was spent or held in that month, less refunds.
     pub spent: Fen,
-    /// The same for other months that are not closed, from level 5 on.
+    /// The amounts of other months that are not closed, from `level::LIMIT_USAGE_HISTORY` on.
     #[serde(with = "codec::later")]
     pub others: Option<Vec<(Month, Fen)>>,
 }
@@ -124,13 +124,16 @@ impl Direct {
         limit_usage::usage_in(month, (self.month, self.spent), self.others.as_deref().unwrap_or_default())
     }
 
-    /// The same, for a change.
+    /// The amount that was spent or held in a month, if the usage of that month is still recorded.
     fn spent_in_mut(&mut self, month: Month) -> Option<&mut Fen> {
-        let other = self.others.iter_mut().flatten().find(|(other, _)| *other == month);
-        if self.month == month { Some(&mut self.spent) } else { other.map(|(_, spent)| spent) }
+        if self.month == month {
+            return Some(&mut self.spent);
+        }
+        let (_, spent) = self.others.iter_mut().flatten().find(|(other, _)| *other == month)?;
+        Some(spent)
     }
 
-    /// Goes on in a month. The use of the last one is kept, unless it is before the first `open` one.
+    /// Makes `month` the current month. The usage of the previous one is kept, unless that month is closed.
     pub(crate) fn switch_to_month(&mut self, month: Month, first_open_month: Month) {
         if self.month != month {
             let spent = self.spent_in(month);
@@ -140,11 +143,12 @@ impl Direct {
             });
             self.month = month;
             self.spent = spent;
-            self.others = (!others.is_empty()).then_some(others);
+            self.others = if others.is_empty() { None } else { Some(others) };
         }
     }
 
-    /// The most that another payment in this month can take. The `floor` must stay in the donor's account.
+    /// The largest amount that another payment in this month can take. The `floor` must stay in the donor's
+    /// account.
     pub(crate) fn spendable(&self, month: Month, donor: &PersonRecord, floor: Fen) -> Fen {
         let available = donor.account.map_or(Fen::ZERO, |account| account.available);
         let spent = self.spent_in(month);
@@ -179,6 +183,11 @@ impl RelationRecord {
         matches!(self.state, RelationState::Proposed { lapses, .. } if now < lapses)
     }
 
+    /// True for an active relation, and for a proposal that can still be answered.
+    pub(crate) fn is_live(&self, now: Stamp) -> bool {
+        self.is_active() || self.is_pending(now)
+    }
+
     /// True if the quota has expired. It is unusable from that moment, even before a tick
     /// releases it (rule 5b.7).
     pub fn is_expired(&self, now: Stamp) -> bool {
@@ -196,7 +205,8 @@ impl RelationRecord {
         self.is_usable(donor, beneficiary) && !self.is_expired(now) && self.direct.is_none()
     }
 
-    /// Notes an agency that acts for a party. Nothing is noted if a person acts.
+    /// Records the agency that acts for a party in the field that `step` selects. Nothing is recorded if a
+    /// person acts.
     pub(crate) fn record_agency(&mut self, caller: &Caller, step: fn(&mut Counter) -> &mut Option<Caller>) {
         if let Some(agency) = caller.agency() {
             *step(self.counter.get_or_insert_default()) = Some(agency);
@@ -208,7 +218,8 @@ impl RelationRecord {
         if self.is_expired(now) { Fen::ZERO } else { self.unused }
     }
 
-    /// Adds money to a direct relation, which is about to be spent or held.
+    /// Gives a direct relation a temporary quota, which is about to be spent or held. Other relations do not
+    /// change.
     pub(crate) fn draw_direct(&mut self, amount: Fen, month: Month) {
         if self.direct.is_some() {
             self.count_direct_use(amount, month);
@@ -217,8 +228,7 @@ impl RelationRecord {
         }
     }
 
-    /// Counts money that a direct relation pays in this month, for the first time or again after a
-    /// refund was undone.
+    /// Counts direct aid against the monthly limit, and makes `month` the current month.
     pub(crate) fn count_direct_use(&mut self, amount: Fen, month: Month) {
         let Some(direct) = &mut self.direct else { return };
         let before = if direct.month == month { direct.spent } else { Fen::ZERO };
@@ -226,14 +236,15 @@ impl RelationRecord {
         direct.spent = before.checked_add(amount).unwrap_or(Fen::MAX);
     }
 
-    /// Counts money again in the month of its payment, after a refund was undone, if its use is still known.
+    /// Counts direct aid against the limit of the month of its payment again, after a refund was undone.
     pub(crate) fn recount_direct_use(&mut self, amount: Fen, month: Month) {
         if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.spent_in_mut(month)) {
             *spent = spent.checked_add(amount).unwrap_or(Fen::MAX);
         }
     }
 
-    /// Makes room again in the month of a payment that was refunded, or of a hold that ended.
+    /// Frees the monthly limit of direct aid again, after a payment of that month was refunded or a hold has
+    /// ended.
     pub(crate) fn uncount_direct_use(&mut self, amount: Fen, month: Month) {
         if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.spent_in_mut(month)) {
             *spent = excess(*spent, amount);
@@ -242,7 +253,7 @@ impl RelationRecord {
 
     // Nothing below can overflow, because the parts of the limit never exceed it.
 
-    /// The refusal if so much more would exceed the largest amount. This can happen although
+    /// The refusal if this much more would exceed the largest amount. This can happen although
     /// the donor has the money. Refunds to the account still count as used (rule 5b.12), and
     /// their money can be frozen again.
     pub(crate) fn why_cannot_add(&self, more: Fen) -> Option<Refusal> {
@@ -264,7 +275,7 @@ impl RelationRecord {
         self.historic_until = self.used_or_held().checked_add(amount).expect("within the limit");
     }
 
-    /// Takes back unused quota of the first wallet. If all of it goes, the relation may take some over again.
+    /// Removes unused quota of the first wallet. If none is left, the relation can import again.
     pub(crate) fn recall_import(&mut self, amount: Fen) {
         self.imported = self.imported.map(|imported| excess(imported, amount)).filter(|left| !left.is_zero());
         self.historic_until = excess(self.historic_until, amount);
@@ -281,21 +292,22 @@ impl RelationRecord {
         self.clamp_historic();
     }
 
-    /// Keeps the unused quota of the first wallet within all unused quota, and within what was taken over.
+    /// Keeps the unused quota of the first wallet within all unused quota, and within what was imported.
     fn clamp_historic(&mut self) {
         let left_of = self.unused.min(self.imported.unwrap_or(Fen::ZERO));
         let until = self.used_or_held().checked_add(left_of).expect("within the limit");
         self.historic_until = self.historic_until.min(until);
     }
 
-    /// Removes unused quota. The money belongs to the donor again. Quota of the first wallet stays longest.
+    /// Removes unused quota, whose money the caller returns to the donor. Quota of the first wallet is
+    /// removed last.
     pub(crate) fn release(&mut self, amount: Fen) {
         self.take_unused(amount);
         self.reduce_limit(amount);
         self.clamp_historic();
     }
 
-    /// The most that can be added to the limit.
+    /// The amount by which the limit can still grow without an overflow.
     pub(crate) fn headroom(&self) -> Fen {
         excess(Fen::MAX, self.limit)
     }
@@ -364,7 +376,7 @@ pub struct GrantRecord {
     pub at: Stamp,
     /// The donor's grant before this one.
     pub previous: Option<GrantNo>,
-    /// The agency that added the money, from level 5 on.
+    /// The agency that added the money, from `level::AGENCY_COUNTERS` on.
     #[serde(with = "codec::later")]
     pub agency: Option<Caller>,
 }

@@ -1,4 +1,5 @@
-//! Remembered answers. Who repeats a request gets the same answer again.
+//! Deduplicates requests. The ledger remembers the answer to each request id for a window of time, so that a
+//! retry gets the same answer and has no second effect.
 
 use crate::codec::{self, DecodeError};
 use crate::command::Caller;
@@ -17,17 +18,20 @@ use tables::{
     ChangeHasher, Chunks, Collection, HashIndex, MAX_FETCHED_CHUNKS, Part, Persistent, Sharded, Storage,
 };
 
-/// Bytes of an outcome that a record has room for. A payment or a refund with one donor fits.
+/// The bytes of an outcome that are stored inline. A payment or a refund with one donor fits.
 const INLINE_OUTCOME_BYTES: usize = 88;
-/// The memory that longer outcomes take, in bytes for each answer, roughly.
+/// An estimate of the heap memory of longer outcomes, in bytes for each answer.
 const HEAP_BYTES_PER_ANSWER: usize = 16;
-/// Shards of the index of request ids, and the milliseconds whose ids share one.
-const SHARDS_BY_TIME: (usize, u64) = (256, 128);
+/// The number of shards of the index of request ids.
+const INDEX_SHARDS: usize = 256;
+/// Request ids whose times lie in the same span of this many milliseconds share a shard.
+const SHARD_SPAN_MS: u64 = 128;
 
-/// Nearly all ids that are looked up are new. By their time, they meet in one shard, which stays in the processor's cache.
+/// Nearly all ids that are looked up are recent. Sharding by time puts them into one shard, which stays in
+/// the CPU cache.
 impl Sharded for RequestId {
     fn shard(&self, _: u64) -> u64 {
-        self.time_ms() / SHARDS_BY_TIME.1
+        self.time_ms() / SHARD_SPAN_MS
     }
 }
 
@@ -52,7 +56,7 @@ pub struct RequestRecord {
 }
 
 impl RequestRecord {
-    /// Remembers a decision of now. `buffer` is scratch space.
+    /// The record of a decision. `buffer` is scratch space.
     pub(crate) fn new(
         fingerprint: [u8; 16],
         position: Position,
@@ -74,7 +78,8 @@ impl RequestRecord {
 
     /// The outcome.
     pub fn outcome(&self) -> Outcome {
-        // An outcome in the form for later fields begins with its version, and any other with 0 or 1.
+        // An outcome in the extended encoding begins with its version. Any other begins with its variant, 0
+        // or 1.
         let outcome = match self.outcome.first() {
             Some(&codec::EXTENDED_VERSION) => codec::decode(&self.outcome),
             _ => codec::from_bytes(&self.outcome),
@@ -91,62 +96,92 @@ impl RequestRecord {
 
 /// An answer with the request that it belongs to.
 type Remembered = (Identity, RequestRecord);
-/// A place with its old answer.
-type UndoEntry = (u32, Option<Remembered>);
+/// The changes of a forecast, for rolling them back.
+#[derive(Clone, Debug)]
+struct UndoLog {
+    /// The number of slots before the forecast.
+    slot_count: usize,
+    /// The changed slots with their old answers, in the order of the changes.
+    changes: Vec<(u32, Option<Remembered>)>,
+}
+
+/// The answers that one tick has forgotten.
+pub(crate) struct Forgotten {
+    pub(crate) count: usize,
+    /// The id of the last one.
+    pub(crate) newest: Option<RequestId>,
+}
 
 /// Answers by request id and caller.
 #[derive(Clone, Debug)]
 pub struct Requests {
-    /// The places in `answers`.
+    /// The slots in `answers`.
     index: HashIndex,
-    /// The answers. Forgotten ones leave an empty place.
+    /// The answers. Forgotten ones leave an empty slot.
     answers: Chunks<Option<Remembered>>,
-    /// Empty places, possibly with some that are used again. The lowest one is used first, so
-    /// that all nodes store the same bytes.
+    /// The free list. It may have stale entries for slots that are in use again. The lowest slot is used
+    /// first, so that all nodes store the same bytes.
     free: BinaryHeap<Reverse<u32>>,
-    /// Places by the time of their request ids, in seconds.
+    /// Slots by the time of their request ids, in seconds.
     by_second: BTreeMap<u64, SecondBucket>,
-    /// For a forecast: the number of places before it, and the old answers in the places that
-    /// it has changed.
-    undo_log: Option<(usize, Vec<UndoEntry>)>,
+    /// Present during a forecast.
+    undo_log: Option<UndoLog>,
 }
 
 impl Default for Requests {
     fn default() -> Requests {
-        let (answers, free, by_second) = Default::default();
-        Requests { index: HashIndex::with_shards(SHARDS_BY_TIME.0), answers, free, by_second, undo_log: None }
+        Requests {
+            index: HashIndex::with_shards(INDEX_SHARDS),
+            answers: Chunks::default(),
+            free: BinaryHeap::new(),
+            by_second: BTreeMap::new(),
+            undo_log: None,
+        }
     }
 }
 
-/// Places of the requests of one second.
+/// Slots of the requests of one second.
 #[derive(Clone, Debug, Default)]
 struct SecondBucket {
     slots: Vec<u32>,
-    /// True if the places are sorted, with the oldest request last.
+    /// True if the slots are sorted, with the oldest request last.
     sorted: bool,
 }
 
-fn at(answers: &Chunks<Option<Remembered>>, slot: u32) -> &Remembered {
-    answers[slot as usize].as_ref().expect("the index names places in use")
+/// The answer in a slot that is in use.
+fn occupied(answers: &Chunks<Option<Remembered>>, slot: u32) -> &Remembered {
+    answers[slot as usize].as_ref().expect("the index names slots in use")
+}
+
+/// The identity of the request in a slot that is in use.
+fn identity_in(answers: &Chunks<Option<Remembered>>, slot: u32) -> Identity {
+    let (identity, _) = occupied(answers, slot);
+    *identity
+}
+
+/// The key of a request in [`Requests::by_second`].
+fn second_of(request: RequestId) -> u64 {
+    request.time_ms() / 1_000
 }
 
 impl Requests {
     fn find(&self, identity: Identity) -> Option<u32> {
-        let matches = |slot: usize| at(&self.answers, slot as u32).0 == identity;
-        self.index.find(identity.0, matches).map(|slot| slot as u32) // `add` limits the number of places
+        let (request, _) = identity;
+        let matches = |slot: usize| identity_in(&self.answers, slot as u32) == identity;
+        self.index.find(request, matches).map(|slot| slot as u32) // `add` limits the number of slots
     }
 
     /// Adds an answer to the index and to its second.
-    fn add_to_indexes(&mut self, identity: Identity, slot: u32) {
-        self.index.insert(identity.0, slot as usize);
-        let second = self.by_second.entry(identity.0.time_ms() / 1_000).or_default();
+    fn add_to_indexes(&mut self, (request, _): Identity, slot: u32) {
+        self.index.insert(request, slot as usize);
+        let second = self.by_second.entry(second_of(request)).or_default();
         second.slots.push(slot);
         second.sorted = false;
     }
 
-    fn remove_from_indexes(&mut self, identity: Identity, slot: u32) {
-        self.index.remove(identity.0, slot as usize);
-        let time = identity.0.time_ms() / 1_000;
+    fn remove_from_indexes(&mut self, (request, _): Identity, slot: u32) {
+        self.index.remove(request, slot as usize);
+        let time = second_of(request);
         let second = self.by_second.get_mut(&time).expect("every answer is in its second");
         let found = second.slots.iter().rposition(|found| *found == slot);
         second.slots.remove(found.expect("every answer is in its second"));
@@ -155,27 +190,36 @@ impl Requests {
         }
     }
 
-    /// The first empty place, if there is one.
+    /// Takes the lowest empty slot, if there is one. It drops stale entries of the free list on its way.
     fn take_free_slot(&mut self) -> Option<u32> {
-        let mut free = core::iter::from_fn(|| self.free.pop()).map(|Reverse(slot)| slot);
-        free.find(|slot| (*slot as usize) < self.answers.len() && self.answers[*slot as usize].is_none())
+        while let Some(Reverse(slot)) = self.free.pop() {
+            if (slot as usize) < self.answers.len() && self.answers[slot as usize].is_none() {
+                return Some(slot);
+            }
+        }
+        None
     }
 
-    /// Puts an answer into a place, or empties it.
+    /// Puts an answer into a slot, or empties it.
     fn put(&mut self, slot: u32, answer: Option<Remembered>) {
-        let next = answer.as_ref().map(|(identity, _)| *identity);
+        let new_identity = answer.as_ref().map(|(identity, _)| *identity);
         self.answers.mark_changed(slot as usize);
         let old = core::mem::replace(self.answers.record_mut(slot as usize), answer);
-        let known = old.as_ref().map(|(identity, _)| *identity);
-        if known != next {
-            known.into_iter().for_each(|identity| self.remove_from_indexes(identity, slot));
-            next.into_iter().for_each(|identity| self.add_to_indexes(identity, slot));
+        let old_identity = old.as_ref().map(|(identity, _)| *identity);
+
+        if old_identity != new_identity {
+            if let Some(identity) = old_identity {
+                self.remove_from_indexes(identity, slot);
+            }
+            if let Some(identity) = new_identity {
+                self.add_to_indexes(identity, slot);
+            }
         }
-        if next.is_none() {
+        if new_identity.is_none() {
             self.free.push(Reverse(slot));
         }
-        if let Some((_, undo_log)) = &mut self.undo_log {
-            undo_log.push((slot, old));
+        if let Some(undo_log) = &mut self.undo_log {
+            undo_log.changes.push((slot, old));
         }
     }
 
@@ -187,10 +231,11 @@ impl Requests {
 
     /// The answer to this request.
     pub fn get(&self, identity: Identity) -> Option<&RequestRecord> {
-        self.find(identity).map(|slot| &at(&self.answers, slot).1)
+        let (_, record) = occupied(&self.answers, self.find(identity)?);
+        Some(record)
     }
 
-    /// Reads the places of these ids in the index side by side, so that the processor has them at hand.
+    /// Prefetches the buckets of these ids in the index into the CPU cache.
     pub(crate) fn prefetch(&self, requests: impl Iterator<Item = RequestId>) {
         core::hint::black_box(self.index.probe(requests));
     }
@@ -212,8 +257,8 @@ impl Requests {
         let slot = u32::try_from(self.answers.len()).expect("there is room for four billion answers");
         self.answers.push(Some((identity, record)));
         self.add_to_indexes(identity, slot);
-        if let Some((_, undo_log)) = &mut self.undo_log {
-            undo_log.push((slot, None));
+        if let Some(undo_log) = &mut self.undo_log {
+            undo_log.changes.push((slot, None));
         }
     }
 
@@ -224,35 +269,40 @@ impl Requests {
         }
     }
 
-    /// The oldest request, if its answer no longer counts. A request that was decided long
-    /// after its id was made stays. Newer ones then wait behind it, for one window at most.
+    /// The oldest request, if its answer has expired. A request that was decided long after its id was made
+    /// expires late. It then delays the removal of newer ones, by one window at most.
     pub(crate) fn oldest_expired(&self, cutoff: u64) -> Option<Identity> {
         let (_, second) = self.by_second.first_key_value()?;
-        let answers = || second.slots.iter().map(|slot| at(&self.answers, *slot));
+        let mut answers = second.slots.iter().map(|slot| occupied(&self.answers, *slot));
         let oldest =
-            if second.sorted { answers().next_back() } else { answers().min_by_key(|answer| answer.0) };
+            if second.sorted { answers.next_back() } else { answers.min_by_key(|(identity, _)| *identity) };
         let (identity, record) = oldest?;
-        let is_live = identity.0.time_ms() >= cutoff || record.is_remembered(identity.0, cutoff);
-        (!is_live).then_some(*identity)
+
+        let (request, _) = *identity;
+        let is_live = request.time_ms() >= cutoff || record.is_remembered(request, cutoff);
+        if is_live { None } else { Some(*identity) }
     }
 
-    /// Forgets the oldest answers that no longer count, up to this number. Returns how many
-    /// there were, and the id of the last one.
-    pub(crate) fn forget_expired(&mut self, cutoff: u64, most: usize) -> (usize, Option<RequestId>) {
-        let mut forgotten = 0;
-        let mut last = None;
-        while forgotten < most {
-            if let Some(mut first) = self.by_second.first_entry().filter(|first| !first.get().sorted) {
-                let SecondBucket { slots, sorted } = first.get_mut();
-                slots.sort_unstable_by_key(|slot| Reverse(at(&self.answers, *slot).0));
-                *sorted = true;
-            }
-            let Some(identity) = self.oldest_expired(cutoff) else { break };
+    /// Forgets up to `limit` expired answers, the oldest first.
+    pub(crate) fn forget_expired(&mut self, cutoff: u64, limit: usize) -> Forgotten {
+        let mut forgotten = Forgotten { count: 0, newest: None };
+        while forgotten.count < limit {
+            self.sort_oldest_second();
+            let Some(identity @ (request, _)) = self.oldest_expired(cutoff) else { break };
             self.remove(identity);
-            forgotten = forgotten + 1;
-            last = Some(identity.0);
+            forgotten.count += 1;
+            forgotten.newest = Some(request);
         }
-        (forgotten, last)
+        forgotten
+    }
+
+    /// Sorts the slots of the oldest second, so that its oldest request can be removed from the end.
+    fn sort_oldest_second(&mut self) {
+        let Some(second) = self.by_second.values_mut().next() else { return };
+        if !second.sorted {
+            second.slots.sort_unstable_by_key(|slot| Reverse(identity_in(&self.answers, *slot)));
+            second.sorted = true;
+        }
     }
 
     /// All remembered answers, in no particular order.
@@ -260,12 +310,12 @@ impl Requests {
         self.answers.iter().flatten().map(|(identity, record)| (identity, record))
     }
 
-    /// The number of places for answers. Some are empty.
+    /// The number of slots for answers. Some are empty.
     pub(crate) fn slot_count(&self) -> usize {
         self.answers.len()
     }
 
-    /// The answers in these places.
+    /// The answers in these slots.
     pub(crate) fn within(&self, slots: Range<usize>) -> impl Iterator<Item = &Remembered> {
         self.answers.prefetch(slots.clone());
         slots.filter_map(|slot| self.answers[slot].as_ref())
@@ -284,16 +334,17 @@ impl Requests {
 
 impl Persistent for Requests {
     /// Adds the changed answers, and frees the memory of forgotten ones.
-    fn hash_changes(&mut self, out: &mut ChangeHasher) {
+    fn hash_changes(&mut self, hasher: &mut ChangeHasher) {
         let changed = self.answers.changed().to_vec();
         for slot in &changed {
-            out.add(&(*slot as u32, &self.answers[*slot]));
+            hasher.add(&(*slot as u32, &self.answers[*slot]));
         }
         for slot in changed {
             if self.answers[slot].is_none() {
                 self.answers.release_if_empty(slot);
             }
         }
+
         let mut used = self.answers.len();
         while used > 0 && self.answers[used - 1].is_none() {
             used -= 1;
@@ -304,12 +355,12 @@ impl Persistent for Requests {
         }
     }
 
-    fn begin_image(&mut self, table: u8, all: bool) {
-        self.answers.begin_image(table, all);
+    fn begin_image(&mut self, table: u8, include_resident: bool) {
+        self.answers.begin_image(table, include_resident);
     }
 
-    fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
-        self.answers.take_image(table, most, parts);
+    fn take_image(&mut self, table: u8, max_parts: usize, parts: &mut Vec<Part>) {
+        self.answers.take_image(table, max_parts, parts);
     }
 
     fn parts(&self, table: u8, parts: &mut Vec<Part>) {
@@ -317,17 +368,17 @@ impl Persistent for Requests {
     }
 
     fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
-        let known = self.answers.len();
+        let first_loaded = self.answers.len();
         let loaded = self.answers.load(name, value)?;
-        for slot in known..self.answers.len() {
+        for slot in first_loaded..self.answers.len() {
             let identity = self.answers[slot].as_ref().map(|(identity, _)| *identity);
-            let slot = slot as u32; // `add` limits the number of places
+            let slot = slot as u32; // `add` limits the number of slots
             match identity {
                 Some(identity) => self.add_to_indexes(identity, slot),
                 None => self.free.push(Reverse(slot)),
             }
         }
-        self.answers.release_if_empty(known);
+        self.answers.release_if_empty(first_loaded);
         Ok(loaded)
     }
 
@@ -339,14 +390,17 @@ impl Persistent for Requests {
 impl Collection for Requests {
     fn begin_entry(&mut self, keep_undo_log: bool) {
         self.answers.begin_entry();
-        self.undo_log = keep_undo_log.then(|| (self.answers.len(), Vec::new()));
+        self.undo_log =
+            keep_undo_log.then(|| UndoLog { slot_count: self.answers.len(), changes: Vec::new() });
     }
 
     fn undo(&mut self) {
-        let (len, undo_log) = self.undo_log.take().expect("a forecast keeps what was before");
-        undo_log.into_iter().rev().for_each(|(slot, answer)| self.put(slot, answer));
-        if len < self.answers.len() {
-            self.answers.truncate(len);
+        let UndoLog { slot_count, changes } = self.undo_log.take().expect("a forecast keeps an undo log");
+        for (slot, answer) in changes.into_iter().rev() {
+            self.put(slot, answer);
+        }
+        if slot_count < self.answers.len() {
+            self.answers.truncate(slot_count);
         }
     }
 
@@ -366,12 +420,12 @@ impl Collection for Requests {
         self.answers.trim_fetched();
     }
 
-    fn keep_whole_chunks(&mut self, is_roomy: bool) {
-        self.answers.keep_whole_chunks(is_roomy);
+    fn keep_whole_chunks(&mut self, enabled: bool) {
+        self.answers.keep_whole_chunks(enabled);
     }
 
     fn resident_bytes(&self) -> usize {
-        // Each answer has a place in its second, and each empty place one among the free ones.
+        // Each answer has a slot in its second, and each empty slot one among the free ones.
         self.answers.resident_bytes(HEAP_BYTES_PER_ANSWER)
             + self.index.bytes()
             + self.answers.len() * 2 * size_of::<u32>()

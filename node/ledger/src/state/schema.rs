@@ -1,12 +1,15 @@
-//! The list of all tables and indexes. Everything that is done to all of them goes by this list.
+//! The schema of the state: the list of all tables and indexes. Hashing, checkpoints, loading and eviction
+//! iterate over this list.
 //!
-//! A number is never reused, and the order never changes: it is the order of the tables in the digest.
+//! A number is never reused, and the order never changes, because it is the order of the tables in the
+//! digest.
 
 #[cfg(test)]
 mod tests;
 
 use super::State;
 use crate::codec::DecodeError;
+use crate::level::{self, BEFORE_GENESIS};
 use alloc::vec::Vec;
 use tables::{Collection, KeyChange, Persistent, SecondaryIndex};
 
@@ -14,44 +17,47 @@ use tables::{Collection, KeyChange, Persistent, SecondaryIndex};
 pub(super) struct TableSpec {
     /// The first byte of the names of its parts, on every disk.
     pub(super) number: u8,
-    /// The level of the rules from which it counts in the digest. No rule may change it below that level. A table of level
-    /// 0 counts even before genesis.
+    /// The rule level from which the table counts in the digest. No rule may change it below that level.
     pub(super) since: u16,
     pub(super) field: &'static dyn AnyField,
 }
 
-/// All tables.
+const fn table(number: u8, since: u16, field: &'static dyn AnyField) -> TableSpec {
+    TableSpec { number, since, field }
+}
+
+/// All tables, each with its number and the rule level that brings it.
 pub(super) const TABLE_SPECS: &[TableSpec] = &[
-    TableSpec { number: 3, since: 0, field: &Field(|s| &s.provinces, |s| &mut s.provinces) },
-    TableSpec { number: 4, since: 0, field: &Field(|s| &s.areas, |s| &mut s.areas) },
-    TableSpec { number: 5, since: 0, field: &Field(|s| &s.institutions, |s| &mut s.institutions) },
-    TableSpec { number: PERSONS, since: 0, field: &Field(|s| &s.persons, |s| &mut s.persons) },
-    TableSpec { number: RELATIONS, since: 0, field: &Field(|s| &s.relations, |s| &mut s.relations) },
-    TableSpec { number: 11, since: 0, field: &Field(|s| &s.payments, |s| &mut s.payments) },
-    TableSpec { number: OBLIGATIONS, since: 0, field: &Field(|s| &s.obligations, |s| &mut s.obligations) },
-    TableSpec { number: 13, since: 0, field: &Field(|s| &s.requests, |s| &mut s.requests) },
-    TableSpec { number: OFFERS, since: 0, field: &Field(|s| &s.offers, |s| &mut s.offers) },
-    TableSpec { number: HOLDS, since: 0, field: &Field(|s| &s.holds, |s| &mut s.holds) },
-    TableSpec { number: 20, since: 0, field: &Field(|s| &s.premiums, |s| &mut s.premiums) },
-    TableSpec { number: 21, since: 0, field: &Field(|s| &s.refunds, |s| &mut s.refunds) },
-    TableSpec { number: CASES, since: 0, field: &Field(|s| &s.cases, |s| &mut s.cases) },
-    TableSpec { number: 25, since: 0, field: &Field(|s| &s.calendars, |s| &mut s.calendars) },
-    TableSpec { number: 26, since: 0, field: &Field(|s| &s.tariffs, |s| &mut s.tariffs) },
-    TableSpec { number: 27, since: 0, field: &Field(|s| &s.periods, |s| &mut s.periods) },
-    TableSpec { number: 28, since: 0, field: &Field(|s| &s.lines, |s| &mut s.lines) },
-    TableSpec { number: 29, since: 0, field: &Field(|s| &s.funds, |s| &mut s.funds) },
-    TableSpec { number: 30, since: 0, field: &Field(|s| &s.tallies, |s| &mut s.tallies) },
-    TableSpec { number: 31, since: 0, field: &Field(|s| &s.usages, |s| &mut s.usages) },
-    TableSpec { number: 32, since: 0, field: &Field(|s| &s.days, |s| &mut s.days) },
-    TableSpec { number: 34, since: 0, field: &Field(|s| &s.portability, |s| &mut s.portability) },
-    TableSpec { number: 35, since: 0, field: &Field(|s| &s.returns, |s| &mut s.returns) },
-    TableSpec { number: 36, since: 0, field: &Field(|s| &s.invoices, |s| &mut s.invoices) },
-    TableSpec { number: 37, since: 0, field: &Field(|s| &s.grants, |s| &mut s.grants) },
-    TableSpec { number: BOOKINGS, since: 5, field: &Field(|s| &s.bookings, |s| &mut s.bookings) },
-    TableSpec { number: APPLICATIONS, since: 5, field: &Field(|s| &s.applications, |s| &mut s.applications) },
-    TableSpec { number: 40, since: 5, field: &Field(|s| &s.moves, |s| &mut s.moves) },
-    TableSpec { number: 41, since: 5, field: &Field(|s| &s.aliases, |s| &mut s.aliases) },
-    TableSpec { number: 42, since: 5, field: &Field(|s| &s.mergers, |s| &mut s.mergers) },
+    table(3, BEFORE_GENESIS, &Field(|s| &s.provinces, |s| &mut s.provinces)),
+    table(4, BEFORE_GENESIS, &Field(|s| &s.areas, |s| &mut s.areas)),
+    table(5, BEFORE_GENESIS, &Field(|s| &s.institutions, |s| &mut s.institutions)),
+    table(PERSONS, BEFORE_GENESIS, &Field(|s| &s.persons, |s| &mut s.persons)),
+    table(RELATIONS, BEFORE_GENESIS, &Field(|s| &s.relations, |s| &mut s.relations)),
+    table(11, BEFORE_GENESIS, &Field(|s| &s.payments, |s| &mut s.payments)),
+    table(OBLIGATIONS, BEFORE_GENESIS, &Field(|s| &s.obligations, |s| &mut s.obligations)),
+    table(13, BEFORE_GENESIS, &Field(|s| &s.requests, |s| &mut s.requests)),
+    table(OFFERS, BEFORE_GENESIS, &Field(|s| &s.offers, |s| &mut s.offers)),
+    table(HOLDS, BEFORE_GENESIS, &Field(|s| &s.holds, |s| &mut s.holds)),
+    table(20, BEFORE_GENESIS, &Field(|s| &s.premiums, |s| &mut s.premiums)),
+    table(21, BEFORE_GENESIS, &Field(|s| &s.refunds, |s| &mut s.refunds)),
+    table(CASES, BEFORE_GENESIS, &Field(|s| &s.cases, |s| &mut s.cases)),
+    table(25, BEFORE_GENESIS, &Field(|s| &s.calendars, |s| &mut s.calendars)),
+    table(26, BEFORE_GENESIS, &Field(|s| &s.tariffs, |s| &mut s.tariffs)),
+    table(27, BEFORE_GENESIS, &Field(|s| &s.periods, |s| &mut s.periods)),
+    table(28, BEFORE_GENESIS, &Field(|s| &s.lines, |s| &mut s.lines)),
+    table(29, BEFORE_GENESIS, &Field(|s| &s.funds, |s| &mut s.funds)),
+    table(30, BEFORE_GENESIS, &Field(|s| &s.tallies, |s| &mut s.tallies)),
+    table(31, BEFORE_GENESIS, &Field(|s| &s.usages, |s| &mut s.usages)),
+    table(32, BEFORE_GENESIS, &Field(|s| &s.days, |s| &mut s.days)),
+    table(34, BEFORE_GENESIS, &Field(|s| &s.portability, |s| &mut s.portability)),
+    table(35, BEFORE_GENESIS, &Field(|s| &s.returns, |s| &mut s.returns)),
+    table(36, BEFORE_GENESIS, &Field(|s| &s.invoices, |s| &mut s.invoices)),
+    table(37, BEFORE_GENESIS, &Field(|s| &s.grants, |s| &mut s.grants)),
+    table(BOOKINGS, level::BOOKINGS, &Field(|s| &s.bookings, |s| &mut s.bookings)),
+    table(APPLICATIONS, level::OUTSIDE_ACCOUNTS, &Field(|s| &s.applications, |s| &mut s.applications)),
+    table(40, level::MOVE_HISTORY, &Field(|s| &s.moves, |s| &mut s.moves)),
+    table(41, level::ID_REPLACEMENT, &Field(|s| &s.aliases, |s| &mut s.aliases)),
+    table(42, level::REORGANISATIONS, &Field(|s| &s.mergers, |s| &mut s.mergers)),
 ];
 
 // The numbers of the tables whose records are in indexes.
@@ -198,17 +204,18 @@ pub(super) fn field(number: u8) -> Option<&'static dyn AnyField> {
 }
 
 impl State {
-    /// Does something to each table, and then to each index. It gets their numbers.
+    /// Visits each table and then each index, with its number.
     pub(super) fn for_each_collection(&mut self, mut visit: impl FnMut(u8, &mut dyn Collection)) {
         TABLE_SPECS.iter().for_each(|table| visit(table.number, table.field.get_mut(self)));
         INDEX_SPECS.iter().for_each(|index| visit(index.number, (index.get_mut)(self)));
     }
 }
 
-/// The field of a table in the state, for reading and for a change.
+/// The accessors of a table's field in the state: the shared one and the mutable one.
 struct Field<T>(fn(&State) -> &T, fn(&mut State) -> &mut T);
 
-/// A [`Field`] of any type. It also has those functions of the table that `dyn Kept` cannot have.
+/// A [`Field`] whose table type is erased. It also forwards those functions of [`Persistent`] that a trait
+/// object cannot have.
 pub(super) trait AnyField {
     fn get<'a>(&self, state: &'a State) -> &'a dyn Persistent;
     fn get_mut<'a>(&self, state: &'a mut State) -> &'a mut dyn Persistent;
@@ -225,11 +232,13 @@ pub(super) trait AnyField {
 
 impl<T: Persistent + 'static> AnyField for Field<T> {
     fn get<'a>(&self, state: &'a State) -> &'a dyn Persistent {
-        self.0(state)
+        let Field(get, _) = self;
+        get(state)
     }
 
     fn get_mut<'a>(&self, state: &'a mut State) -> &'a mut dyn Persistent {
-        self.1(state)
+        let Field(_, get_mut) = self;
+        get_mut(state)
     }
 
     fn loads_lazily(&self) -> bool {
@@ -248,6 +257,8 @@ impl<T: Persistent + 'static> AnyField for Field<T> {
         chunk: usize,
     ) -> Option<Vec<KeyChange>> {
         let mut keys = Vec::new();
-        self.0(state).keys_added_since(self.0(older), table, chunk, &mut keys).map(|()| keys)
+        let Field(get, _) = self;
+        get(state).keys_added_since(get(older), table, chunk, &mut keys)?;
+        Some(keys)
     }
 }

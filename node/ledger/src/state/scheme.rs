@@ -48,8 +48,9 @@ impl State {
         self.provinces.get(area.province()).is_some_and(|record| record.keeping_at(at).outside)
     }
 
-    /// The same for the transaction at a position, which had this time. Later transactions never change the answer, even
-    /// if they have the same time or, after time was set back, an earlier one.
+    /// True if the accounts of an area were kept outside the ledger for the transaction with this time and
+    /// position. Later transactions never change the answer, even if they have the same time or, after time
+    /// was set back, an earlier one.
     pub(crate) fn was_kept_outside(&self, area: Area, at: Stamp, position: Position) -> bool {
         let versions = self.provinces.get(area.province()).and_then(|record| record.keeping.as_deref());
         let version = versions
@@ -95,7 +96,7 @@ pub struct LedgerRecord {
     /// milliseconds. This is the latest value of `now` less the window. It never decreases, so
     /// a forgotten id stays expired even if a new policy makes the window longer.
     pub forgotten_before_ms: u64,
-    /// The level of the rules in force, beginning with 1.
+    /// The rule level in force, beginning with 1.
     pub rule_level: u16,
 }
 
@@ -118,7 +119,7 @@ pub struct ProvinceRecord {
     pub scopes: Vec<(Stamp, KinshipScope)>,
     /// The terms for the province's donors, in the same order.
     pub terms: Vec<(Stamp, ProvinceTerms)>,
-    /// The keepers of the province's accounts, in the same order, once one was set.
+    /// The settings of where the province's accounts are kept, in the same order, once there is one.
     #[serde(with = "codec::later")]
     pub keeping: Option<Vec<(Stamp, Keeping)>>,
 }
@@ -134,7 +135,7 @@ impl ProvinceRecord {
         in_force(&self.terms, at).unwrap_or_default()
     }
 
-    /// The keeper of the accounts at this moment.
+    /// The setting of where the accounts are kept at this moment.
     pub fn keeping_at(&self, at: Stamp) -> Keeping {
         self.keeping.as_deref().and_then(|versions| in_force(versions, at)).unwrap_or_default()
     }
@@ -200,7 +201,7 @@ pub struct Suspension {
     pub file: FileNumber,
     /// The moment at which it began.
     pub since: Stamp,
-    /// The nation or the province that imposed it, from level 5 on (rule 5g.12).
+    /// The nation or the province that imposed it, from `level::SUSPENSION_BLOCKS_MONEY` on (rule 5g.12).
     #[serde(with = "codec::later")]
     pub by: Option<Caller>,
 }

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-/// The events of a transaction. Most have one, so the answers to an entry lie side by side in memory.
+/// The events of a transaction. Most transactions have one, which is stored inline without an allocation.
 pub type Events = SmallVec<[Event; 1]>;
 
 /// The answer to a transaction.
@@ -66,7 +66,8 @@ pub enum Outcome {
     Refused(Refusal, Option<Hint>),
 }
 
-/// The nearest request that would have been possible, or the records in its way.
+/// A hint with a refusal: the nearest request that would have been accepted, or the records that prevent this
+/// one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Hint {
     /// The largest amount that would have been accepted.

@@ -4,14 +4,15 @@ use crate::codec;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// A sum of hashes in four lanes. The order of the records does not matter.
+/// The digest of a set of records: the sum of their hashes, in four lanes of 64 bits. The order of the
+/// records does not matter, and a record can be subtracted again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digest([u64; 4]);
 
 impl Digest {
     /// Hashes one record: the bytes of its key and of its value.
     pub fn of(key: &[u8], value: &[u8]) -> Digest {
-        // In one piece, blake3 hashes all KiB side by side. That saves more than the copy costs.
+        // blake3 hashes the chunks of one contiguous input in parallel, which saves more than the copy costs.
         let mut input = Vec::with_capacity(4 + key.len() + value.len());
         input.extend_from_slice(&(key.len() as u32).to_le_bytes());
         input.extend_from_slice(key);
@@ -37,7 +38,7 @@ impl Digest {
         bytes
     }
 
-    /// The digest without a part of it.
+    /// The digest of the set without one of its subsets.
     pub fn minus(self, part: Digest) -> Digest {
         let mut lanes = self.0;
         for (sum, lane) in lanes.iter_mut().zip(part.0) {

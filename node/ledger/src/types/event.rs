@@ -22,7 +22,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-/// The donors' parts of a payment or a refund. Most have one, which needs no memory of its own.
+/// The donors' parts of a payment or a refund. Most have one, which is stored inline without an allocation.
 pub type Legs<T> = SmallVec<[T; 1]>;
 
 /// One thing that happened. Fields have a comment only where their names do not say enough.
@@ -137,7 +137,7 @@ pub enum Event {
         skipped: Vec<Skipped>,
         /// The money returns at this moment if nobody confirms the hold.
         expires: Stamp,
-        /// The reason for which the own account was passed over.
+        /// The reason for which the own account was skipped.
         #[serde(with = "codec::later")]
         own_skipped: Option<Refusal>,
     },
@@ -169,7 +169,7 @@ pub enum Event {
         /// Relations with money that were skipped while something was left to pay. Either
         /// an area was not open, or the donor may not pay now (rules 5b.4 and 5b.20).
         skipped: Vec<Skipped>,
-        /// The reason for which the own account was passed over while something was left to pay (rule 5g.4).
+        /// The reason for which the own account was skipped while something was left to pay (rule 5g.4).
         #[serde(with = "codec::later")]
         own_skipped: Option<Refusal>,
     },
@@ -363,7 +363,7 @@ pub enum Event {
     DirectLimitsSet { relation: RelationId },
     /// A payment was reversed by its reference. The event before this one says how.
     PaymentReversed { payment: PaymentId, found: Original },
-    /// Quota of the first wallet (医保钱包 1.0) was taken over.
+    /// Quota of the first wallet (医保钱包 1.0) was imported.
     QuotaImported {
         relation: RelationId,
         amount: Fen,
@@ -372,7 +372,7 @@ pub enum Event {
         /// The donor's balance that is not frozen.
         available: Fen,
     },
-    /// A level of the rules is in force.
+    /// A rule level is in force.
     RulesActivated {
         /// The level, which may be higher than the requested one.
         level: u16,
@@ -416,7 +416,7 @@ pub enum Event {
         amount: Fen,
         reference: Reference,
     },
-    /// A relation was taken over from the books of a province. The events before this one began it.
+    /// A relation was imported from the books of a province. The events before this one began it.
     RelationImported { relation: RelationId, since: Day },
     /// A person has a new id. If `joined`, that id was enrolled, and the two are one person now.
     IdReplaced { person: Person, former: Person, joined: bool, file: FileNumber },

@@ -1,5 +1,6 @@
 //! Identifiers. Each has its own type, so that no two can be confused.
 
+use crate::level;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 use serde::de::{Error, SeqAccess, Visitor};
@@ -57,12 +58,15 @@ impl TryFrom<u32> for Area {
 }
 
 impl Area {
+    /// The smallest code, as a bound of ranges.
     pub(crate) const MIN: Area = Area(110_000);
+    /// The last four digits number the areas of a province.
+    const CODES_PER_PROVINCE: u32 = 10_000;
 
     /// The area with this code, if its first two digits are a province of the scheme.
     pub fn new(code: u32) -> Option<Area> {
-        let province = u8::try_from(code / 10_000).ok()?;
-        (code <= 999_999).then_some(())?;
+        // The code of a province has two digits, so a valid code has six.
+        let province = u8::try_from(code / Area::CODES_PER_PROVINCE).ok()?;
         Province::new(province).map(|_| Area(code))
     }
 
@@ -73,7 +77,7 @@ impl Area {
 
     /// The province that the area lies in.
     pub fn province(self) -> Province {
-        Province((self.0 / 10_000) as u8)
+        Province((self.0 / Area::CODES_PER_PROVINCE) as u8)
     }
 }
 
@@ -84,7 +88,7 @@ impl fmt::Display for Area {
 }
 
 /// An insured person: an opaque id of 16 bytes, which clients write as a UUID. The ledger knows no
-/// names and no certificate numbers.
+/// names and no identity numbers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Person(#[serde(with = "crate::codec::sixteen")] pub [u8; 16]);
 
@@ -133,9 +137,9 @@ impl Institution {
     }
 
     fn from_bytes(bytes: [u8; 12]) -> Option<Institution> {
-        let letter = matches!(bytes[0], b'H' | b'P');
-        let digits = bytes[1..].iter().all(u8::is_ascii_digit);
-        (letter && digits).then_some(Institution(bytes))
+        let [letter, digits @ ..] = bytes;
+        let is_valid = matches!(letter, b'H' | b'P') && digits.iter().all(u8::is_ascii_digit);
+        is_valid.then_some(Institution(bytes))
     }
 
     /// The code as text.
@@ -165,6 +169,14 @@ pub struct Position {
 }
 
 impl Position {
+    /// A position after all transactions.
+    pub(crate) const MAX: Position = Position { index: u64::MAX, offset: u16::MAX };
+
+    /// The position of the first transaction of a log entry.
+    pub(crate) const fn first_of(index: u64) -> Position {
+        Position { index, offset: 0 }
+    }
+
     /// The next possible position.
     pub fn next(self) -> Position {
         match self.offset.checked_add(1) {
@@ -208,8 +220,8 @@ pub struct RefundId(pub Position);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CaseId(pub Position);
 
-/// The number of a case file that is kept elsewhere, for a suspension or a dispute. It must not contain a name or a
-/// certificate number, so it has one of two forms (rule 5f.1):
+/// The number of a case file that is kept elsewhere, for a suspension or a dispute. It must not contain a
+/// name or an identity number, so it has one of two forms (rule 5f.1):
 ///
 /// * A plain number has 1 to 24 ASCII letters, digits and hyphens. It is stored in 24 bytes.
 /// * An official number (发文字号) names the office, the year and the document: `豫医保异〔2026〕3号`. It is stored in
@@ -227,20 +239,24 @@ impl FileNumber {
     pub fn new(text: &str) -> Option<FileNumber> {
         let is_plain = (1..=Self::PLAIN_BYTES).contains(&text.len())
             && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-        pad(text).filter(|_| is_plain || Self::parse_official(text).is_some()).map(FileNumber)
+        if !is_plain && !Self::is_official(text) {
+            return None;
+        }
+        pad(text).map(FileNumber)
     }
 
-    /// Checks the form of an official number: up to 12 Chinese characters, the year, and up to 6 digits.
-    fn parse_official(text: &str) -> Option<()> {
-        let (office, rest) = text.strip_suffix('号')?.split_once('〔')?;
-        let (year, serial) = rest.split_once('〕')?;
+    /// True for the form of an official number: up to 12 Chinese characters, the year, and up to 6 digits.
+    fn is_official(text: &str) -> bool {
+        let Some(text) = text.strip_suffix('号') else { return false };
+        let Some((office, rest)) = text.split_once('〔') else { return false };
+        let Some((year, serial)) = rest.split_once('〕') else { return false };
         let serial = serial.strip_prefix('第').unwrap_or(serial);
-        let is_valid = (1..=12).contains(&office.chars().count())
+
+        (1..=12).contains(&office.chars().count())
             && office.chars().all(|letter| matches!(letter, '\u{4e00}'..='\u{9fff}'))
             && year.len() == 4
             && (1..=6).contains(&serial.len())
-            && year.bytes().chain(serial.bytes()).all(|byte| byte.is_ascii_digit());
-        is_valid.then_some(())
+            && year.bytes().chain(serial.bytes()).all(|byte| byte.is_ascii_digit())
     }
 
     /// The number as text.
@@ -248,12 +264,13 @@ impl FileNumber {
         unpad(&self.0)
     }
 
-    /// The lowest level of the rules at which all nodes can read this number.
+    /// The lowest rule level at which all nodes can read this number.
     pub(crate) fn level(&self) -> u16 {
-        if self.0[0].is_ascii() { 1 } else { 4 }
+        let is_plain = self.0[0].is_ascii();
+        if is_plain { level::GENESIS } else { level::OFFICIAL_FILE_NUMBERS }
     }
 
-    /// The bytes that are stored. The first one says how many they are.
+    /// The bytes that are stored. The first byte tells the form, and so the length.
     fn stored_bytes(bytes: &[u8; Self::OFFICIAL_BYTES]) -> &[u8] {
         if bytes[0].is_ascii() { &bytes[..Self::PLAIN_BYTES] } else { bytes }
     }
@@ -265,7 +282,7 @@ impl fmt::Debug for FileNumber {
     }
 }
 
-/// A tuple is stored without its length.
+/// Serialises the bytes as a tuple, because a tuple is stored without a length.
 impl Serialize for FileNumber {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let bytes = Self::stored_bytes(&self.0);
@@ -303,7 +320,7 @@ impl<'de> Deserialize<'de> for FileNumber {
 
 /// An institution's own name for a payment, such as its bill number. The ledger stores it without
 /// reading it. It has 1 to 64 ASCII letters, digits and `-_./:`, padded with zeros in memory. It
-/// must not contain a name or a certificate number.
+/// must not contain a name or an identity number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Reference([u8; 64]);
 
@@ -336,7 +353,10 @@ impl Reference {
     /// The reference, if it is well-formed.
     pub fn new(text: &str) -> Option<Reference> {
         let is_valid = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
-        pad(text).filter(|_| is_valid && !text.is_empty()).map(Reference)
+        if !is_valid || text.is_empty() {
+            return None;
+        }
+        pad(text).map(Reference)
     }
 
     /// The reference as text.
@@ -365,7 +385,7 @@ impl TryFrom<u64> for MedType {
         let bytes = bytes.to_le_bytes();
         let digits = bytes.iter().take_while(|byte| byte.is_ascii_digit()).count();
         let is_valid = digits >= 2 && bytes[digits..].iter().all(|byte| *byte == 0);
-        is_valid.then_some(MedType(bytes)).ok_or("not the form of a med_type")
+        if is_valid { Ok(MedType(bytes)) } else { Err("not the form of a med_type") }
     }
 }
 
@@ -378,7 +398,10 @@ impl MedType {
     /// The kind of service, if it is well-formed.
     pub fn new(text: &str) -> Option<MedType> {
         let is_valid = text.len() >= 2 && text.bytes().all(|byte| byte.is_ascii_digit());
-        pad(text).filter(|_| is_valid).map(MedType)
+        if !is_valid {
+            return None;
+        }
+        pad(text).map(MedType)
     }
 
     /// The kind as text.

@@ -1,6 +1,7 @@
 //! The terms of medical insurance that requests use.
 
 use crate::id::{Institution, MedType, Person, Reference};
+use crate::level;
 use crate::money::Fen;
 use crate::stamp::{Day, Stamp};
 use alloc::boxed::Box;
@@ -72,9 +73,9 @@ pub enum InsuranceStatus {
     Arrears = 3,
     /// 冻结. The account pays neither for its owner nor for others.
     Frozen = 4,
-    /// 终止. All relations have ended. Only [`Call::TerminateInsurance`] sets this.
+    /// 终止. All relations have ended. Only [`TerminateInsurance`](crate::rules::TerminateInsurance) sets this.
     Terminated = 5,
-    /// 死亡. Only [`Call::RegisterDeath`] sets this.
+    /// 死亡. Only [`RegisterDeath`](crate::rules::RegisterDeath) sets this.
     Deceased = 6,
 }
 
@@ -134,7 +135,7 @@ pub enum DebitReason {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum DeclineReason {
-    /// The account does not have so much money.
+    /// The account does not have this much money.
     BalanceExceeded = 1,
     /// The account would keep less than its area requires.
     BelowFloor = 2,
@@ -252,14 +253,14 @@ pub enum Expiry {
 /// quota.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DirectLimits {
-    /// The most for one payment.
+    /// The limit of one payment.
     pub payment_max: Option<Fen>,
-    /// The most for all payments of a calendar month.
+    /// The limit of all payments of a calendar month.
     pub month_max: Option<Fen>,
 }
 
-/// The facts of a payment for the institution's own books. Only the number of the bill and the day of
-/// the treatment matter to the rules.
+/// The details of a payment for the institution's own bookkeeping. The rules read only the reference, the
+/// number of the bill and the day of the treatment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invoice {
     /// The institution's own name for the payment. Several payments may have the same.
@@ -282,14 +283,20 @@ pub struct Invoice {
 }
 
 impl Invoice {
-    /// The lowest level of the rules at which all nodes can read these facts. Those that came with a later level
-    /// return it.
+    /// The lowest rule level at which all nodes can read this invoice: that of its newest field.
     pub(crate) fn level(&self) -> u16 {
-        if self.treated_on.is_some() || self.booked_as.is_some() || self.booked_on.is_some() { 5 } else { 1 }
+        let mut required = level::GENESIS;
+        if self.treated_on.is_some() {
+            required = required.max(level::DEATH_DATES);
+        }
+        if self.booked_as.is_some() || self.booked_on.is_some() {
+            required = required.max(level::BOOKKEEPING_FIELDS);
+        }
+        required
     }
 
-    /// The reference and the bill without the sums, for a refund. So sums over payments and refunds
-    /// count each fee once.
+    /// The invoice of a refund: the same without the sums and the booking day. Totals over payments and
+    /// refunds then count each fee once.
     pub(crate) fn without_sums(&self) -> Invoice {
         Invoice { total: None, fund: None, booked_on: None, ..*self }
     }
@@ -314,7 +321,7 @@ pub struct Spend {
     pub all_or_nothing: bool,
     /// True if the quotas pay before the own account, whatever the policy says.
     pub quota_first: bool,
-    /// The facts for the institution's own books.
+    /// The invoice, for the institution's own bookkeeping.
     pub invoice: Option<Box<Invoice>>,
 }
 

@@ -6,7 +6,7 @@ use crate::stamp::{DAY_MS, HOUR_MS};
 /// Transactions in one log entry. Their offsets have two bytes.
 pub const ENTRY_TRANSACTIONS_MAX: usize = 1 << 16;
 
-/// Request ids that one tick forgets.
+/// The most request ids that one tick forgets.
 pub const REQUESTS_PER_TICK: usize = 10_000;
 
 /// Proposals that lapse in one tick.
@@ -24,7 +24,7 @@ pub const APPLICATIONS_PER_TICK: usize = 1_000;
 /// Holds that time out in one tick.
 pub const HOLDS_PER_TICK: usize = 1_000;
 
-/// Once one tick has released so many legs of holds, it releases no further hold.
+/// A tick releases no further hold once it has released this many legs of holds.
 pub const HELD_LEGS_PER_TICK: usize = 4_096;
 
 /// Overdue steps of transfers that one tick reports.
@@ -51,29 +51,29 @@ pub const APPLICATIONS_MAX: usize = 16;
 /// The longest time that an application may wait, in seconds.
 pub const APPLICATION_SECONDS_MAX: u32 = 86_400;
 
-/// The last moves of a person in which a used reference is looked for.
+/// The most recent moves of a person that the search for a used reference follows.
 pub const MOVES_FOLLOWED_MAX: usize = 16;
 
-/// Changes of a person's id, together with the records that were joined to the person.
+/// The most changes of a person's id and joined records together.
 pub const IDS_MAX: usize = 32;
 
 /// Former codes of one institution.
 pub const PREDECESSORS_MAX: usize = 16;
 
-/// Other months or days whose use of a limit is kept, in case time is set back.
+/// The most other months or days for which the usage of a limit is kept, in case ledger time is set back.
 pub const USAGE_PERIODS_MAX: usize = 12;
 
 /// The most days after a death in which its last bills may be paid.
 pub const LAST_BILL_DAYS_MAX: u16 = 365;
 
-/// Relations of a donor that the refusal of a debit looks at.
+/// The most relations of a donor that the hint for a refused debit examines.
 pub const FROZEN_RELATIONS_MAX: usize = 256;
 
-/// Payments that are found by one reference. Of more, the newest are found. So many payments cannot be
-/// reversed by their reference.
+/// The most payments that are indexed under one reference. Only the newest ones are kept, so a reference with
+/// a full list is refused as ambiguous.
 pub const REFERENCES_MAX: usize = 16;
 
-/// Cancellations that a payment remembers. One that does not stand makes room for another.
+/// The most cancellations that a payment records. A new one replaces one that is not in force.
 pub const CANCELLATIONS_MAX: usize = 16;
 
 /// Disputes of one clearing line.

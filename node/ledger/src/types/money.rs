@@ -77,7 +77,7 @@ impl Sum {
         self.0
     }
 
-    /// A sum of so many fen.
+    /// A sum of this many fen.
     pub const fn new(fen: u128) -> Sum {
         Sum(fen)
     }
@@ -100,5 +100,11 @@ impl Sum {
     /// Adds an amount.
     pub const fn plus(self, amount: Fen) -> Sum {
         Sum(self.0 + amount.0 as u128) // 2^128 holds the largest amount 10^22 times
+    }
+}
+
+impl From<Fen> for Sum {
+    fn from(amount: Fen) -> Sum {
+        Sum(u128::from(amount.0))
     }
 }

@@ -1,6 +1,7 @@
 //! The parameters of the scheme.
 
 use crate::id::Position;
+use crate::level;
 use crate::limits::{
     DONORS_MAX, HOLD_MS_MAX, LAST_BILL_DAYS_MAX, MINUTES_PER_DAY, PREPAYMENT_MONTHS_MAX,
     PREPAYMENT_PERCENT_MAX, PROPOSAL_DAYS_MAX, REQUEST_AHEAD_MS_MAX, REQUEST_WINDOW_MS_MAX,
@@ -25,8 +26,8 @@ pub struct Policy {
     pub own_account_first: bool,
     /// Time for which authorised spending is held, in milliseconds. Default: 30 min.
     pub hold_ms: u64,
-    /// True if a quota is an offer until the beneficiary accepts it. Default: false; in the
-    /// pilot of 2024: true.
+    /// True if a quota is an offer until the beneficiary accepts it. Default: false. Offers are deprecated:
+    /// only the pilot of 2024 has them.
     pub offers: bool,
     /// The minute of the day at which offers return to their donors. Default: 360, which is 06:00.
     pub offer_return_minute: u16,
@@ -74,8 +75,8 @@ pub struct Policy {
     /// True if a quota stays until its relation ends: it can only be raised. Default: false; since
     /// October 2026: true.
     pub quotas_are_final: bool,
-    /// Days after the day of a death in which the own account pays for earlier treatment, from level 5 on. None
-    /// stands for 30.
+    /// Days after the day of a death in which the own account pays for earlier treatment, from
+    /// `level::DEATH_DATES` on. None stands for 30.
     #[serde(with = "crate::codec::later")]
     pub last_bill_days: Option<u16>,
 }
@@ -136,6 +137,9 @@ impl Default for Policy {
 }
 
 impl Policy {
+    /// The value of [`Policy::last_bill_days`] if none is set.
+    const DEFAULT_LAST_BILL_DAYS: u16 = 30;
+
     /// True if every parameter is within its limits.
     pub fn is_in_range(&self) -> bool {
         (REQUEST_WINDOW_MS_MIN..=REQUEST_WINDOW_MS_MAX).contains(&self.request_window_ms)
@@ -158,12 +162,12 @@ impl Policy {
 
     /// The days after a death in which its last bills are paid (rule 5g.9).
     pub(crate) fn days_for_last_bills(&self) -> u16 {
-        self.last_bill_days.unwrap_or(30)
+        self.last_bill_days.unwrap_or(Policy::DEFAULT_LAST_BILL_DAYS)
     }
 
-    /// The lowest level of the rules at which all nodes can read these parameters.
+    /// The lowest rule level at which all nodes can read these parameters.
     pub(crate) fn rule_level(&self) -> u16 {
-        if self.last_bill_days.is_some() { 5 } else { 1 }
+        if self.last_bill_days.is_some() { level::DEATH_DATES } else { level::GENESIS }
     }
 
     /// The level of a fund's usage in percent.
@@ -221,14 +225,16 @@ pub struct ProvinceTerms {
     pub direct_aid: bool,
 }
 
-/// The keeper of a province's accounts, with a date from which this applies (rules 5g.2 and 5g.3).
+/// The setting of where a province's accounts are kept: in the ledger, or outside in its own book (rules 5g.2
+/// and 5g.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keeping {
     /// True if the province keeps the accounts in its own book. Default: false.
     pub outside: bool,
     /// Seconds after which an application lapses. Default: 600.
     pub application_seconds: u32,
-    /// The position of the transaction that set it. It does not apply to earlier ones, whatever their time is.
+    /// The position of the transaction that set it. It does not apply to earlier ones, whatever their time
+    /// is.
     pub set: Position,
 }
 

@@ -238,7 +238,7 @@ refusals! {
     ClosedHours = 609,
     /// The donor has already set or raised quotas as often as the policy allows on one day.
     RaisesExhausted = 610,
-    /// The policy does not allow freezing so much at a time.
+    /// The policy does not allow freezing this much at a time.
     RaiseTooLarge = 611,
     /// The donor already has an open offer.
     OfferPending = 612,

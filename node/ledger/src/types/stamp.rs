@@ -14,6 +14,10 @@ pub const HOUR_MS: u64 = 3_600_000;
 pub const DAY_MS: u64 = 24 * HOUR_MS;
 /// The offset of +08:00, which has no daylight saving.
 const ZONE_MS: u64 = 8 * HOUR_MS;
+/// The days of an era: the 400 years after which the Gregorian calendar repeats.
+const DAYS_PER_ERA: u32 = 146_097;
+/// The days from 0000-03-01, where the first era begins, to 1970-01-01.
+const DAYS_BEFORE_EPOCH: u32 = 719_468;
 
 impl Stamp {
     /// The moment `ms` milliseconds later, or the last possible moment.
@@ -43,7 +47,7 @@ impl Stamp {
         if today.0 > self.0 { today } else { self.day().next().at_ms(minute as u64 * MINUTE_MS) }
     }
 
-    /// The same date and time so many years later. 29 February becomes 1 March.
+    /// The same date and time this many years later. 29 February becomes 1 March.
     pub const fn plus_years(self, years: u16) -> Stamp {
         let day = self.day();
         let (year, month, date) = day.civil();
@@ -81,15 +85,16 @@ impl Day {
         if same_month == month { Some(day) } else { None }
     }
 
-    /// The first day of a month. The calculation uses years from March and eras of 400 years.
+    /// The first day of a month. This is Howard Hinnant's algorithm `days_from_civil`, whose years begin in
+    /// March.
     const fn first_of(year: u16, month: u8) -> Day {
-        let (year, shifted) =
-            if month > 2 { (year as u32, month as u32 - 3) } else { (year as u32 - 1, month as u32 + 9) };
+        let year = if month > 2 { year as u32 } else { year as u32 - 1 };
+        let march_month = if month > 2 { month as u32 - 3 } else { month as u32 + 9 };
         let era = year / 400;
         let year_of_era = year % 400;
-        let day_of_year = (153 * shifted + 2) / 5;
+        let day_of_year = (153 * march_month + 2) / 5;
         let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-        Day(era * 146_097 + day_of_era - 719_468)
+        Day(era * DAYS_PER_ERA + day_of_era - DAYS_BEFORE_EPOCH)
     }
 
     /// The first moment of the day.
@@ -97,7 +102,7 @@ impl Day {
         self.at_ms(0)
     }
 
-    /// The moment so many milliseconds after midnight, or 0 if that is before 1970.
+    /// The moment this many milliseconds after midnight, or 0 if that is before 1970.
     const fn at_ms(self, ms: u64) -> Stamp {
         Stamp((self.0 as u64 * DAY_MS).saturating_add(ms).saturating_sub(ZONE_MS))
     }
@@ -115,13 +120,15 @@ impl Day {
 
     /// The year, month and date in the Gregorian calendar.
     pub const fn civil(self) -> (u16, u8, u8) {
-        let (year, month, date) = civil(if self.0 > Day::MAX.0 { Day::MAX.0 } else { self.0 });
-        (year, month, date)
+        civil(if self.0 > Day::MAX.0 { Day::MAX.0 } else { self.0 })
     }
 
     /// True on Saturdays and Sundays.
     pub const fn is_weekend(self) -> bool {
-        (self.0 + 3) % 7 >= 5 // 1970-01-01 was a Thursday
+        // Weekdays count from Monday. 1970-01-01 was a Thursday.
+        const THURSDAY: u32 = 3;
+        const SATURDAY: u32 = 5;
+        (self.0 + THURSDAY) % 7 >= SATURDAY
     }
 }
 
@@ -188,11 +195,11 @@ impl TryFrom<RawMonth> for Month {
     }
 }
 
-/// The year, month and date of a day. The calculation uses years from March and eras of 400 years.
+/// The year, month and date of a day. This is Howard Hinnant's algorithm `civil_from_days`.
 const fn civil(days: u32) -> (u16, u8, u8) {
-    let shifted = days + 719_468;
-    let era = shifted / 146_097;
-    let day_of_era = shifted % 146_097;
+    let shifted = days + DAYS_BEFORE_EPOCH;
+    let era = shifted / DAYS_PER_ERA;
+    let day_of_era = shifted % DAYS_PER_ERA;
     let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
     let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
     let march_month = (5 * day_of_year + 2) / 153;

@@ -1,4 +1,4 @@
-//! The list against the fields of the state, and a table of a later level.
+//! Tests the schema against the fields of the state, and a table that comes with a later rule level.
 
 use super::*;
 use crate::rules::{ActivateRules, Genesis};
@@ -63,8 +63,9 @@ fn at_level(level: u16) -> State {
 /// The digest of the last entry in a program that has these tables.
 fn digest(state: &mut State, tables: &[TableSpec]) -> [u8; 32] {
     let mut changes = ChangeHasher::chained_to(&state.digest, Vec::new());
-    tables.iter().for_each(|table| state.write_table(table, &mut changes));
-    changes.finish().0
+    tables.iter().for_each(|table| state.hash_table(table, &mut changes));
+    let (digest, _buffer) = changes.finish();
+    digest
 }
 
 #[test]

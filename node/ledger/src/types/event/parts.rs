@@ -1,4 +1,4 @@
-//! The values that only events have.
+//! The values that occur only in events.
 
 use crate::id::RelationId;
 use crate::money::Fen;

@@ -1,4 +1,4 @@
-//! The persons that events name.
+//! Maps the person ids in events, so that an event names each person by the current id.
 
 use super::Event;
 use crate::command::Party;
