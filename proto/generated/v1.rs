@@ -748,6 +748,8 @@ pub mod transaction {
         #[prost(message, tag = "16")]
         EnrolPerson(super::EnrolPerson),
         /// Credits money to a personal account.
+        ///
+        /// Deprecated: use book_credit, which books each reference once.
         #[prost(message, tag = "17")]
         CreditAccount(super::CreditAccount),
         /// Activates a wallet.
@@ -784,9 +786,15 @@ pub mod transaction {
         #[prost(message, tag = "28")]
         Tick(super::Tick),
         /// Accepts an offer.
+        ///
+        /// Deprecated: only the policy of the 2024 pilot has offers. Under later policies, set_quota
+        /// gives the quota at once.
         #[prost(message, tag = "29")]
         AcceptOffer(super::AcceptOffer),
         /// Declines or withdraws an offer.
+        ///
+        /// Deprecated: only the policy of the 2024 pilot has offers. Under later policies, set_quota
+        /// gives the quota at once.
         #[prost(message, tag = "30")]
         DeclineOffer(super::DeclineOffer),
         /// Holds money for a personal share.
@@ -1168,6 +1176,8 @@ pub struct Policy {
     pub hold_ms: u64,
     /// True if a new quota is an offer that the beneficiary must accept. Usually false. In the 2024
     /// pilot, true.
+    ///
+    /// Deprecated: leave it false, so that SetQuota gives the quota at once.
     #[prost(bool, tag = "7")]
     pub offers: bool,
     /// The minute of the day (+08:00) at which open offers return to their donors. Usually 360, which
@@ -1485,8 +1495,10 @@ impl ::prost::Name for EnrolPerson {
         "/gongji.v1.EnrolPerson".into()
     }
 }
-/// Books contributions or interest to a personal account. BookCredit does the same under a reference,
-/// so that a file that is sent twice is booked once.
+/// Books contributions or interest to a personal account, without a reference.
+///
+/// Deprecated: use BookCredit, which does the same under a reference, so that a file that is sent
+/// twice is booked once. CreditAccount keeps working.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CreditAccount {
     /// The account's owner: a UUID.
@@ -1590,7 +1602,8 @@ impl ::prost::Name for AcceptRelation {
         "/gongji.v1.AcceptRelation".into()
     }
 }
-/// Declines a proposed relation, or withdraws one's own proposal.
+/// Declines a proposed relation, or withdraws one's own proposal. An active relation ends with
+/// ReleaseRelation instead.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DeclineRelation {
     /// The relation: "INDEX-PLACE".
@@ -1646,6 +1659,9 @@ impl ::prost::Name for SetQuota {
     }
 }
 /// Accepts an offer, which becomes quota.
+///
+/// Deprecated: only the policy of the 2024 pilot has offers. Under later policies, SetQuota gives
+/// the quota at once. AcceptOffer keeps working.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AcceptOffer {
     /// The offer: "INDEX-PLACE".
@@ -1663,6 +1679,9 @@ impl ::prost::Name for AcceptOffer {
     }
 }
 /// Declines an offer, or withdraws it as the donor.
+///
+/// Deprecated: only the policy of the 2024 pilot has offers. Under later policies, SetQuota gives
+/// the quota at once. DeclineOffer keeps working.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DeclineOffer {
     /// The offer: "INDEX-PLACE".
@@ -2107,7 +2126,8 @@ impl ::prost::Name for TerminateInsurance {
         "/gongji.v1.TerminateInsurance".into()
     }
 }
-/// Registers a death. It ends all relations and freezes the account.
+/// Registers a death. It ends all relations and freezes the account. The day of the death is today,
+/// until DateDeath corrects it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RegisterDeath {
     /// The person: a UUID.
@@ -4734,7 +4754,7 @@ pub struct SpendAuthorised {
     /// The time at which the money is released if the hold is not confirmed.
     #[prost(message, optional, tag = "6")]
     pub expires_at: ::core::option::Option<::prost_types::Timestamp>,
-    /// The reason why the own account was passed over while something was left to pay: ACCOUNT_OUTSIDE
+    /// The reason why the own account was skipped while something was left to pay: ACCOUNT_OUTSIDE
     /// or ACCOUNT_FROZEN. Absent if it was not.
     #[prost(enumeration = "Reason", optional, tag = "8")]
     pub own_skipped: ::core::option::Option<i32>,
@@ -4802,7 +4822,7 @@ pub struct Settled {
     /// The premium's year, or 0 for a personal share.
     #[prost(uint32, tag = "8")]
     pub premium_year: u32,
-    /// The reason why the own account was passed over while something was left to pay: ACCOUNT_OUTSIDE
+    /// The reason why the own account was skipped while something was left to pay: ACCOUNT_OUTSIDE
     /// or ACCOUNT_FROZEN. Absent if it was not.
     #[prost(enumeration = "Reason", optional, tag = "10")]
     pub own_skipped: ::core::option::Option<i32>,
@@ -7071,7 +7091,7 @@ impl ::prost::Name for GetSpendableResponse {
         "/gongji.v1.GetSpendableResponse".into()
     }
 }
-/// The money that would pay a bill which is larger than all of it. A relative who is passed over with
+/// The money that would pay a bill which is larger than all of it. A relative who is skipped with
 /// FUND_EXCEEDED may still pay a smaller bill.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Spendable {
@@ -7751,10 +7771,10 @@ pub struct Payment {
     /// The id of the request that paid it. Empty if the payment has no reference.
     #[prost(string, tag = "26")]
     pub request_id: ::prost::alloc::string::String,
-    /// The relations that were passed over while something was left to pay, with the reasons.
+    /// The relations that were skipped while something was left to pay, with the reasons.
     #[prost(message, repeated, tag = "27")]
     pub skipped: ::prost::alloc::vec::Vec<Skipped>,
-    /// The reason why the own account was passed over while something was left to pay: ACCOUNT_OUTSIDE
+    /// The reason why the own account was skipped while something was left to pay: ACCOUNT_OUTSIDE
     /// or ACCOUNT_FROZEN. Absent if it was not.
     #[prost(enumeration = "Reason", optional, tag = "28")]
     pub own_skipped: ::core::option::Option<i32>,
@@ -8091,7 +8111,7 @@ pub struct Movement {
     /// The institution that was paid. Empty for a premium, and at the end of a transfer case.
     #[prost(string, tag = "16")]
     pub institution: ::prost::alloc::string::String,
-    /// The relations that were passed over while something was left to pay, with the reasons.
+    /// The relations that were skipped while something was left to pay, with the reasons.
     #[prost(message, repeated, tag = "17")]
     pub skipped: ::prost::alloc::vec::Vec<Skipped>,
 }
@@ -8959,10 +8979,10 @@ pub struct Hold {
     /// The part of the fee in yuan that the insurance fund paid. Absent if the payer did not say.
     #[prost(string, optional, tag = "19")]
     pub fund: ::core::option::Option<::prost::alloc::string::String>,
-    /// The relations that were passed over while something was left to pay, with the reasons.
+    /// The relations that were skipped while something was left to pay, with the reasons.
     #[prost(message, repeated, tag = "20")]
     pub skipped: ::prost::alloc::vec::Vec<Skipped>,
-    /// The reason why the own account was passed over while something was left to pay: ACCOUNT_OUTSIDE
+    /// The reason why the own account was skipped while something was left to pay: ACCOUNT_OUTSIDE
     /// or ACCOUNT_FROZEN. Absent if it was not.
     #[prost(enumeration = "Reason", optional, tag = "21")]
     pub own_skipped: ::core::option::Option<i32>,
@@ -10027,7 +10047,7 @@ pub struct ReconcileRow {
     /// The part of the fee in yuan that the insurance fund paid. Absent if the payer did not say.
     #[prost(string, optional, tag = "16")]
     pub fund: ::core::option::Option<::prost::alloc::string::String>,
-    /// The relations that were passed over while something was left to pay, with the reasons.
+    /// The relations that were skipped while something was left to pay, with the reasons.
     #[prost(message, repeated, tag = "17")]
     pub skipped: ::prost::alloc::vec::Vec<Skipped>,
     /// The case number, if the payee's agency has made this refund (追回), or undoes its own.
@@ -10312,7 +10332,7 @@ impl BookingKind {
 pub enum ObstacleKind {
     /// Not specified.
     Unspecified = 0,
-    /// A rule has passed over the source, or has limited it. `reason` names the rule.
+    /// A rule has skipped the source, or has limited it. `reason` names the rule.
     Rule = 1,
     /// There is no own account, it has no more money, or the bill was not to be paid from it.
     NoOwnMoney = 2,
@@ -11445,6 +11465,9 @@ pub mod query_client {
             crate::erased::call(&mut self.inner, req, path, codec).await
         }
         /// An offer of a quota.
+        ///
+        /// Deprecated: only the policy of the 2024 pilot has offers. Under later policies, SetQuota gives
+        /// the quota at once.
         pub async fn get_offer(
             &mut self,
             request: impl tonic::IntoRequest<super::GetOfferRequest>,
@@ -12015,6 +12038,9 @@ pub mod query_server {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// An offer of a quota.
+        ///
+        /// Deprecated: only the policy of the 2024 pilot has offers. Under later policies, SetQuota gives
+        /// the quota at once.
         async fn get_offer(
             &self,
             request: tonic::Request<super::GetOfferRequest>,
@@ -14488,7 +14514,7 @@ pub struct ProvedEntry {
     /// The encoded Decision with its transaction. It is a leaf of the tree over the entry's decisions.
     #[prost(bytes = "bytes", tag = "7")]
     pub decision: ::prost::bytes::Bytes,
-    /// The SHA-256 hash of the lines behind `extra`. It finds damaged files, and proves nothing.
+    /// The SHA-256 hash of the lines after `extra`. It finds damaged files, and proves nothing.
     #[prost(bytes = "bytes", tag = "8")]
     pub rest: ::prost::bytes::Bytes,
 }
@@ -15805,7 +15831,7 @@ pub struct NodeStatus {
     /// The end of the last whole round. Absent if there was none since its start.
     #[prost(message, optional, tag = "30")]
     pub scrubbed_at: ::core::option::Option<::prost_types::Timestamp>,
-    /// The number of times that it has mended damage since its start.
+    /// The number of times that it has repaired damage since its start.
     #[prost(uint64, tag = "31")]
     pub repairs: u64,
 }
@@ -16546,13 +16572,13 @@ pub enum Warning {
     Checkpoint = 4,
     /// The ledger's last backup is old. Only the leader reports this.
     Backup = 5,
-    /// It has mended damaged files at its start, or in the past day.
+    /// It has repaired damaged files at its start, or in the past day.
     Repair = 6,
     /// Another node has signed another history of the ledger.
     History = 7,
     /// Its disk came back from a copy. It does not vote until it has caught up.
     Copy = 8,
-    /// It has found damage in its files, and could not mend it yet.
+    /// It has found damage in its files, and could not repair it yet.
     Damage = 9,
 }
 impl Warning {
@@ -18525,7 +18551,7 @@ pub struct ListPartsRequest {
     /// The first name.
     #[prost(bytes = "bytes", tag = "3")]
     pub from: ::prost::bytes::Bytes,
-    /// The name behind the last one.
+    /// The name after the last one.
     #[prost(bytes = "bytes", tag = "4")]
     pub until: ::prost::bytes::Bytes,
 }

@@ -1,6 +1,6 @@
 //! Adds a checksum (CRC-32) to every message between nodes.
 //!
-//! TCP's own checksum misses some errors. Nodes would believe a damaged vote or log position. So
+//! TCP's own checksum misses some errors. Nodes would act on a corrupt vote or log position. So
 //! the service `Peer` uses this codec. The services for clients use plain gRPC.
 
 use prost::Message;
@@ -8,6 +8,8 @@ use prost::bytes::{Buf, BufMut};
 use std::marker::PhantomData;
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
+
+const CHECKSUM_BYTES: usize = size_of::<u32>();
 
 /// The protobuf codec with four more bytes at the end: the message's CRC-32, little-endian.
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +70,7 @@ impl<T: Message + Default> Decoder for Half<T> {
 fn decode_checked<T: Message + Default>(bytes: &mut prost::bytes::Bytes) -> Result<T, Status> {
     let damaged =
         |what: &str| Status::data_loss(format!("a message between nodes was damaged on its way: {what}"));
-    let length = bytes.len().checked_sub(4).ok_or_else(|| damaged("it is too short"))?;
+    let length = bytes.len().checked_sub(CHECKSUM_BYTES).ok_or_else(|| damaged("it is too short"))?;
     let message = bytes.split_to(length);
     if bytes.get_u32_le() != crc32fast::hash(&message) {
         return Err(damaged("its checksum does not match"));

@@ -85,19 +85,22 @@ fn decode_limited<T: Message + Name + Default>(bytes: Bytes) -> Result<T, Status
     if bytes.len() > 2 * LIST_MAX
         && let Some(request) = LIST_MESSAGES.iter().find(|message| message.is_request && message.name == T::NAME)
         // Bytes that cannot be read here cannot be decoded, either. The decoder reports the error.
-        && let Ok(Some((field, problem))) = find_overlong_list(&bytes, request)
+        && let Ok(Some(BadList { field, problem })) = find_overlong_list(&bytes, request)
     {
         return Err(status::bad_field(field, &problem));
     }
     T::decode(bytes).map_err(|problem| Status::internal(problem.to_string()))
 }
 
-/// Returns the name and the problem of a list that is too long. If a message appears twice, its
-/// lists are added up, because prost merges them.
-fn find_overlong_list(
-    mut bytes: &[u8],
-    message: &ListMessage,
-) -> Result<Option<(&'static str, String)>, DecodeError> {
+/// A field that exceeds the limits of lists.
+struct BadList {
+    field: &'static str,
+    problem: String,
+}
+
+/// Finds a list that is too long, without decoding the message. An inner message with lists must not appear
+/// twice, because prost would merge the lists of both.
+fn find_overlong_list(mut bytes: &[u8], message: &ListMessage) -> Result<Option<BadList>, DecodeError> {
     let mut counts = vec![0; message.fields.len()];
     while bytes.has_remaining() {
         let (number, wire) = decode_key(&mut bytes)?;
@@ -106,19 +109,24 @@ fn find_overlong_list(
             skip_field(wire, number, &mut bytes, DecodeContext::default())?;
             continue;
         };
+
         let field = &message.fields[index];
         counts[index] += 1;
         let limit = if field.name == "transactions" { BATCH_MAX } else { LIST_MAX };
-        match field.is_list {
-            true if counts[index] > limit => {
-                return Ok(Some((field.name, format!("more than {limit} in one message"))));
-            }
-            false if counts[index] > 1 => return Ok(Some((field.name, "stands twice".into()))),
-            _ => {}
+        if field.is_list && counts[index] > limit {
+            return Ok(Some(BadList {
+                field: field.name,
+                problem: format!("more than {limit} in one message"),
+            }));
         }
+        if !field.is_list && counts[index] > 1 {
+            return Ok(Some(BadList { field: field.name, problem: "stands twice".into() }));
+        }
+
         let length = usize::try_from(decode_varint(&mut bytes)?).unwrap_or(usize::MAX);
         let value = &bytes[..length.min(bytes.len())];
-        // The count goes on behind an unreadable message, because an encoded batch takes any bytes for a transaction.
+        // Counting continues after an unreadable inner message, because an encoded batch accepts any bytes as
+        // a transaction.
         if let Some(inner) = field.inner
             && let Ok(Some(found)) = find_overlong_list(value, &LIST_MESSAGES[inner])
         {
@@ -154,17 +162,17 @@ mod tests {
         let voters = [0x1a, 0].repeat(2 << 20);
         assert_eq!(refused::<pb::InitRequest>(voters), "voters: more than 1000 in one message");
         // The list follows a group. Groups are unknown here, and are skipped.
-        let behind = [&[0x7b, 0x7c][..], &[0x0a, 0].repeat(2 << 20)].concat();
-        assert_eq!(refused::<pb::SubmitBatchRequest>(behind), text);
+        let after_skipped = [&[0x7b, 0x7c][..], &[0x0a, 0].repeat(2 << 20)].concat();
+        assert_eq!(refused::<pb::SubmitBatchRequest>(after_skipped), text);
     }
 
     #[test]
     fn an_unreadable_transaction_does_not_end_the_count() {
         // Its request id claims more bytes than it has.
-        let behind = |key: u8| [&[key, 2, 0x0a, 9][..], &[key, 0].repeat(2 << 20)].concat();
+        let after_skipped = |key: u8| [&[key, 2, 0x0a, 9][..], &[key, 0].repeat(2 << 20)].concat();
         let text = "transactions: more than 8190 in one message";
-        assert_eq!(refused::<EncodedBatch>(behind(0x0a)), text);
-        assert_eq!(refused::<EncodedStreamBatch>(behind(0x12)), text);
+        assert_eq!(refused::<EncodedBatch>(after_skipped(0x0a)), text);
+        assert_eq!(refused::<EncodedStreamBatch>(after_skipped(0x12)), text);
     }
 
     fn ordered(count: usize) -> pb::Transaction {

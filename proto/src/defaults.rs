@@ -1,6 +1,6 @@
-//! Fills in the defaults of a transaction, as the ledger keeps it.
+//! Fills in the defaults of a transaction, which gives its canonical form.
 //!
-//! Senders sign their transactions in this form, because nodes and auditors can make the same bytes from
+//! Senders sign their transactions in this form, because nodes and auditors can rebuild the same bytes from
 //! the log.
 
 use crate::v1::{self as pb, transaction::Call};
@@ -10,10 +10,12 @@ const PHARMACY: &str = "41";
 /// The usual kind of treatment at other institutions.
 const OUTPATIENT: &str = "11";
 
+const NANOS_PER_MILLISECOND: i32 = 1_000_000;
+
 /// Fills in what a client may leave out, and cuts the fractions of a millisecond off its deadline.
 pub fn fill(transaction: &mut pb::Transaction) {
     if let Some(deadline) = &mut transaction.not_after {
-        deadline.nanos -= deadline.nanos % 1_000_000;
+        deadline.nanos -= deadline.nanos % NANOS_PER_MILLISECOND;
     }
     match &mut transaction.call {
         Some(Call::Settle(verb)) => {
@@ -24,8 +26,12 @@ pub fn fill(transaction: &mut pb::Transaction) {
             verb.use_own_account.get_or_insert(true);
             fill_spend(&verb.institution, &verb.beneficiary, &mut verb.credential, &mut verb.med_type);
         }
-        Some(Call::PayPremium(verb)) => _ = verb.use_own_account.get_or_insert(true),
-        Some(Call::SetDirectLimits(verb)) => _ = verb.limits.get_or_insert_default(),
+        Some(Call::PayPremium(verb)) => {
+            verb.use_own_account.get_or_insert(true);
+        }
+        Some(Call::SetDirectLimits(verb)) => {
+            verb.limits.get_or_insert_default();
+        }
         Some(Call::SetPolicy(pb::SetPolicy { policy: Some(verb), .. })) => fill_amount(&mut verb.raise_max),
         Some(Call::SetAreaTerms(pb::SetAreaTerms { terms: Some(verb), .. })) => {
             fill_amount(&mut verb.floor);

@@ -1,7 +1,8 @@
-//! The service `Ledger` with batches whose items stay encoded. They have the same bytes on the wire as those of [`v1`].
+//! The service `Ledger` with batches whose items stay encoded. They have the same bytes on the wire as those
+//! of [`v1`].
 //!
-//! A decoded transaction or result takes several times its bytes, in a dozen pieces. Thousands of them would not fit into
-//! the processor's cache. So nodes and the SDK decode and encode one at a time.
+//! A decoded transaction or result takes several times its bytes, in a dozen allocations. Thousands of them
+//! would not fit into the CPU cache. So nodes and the SDK decode and encode one at a time.
 
 use crate::v1::{self, Seal};
 use prost::bytes::Bytes;
@@ -96,10 +97,10 @@ mod tests {
     use super::*;
 
     /// Reads a message as one of another type, which must give the same bytes.
-    fn twin<T: Message + Default>(message: &impl Message) -> T {
-        let twin = T::decode(&*message.encode_to_vec()).expect("it has the same fields");
-        assert_eq!(twin.encode_to_vec(), message.encode_to_vec());
-        twin
+    fn transcode<T: Message + Default>(message: &impl Message) -> T {
+        let transcode = T::decode(&*message.encode_to_vec()).expect("it has the same fields");
+        assert_eq!(transcode.encode_to_vec(), message.encode_to_vec());
+        transcode
     }
 
     #[test]
@@ -110,10 +111,10 @@ mod tests {
         let results = vec![v1::Result { index: 7, ..Default::default() }, Default::default()];
         let seal = Some(Seal { signature: Bytes::from_static(b"signed"), ..Default::default() });
         let batch = v1::SubmitBatchRequest { transactions: transactions.clone(), seal: seal.clone() };
-        assert_eq!(twin::<EncodedBatch>(&batch).transactions[0], transactions[0].encode_to_vec());
-        twin::<EncodedStreamBatch>(&v1::SubmitStreamRequest { sequence: 3, transactions, seal });
-        twin::<EncodedResult>(&v1::SubmitResponse { result: Some(results[0].clone()) });
-        twin::<EncodedResults>(&v1::SubmitBatchResponse { results: results.clone() });
-        twin::<EncodedStreamResults>(&v1::SubmitStreamResponse { sequence: 3, results });
+        assert_eq!(transcode::<EncodedBatch>(&batch).transactions[0], transactions[0].encode_to_vec());
+        transcode::<EncodedStreamBatch>(&v1::SubmitStreamRequest { sequence: 3, transactions, seal });
+        transcode::<EncodedResult>(&v1::SubmitResponse { result: Some(results[0].clone()) });
+        transcode::<EncodedResults>(&v1::SubmitBatchResponse { results: results.clone() });
+        transcode::<EncodedStreamResults>(&v1::SubmitStreamResponse { sequence: 3, results });
     }
 }

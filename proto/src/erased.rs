@@ -1,8 +1,8 @@
 //! Unary calls whose message types are erased, so that tonic's code for a call is compiled once.
 //!
 //! tonic is generic over the messages of each method, so each method would get its own copy of that code.
-//! Here tonic gets boxed messages, and only the codec is compiled for each method. The generated clients and servers keep
-//! their types, bytes and errors.
+//! Here tonic gets boxed messages, and only the codec is compiled for each method. The generated clients and
+//! servers keep their types, bytes and errors.
 
 use std::any::Any;
 use tonic::client::{Grpc, GrpcService};

@@ -49,15 +49,16 @@ impl fmt::Display for v1::Hint {
             Some(hint::Kind::Exactly(amount)) => write!(f, "exactly {amount} yuan"),
             Some(hint::Kind::Missing(amount)) => {
                 write!(f, "{amount} yuan are missing")?;
-                for (index, v1::Skipped { relation, .. }) in self.skipped.iter().enumerate() {
-                    let reason = self.skipped[index].reason().as_str_name();
-                    let reason = reason.trim_start_matches("REASON_");
-                    write!(f, "{} {relation} ({reason})", if index == 0 { "; skipped" } else { "," })?;
+                for (index, skipped) in self.skipped.iter().enumerate() {
+                    let reason = skipped.reason().as_str_name().trim_start_matches("REASON_");
+                    let separator = if index == 0 { "; skipped" } else { "," };
+                    write!(f, "{separator} {} ({reason})", skipped.relation)?;
                 }
                 Ok(())
             }
             Some(hint::Kind::From(moment)) => {
-                let seconds = moment.seconds.saturating_add(8 * 3_600); // +08:00
+                const ZONE_OFFSET_SECONDS: i64 = 8 * 3_600;
+                let seconds = moment.seconds.saturating_add(ZONE_OFFSET_SECONDS);
                 let text = prost_types::Timestamp { seconds, nanos: 0 }.to_string();
                 write!(f, "possible from {} +08:00", text.replace('T', " ").trim_end_matches('Z'))
             }

@@ -27,8 +27,8 @@ pub fn with_metadata(reason: Reason, message: &str, metadata: &[(&str, &str)]) -
     Status::with_error_details(Code::from_i32(text.grpc_code), message, details)
 }
 
-/// Creates the status of a node with too much work. The pause before the next attempt stands in `google.rpc.RetryInfo`,
-/// and in the metadata that gRPC's own retries obey.
+/// Creates the status of an overloaded node. The backoff before the next attempt is in
+/// `google.rpc.RetryInfo`, and in the metadata that gRPC's own retries obey.
 pub fn overloaded(pause: Duration) -> Status {
     let text = catalogue::text(Reason::Overloaded);
     let mut details = ErrorDetails::with_error_info(text.name, DOMAIN, HashMap::new());
@@ -39,7 +39,7 @@ pub fn overloaded(pause: Duration) -> Status {
     status
 }
 
-/// Returns the pause that a status asks for before the next attempt.
+/// Returns the backoff that a status asks for before the next attempt.
 pub fn pause_of(status: &Status) -> Option<Duration> {
     status.get_details_retry_info()?.retry_delay
 }

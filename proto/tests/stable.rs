@@ -162,7 +162,7 @@ fn every_reason_can_be_told_in_both_languages() {
             assert!(english.is_ascii() && !english.ends_with('.'), "{}: {english}", text.name);
         }
         assert!((1..=16).contains(&text.grpc_code), "{}", text.name);
-        assert_eq!(text.number >= 9000, text.number > 9000, "doors start at 9001");
+        assert_eq!(text.number >= 9000, text.number > 9000, "the errors of nodes start at 9001");
     }
     assert_eq!(catalogue::text(Reason::Unspecified).number, 0);
 }

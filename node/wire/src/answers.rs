@@ -1,51 +1,48 @@
 //! Writes the results of transactions.
 
-use super::text::{of_position, of_yuan};
-use super::twin::Write;
+use super::convert::Write;
+use super::text::{format_position, format_yuan};
 use super::*;
 use ledger::{Answer, Hint, Outcome};
+use prost::Message;
 use proto::v1::hint;
 
 /// The result of a decided transaction.
 pub fn answer_to_proto(request: RequestId, answer: &Answer) -> pb::Result {
-    let (outcome, reason, hint, events) = match &answer.outcome {
-        Outcome::Done(events) => {
-            let outcome =
-                if answer.reversed_by.is_some() { pb::Outcome::Reversed } else { pb::Outcome::Done };
-            (outcome, 0, None, events.iter().map(event_to_proto).collect())
-        }
-        Outcome::Refused(refusal, hint) => {
-            let hint = hint.as_ref().map(hint_to_proto);
-            (pb::Outcome::Refused, i32::from(refusal.number()), hint, Vec::new())
-        }
-    };
     let first = answer.first.as_deref().map(|first| answer_to_proto(request, &first.clone().into()));
-    pb::Result {
-        request_id: of_request_id(request),
-        outcome: outcome as i32,
-        reason,
+    let mut result = pb::Result {
+        request_id: format_request_id(request),
         index: answer.position.index,
         place: u32::from(answer.position.offset),
         repeated: answer.repeated,
-        events,
-        field: String::new(),
-        problem: String::new(),
-        reversed_by: answer.reversed_by.map(of_position).unwrap_or_default(),
+        reversed_by: answer.reversed_by.map(format_position).unwrap_or_default(),
         first: first.map(Box::new),
-        hint,
-        retry_after_ms: None,
+        ..pb::Result::default()
+    };
+    match &answer.outcome {
+        Outcome::Done(events) => {
+            let is_reversed = answer.reversed_by.is_some();
+            result.set_outcome(if is_reversed { pb::Outcome::Reversed } else { pb::Outcome::Done });
+            result.events = events.iter().map(event_to_proto).collect();
+        }
+        Outcome::Refused(refusal, hint) => {
+            result.set_outcome(pb::Outcome::Refused);
+            result.reason = i32::from(refusal.number());
+            result.hint = hint.as_ref().map(hint_to_proto);
+        }
     }
+    result
 }
 
 /// The nearest request that would have been possible.
 fn hint_to_proto(hint: &Hint) -> pb::Hint {
     let kind = match hint {
-        Hint::AtMost(amount) | Hint::Frozen(amount, _) => hint::Kind::AtMost(of_yuan(*amount)),
-        Hint::Exactly(amount) => hint::Kind::Exactly(of_yuan(*amount)),
-        Hint::Missing(amount, _) => hint::Kind::Missing(of_yuan(*amount)),
+        Hint::AtMost(amount) | Hint::Frozen(amount, _) => hint::Kind::AtMost(format_yuan(*amount)),
+        Hint::Exactly(amount) => hint::Kind::Exactly(format_yuan(*amount)),
+        Hint::Missing(amount, _) => hint::Kind::Missing(format_yuan(*amount)),
         Hint::From(moment) => hint::Kind::From(stamp_to_proto(*moment)),
         Hint::Earlier(records) => hint::Kind::Earlier(pb::EarlierRecords {
-            ids: records.iter().copied().map(of_position).collect(),
+            ids: records.iter().copied().map(format_position).collect(),
         }),
     };
     let skipped = match hint {
@@ -75,7 +72,7 @@ pub fn malformed_to_proto(request_id: String, error: BadField) -> pb::Result {
 /// unknown.
 pub fn unknown_to_proto(request: RequestId, reason: pb::Reason) -> pb::Result {
     pb::Result {
-        request_id: of_request_id(request),
+        request_id: format_request_id(request),
         outcome: pb::Outcome::Unknown as i32,
         reason: reason as i32,
         ..pb::Result::default()
@@ -89,4 +86,17 @@ pub fn decision_to_proto(caller: Caller, request: RequestId, answer: &Answer) ->
         result: Some(answer_to_proto(request, answer)),
         transaction: None,
     }
+}
+
+/// Appends the encoded `Result` of a decided transaction.
+pub fn append_result(request: RequestId, answer: &Answer, out: &mut Vec<u8>) {
+    answer_to_proto(request, answer).encode(out).expect("a vector grows");
+}
+
+/// Appends the encoded `Decision` with its transaction. Nodes hash and sign these bytes, so they must never
+/// change.
+pub fn append_decision(transaction: &Transaction, answer: &Answer, out: &mut Vec<u8>) {
+    let mut decision = decision_to_proto(transaction.caller, transaction.request, answer);
+    decision.transaction = Some(transaction_to_proto(transaction));
+    decision.encode(out).expect("a vector grows");
 }

@@ -1,7 +1,7 @@
 //! Reads and writes transactions. Each verb has a message of its own, with the same fields.
 //!
 //! A verb is converted by the names of its fields. Only verbs whose messages have another form are
-//! written out. The tests convert random verbs there and back, and expect the same ones again.
+//! written out. The tests check that random verbs survive a round trip.
 
 mod verbs;
 
@@ -9,11 +9,11 @@ mod verbs;
 pub use verbs::random_calls;
 pub use verbs::{call_from_proto, call_to_proto};
 
-use super::enums::insurance_status;
-use super::invoice::Books;
+use super::convert::{Read, Write, conversions, list, optional_conversions};
+use super::enums::read_insurance_status;
+use super::invoice::HasInvoice;
 use super::text;
-use super::twin::{Read, Write, list, parts, twins};
-use super::{BadField, given};
+use super::{BadField, required};
 use ledger::command::{
     Credential, CredentialKind, CreditKind, DirectLimits, Expiry, InsuranceStatus, Party, Spend, Tariff,
 };
@@ -27,7 +27,7 @@ pub const ORDER_MAX: usize = 256;
 pub const CALENDAR_DAYS_MAX: usize = 366;
 
 // `verbs` converts the verbs whose messages have the same fields. These are the other ones.
-twins! {
+conversions! {
     SetCalendar { year by year, holidays, workdays }
     SetInsuranceStatus { person, status by settable_status }
     ActivateRules { level by level }
@@ -36,19 +36,19 @@ twins! {
     Credential { kind, holder }
 }
 
-parts! { Credential: pb::Credential; }
+optional_conversions! { Credential: pb::Credential; }
 
 fn year(number: &u32) -> Result<u16, BadField> {
-    Ok(text::year(*number)?)
+    Ok(text::parse_year(*number)?)
 }
 
 fn level(number: &u32) -> Result<u16, BadField> {
-    Ok(text::rule_level(*number)?)
+    Ok(text::parse_rule_level(*number)?)
 }
 
 /// Reads a status that an agency may set. The other ones have verbs of their own.
 fn settable_status(number: &i32) -> Result<InsuranceStatus, BadField> {
-    match insurance_status("", *number)? {
+    match read_insurance_status("", *number)? {
         InsuranceStatus::Terminated => Err("is set by terminate_insurance")?,
         InsuranceStatus::Deceased => Err("is set by register_death")?,
         status => Ok(status),
@@ -77,7 +77,7 @@ impl Read<Vec<String>> for Vec<Day> {
 
 impl Read<Option<pb::Party>> for Party {
     fn read(party: &Option<pb::Party>) -> Result<Party, BadField> {
-        match given("", &given("", party)?.who)? {
+        match required("", &required("", party)?.who)? {
             Who::Person(id) => Person::read(id).map(Party::Person).map_err(|error| error.within("person")),
             Who::Institution(code) => {
                 Institution::read(code).map(Party::Institution).map_err(|error| error.within("institution"))
@@ -99,12 +99,12 @@ impl Write<Option<pb::Party>> for Party {
 impl Read<pb::SetQuota> for SetQuota {
     fn read(message: &pb::SetQuota) -> Result<SetQuota, BadField> {
         Ok(SetQuota {
-            relation: field("relation", &message.relation)?,
-            amount: field("amount", &message.amount)?,
+            relation: read_field("relation", &message.relation)?,
+            amount: read_field("amount", &message.amount)?,
             expiry: match &message.expiry {
                 None => Expiry::Keep,
                 Some(set_quota::Expiry::Never(_)) => Expiry::Never,
-                Some(set_quota::Expiry::ExpiresAt(moment)) => Expiry::At(field("expires_at", moment)?),
+                Some(set_quota::Expiry::ExpiresAt(moment)) => Expiry::At(read_field("expires_at", moment)?),
             },
         })
     }
@@ -127,13 +127,13 @@ impl Read<pb::FundQuota> for FundQuota {
             return Err(BadField::new("imported", "changes no expiry"));
         }
         Ok(FundQuota {
-            relation: field("relation", &message.relation)?,
-            amount: field("amount", &message.amount)?,
-            reference: field("reference", &message.reference)?,
+            relation: read_field("relation", &message.relation)?,
+            amount: read_field("amount", &message.amount)?,
+            reference: read_field("reference", &message.reference)?,
             expiry: match &message.expiry {
                 None => Expiry::Keep,
                 Some(fund_quota::Expiry::Never(_)) => Expiry::Never,
-                Some(fund_quota::Expiry::ExpiresAt(moment)) => Expiry::At(field("expires_at", moment)?),
+                Some(fund_quota::Expiry::ExpiresAt(moment)) => Expiry::At(read_field("expires_at", moment)?),
             },
             imported: message.imported,
         })
@@ -159,14 +159,14 @@ impl Write<pb::FundQuota> for FundQuota {
 impl Read<pb::SetTariff> for SetTariff {
     fn read(message: &pb::SetTariff) -> Result<SetTariff, BadField> {
         Ok(SetTariff {
-            area: field("area", &message.area)?,
-            premium: field("premium", &message.premium)?,
+            area: read_field("area", &message.area)?,
+            premium: read_field("premium", &message.premium)?,
             year: year(&message.year).map_err(|error| error.within("year"))?,
-            effective: field("effective", &message.effective)?,
-            tariff: match given("tariff", &message.tariff)? {
+            effective: read_field("effective", &message.effective)?,
+            tariff: match required("tariff", &message.tariff)? {
                 set_tariff::Tariff::NotOffered(_) => Tariff::NotOffered,
                 set_tariff::Tariff::AnyAmount(_) => Tariff::AnyAmount,
-                set_tariff::Tariff::Exactly(amount) => Tariff::Exactly(field("exactly", amount)?),
+                set_tariff::Tariff::Exactly(amount) => Tariff::Exactly(read_field("exactly", amount)?),
             },
         })
     }
@@ -190,7 +190,7 @@ impl Write<pb::SetTariff> for SetTariff {
 }
 
 /// Reads a field, and names it in errors.
-fn field<T: Read<M>, M>(name: &str, message: &M) -> Result<T, BadField> {
+fn read_field<T: Read<M>, M>(name: &str, message: &M) -> Result<T, BadField> {
     T::read(message).map_err(|error| error.within(name))
 }
 
@@ -199,29 +199,29 @@ fn med_type_or_default(kind: &String, institution: Institution) -> Result<MedTyp
     match (kind.as_str(), institution.bytes()[0]) {
         ("", b'P') => Ok(MedType::PHARMACY),
         ("", _) => Ok(MedType::OUTPATIENT),
-        _ => field("med_type", kind),
+        _ => read_field("med_type", kind),
     }
 }
 
 /// The two verbs for a personal share have the same fields.
-macro_rules! spends {
+macro_rules! spend_conversions {
     ($name:ident) => {
         impl Read<pb::$name> for $name {
-            fn read(it: &pb::$name) -> Result<$name, BadField> {
-                let institution = field("institution", &it.institution)?;
-                let beneficiary = field("beneficiary", &it.beneficiary)?;
+            fn read(message: &pb::$name) -> Result<$name, BadField> {
+                let institution = read_field("institution", &message.institution)?;
+                let beneficiary = read_field("beneficiary", &message.beneficiary)?;
                 // The default is the patient's own electronic code.
                 let own = Credential { kind: CredentialKind::ElectronicCode, holder: beneficiary };
                 Ok($name(Spend {
                     beneficiary,
-                    credential: field::<Option<_>, _>("credential", &it.credential)?.unwrap_or(own),
+                    credential: read_field::<Option<_>, _>("credential", &message.credential)?.unwrap_or(own),
                     institution,
-                    med_type: med_type_or_default(&it.med_type, institution)?,
-                    amount: field("amount", &it.amount)?,
-                    use_own_account: it.use_own_account.unwrap_or(true),
-                    all_or_nothing: it.all_or_nothing,
-                    quota_first: it.quota_first,
-                    invoice: it.invoice()?,
+                    med_type: med_type_or_default(&message.med_type, institution)?,
+                    amount: read_field("amount", &message.amount)?,
+                    use_own_account: message.use_own_account.unwrap_or(true),
+                    all_or_nothing: message.all_or_nothing,
+                    quota_first: message.quota_first,
+                    invoice: message.invoice()?,
                 }))
             }
         }
@@ -246,16 +246,16 @@ macro_rules! spends {
     };
 }
 
-spends!(Settle);
-spends!(AuthoriseSpend);
+spend_conversions!(Settle);
+spend_conversions!(AuthoriseSpend);
 
 impl Read<pb::PayPremium> for PayPremium {
     fn read(message: &pb::PayPremium) -> Result<PayPremium, BadField> {
         Ok(PayPremium {
-            beneficiary: field("beneficiary", &message.beneficiary)?,
-            premium: field("premium", &message.premium)?,
+            beneficiary: read_field("beneficiary", &message.beneficiary)?,
+            premium: read_field("premium", &message.premium)?,
             year: year(&message.year).map_err(|error| error.within("year"))?,
-            amount: field("amount", &message.amount)?,
+            amount: read_field("amount", &message.amount)?,
             use_own_account: message.use_own_account.unwrap_or(true),
             all_or_nothing: message.all_or_nothing,
             quota_first: message.quota_first,

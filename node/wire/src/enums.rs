@@ -10,9 +10,9 @@ use ledger::state::{CaseState, OfferState, Use};
 use proto::v1 as pb;
 
 /// Defines the conversion of an enum in both directions. An unknown or missing number is malformed.
-macro_rules! twins {
-    ($($from:ident, $to:ident: $kind:ident { $($name:ident),* $(,)? })*) => {$(
-        pub(super) fn $from(field: &str, number: i32) -> Result<$kind, BadField> {
+macro_rules! enum_conversions {
+    ($($read:ident, $write:ident: $kind:ident { $($name:ident),* $(,)? })*) => {$(
+        pub(super) fn $read(field: &str, number: i32) -> Result<$kind, BadField> {
             match pb::$kind::try_from(number) {
                 $(Ok(pb::$kind::$name) => Ok($kind::$name),)*
                 Ok(pb::$kind::Unspecified) => Err(BadField::new(field, "is not given")),
@@ -20,66 +20,66 @@ macro_rules! twins {
             }
         }
 
-        impl super::twin::Read<i32> for $kind {
+        impl super::convert::Read<i32> for $kind {
             fn read(number: &i32) -> Result<$kind, BadField> {
-                $from("", *number)
+                $read("", *number)
             }
         }
 
-        twins! { $to: $kind { $($name),* } }
+        enum_conversions! { $write: $kind { $($name),* } }
     )*};
-    ($($to:ident: $kind:ident { $($name:ident),* $(,)? })*) => {$(
-        pub(super) fn $to(kind: $kind) -> i32 {
+    ($($write:ident: $kind:ident { $($name:ident),* $(,)? })*) => {$(
+        pub(super) fn $write(kind: $kind) -> i32 {
             (match kind { $($kind::$name => pb::$kind::$name),* }) as i32
         }
 
-        impl super::twin::Write<i32> for $kind {
+        impl super::convert::Write<i32> for $kind {
             fn write(&self) -> i32 {
-                $to(*self)
+                $write(*self)
             }
         }
 
         #[cfg(test)]
         impl super::tests::values::Random for $kind {
-            fn random(from: &mut super::tests::values::Chance) -> $kind {
-                from.choose(&[$($kind::$name),*])
+            fn random(source: &mut super::tests::values::RandomSource) -> $kind {
+                source.choose(&[$($kind::$name),*])
             }
         }
     )*};
 }
 
-twins! {
-    insurance, of_insurance: Insurance { Employee, Resident }
-    kinship, of_kinship: Kinship {
+enum_conversions! {
+    read_insurance, write_insurance: Insurance { Employee, Resident }
+    read_kinship, write_kinship: Kinship {
         Spouse, Parent, Child, Sibling, PaternalGrandparent, MaternalGrandparent, SonsChild, DaughtersChild,
     }
-    kinship_scope, of_kinship_scope: KinshipScope { Narrow, Wide }
-    institution_kind, of_institution_kind: InstitutionKind { Hospital, Pharmacy }
-    insurance_status, of_insurance_status: InsuranceStatus {
+    read_kinship_scope, write_kinship_scope: KinshipScope { Narrow, Wide }
+    read_institution_kind, write_institution_kind: InstitutionKind { Hospital, Pharmacy }
+    read_insurance_status, write_insurance_status: InsuranceStatus {
         Normal, Stopped, Arrears, Frozen, Terminated, Deceased,
     }
-    cancellation_step, of_cancellation_step: CancellationStep { Sent, Failed, Confirmed, Withdrawn, Reversed }
-    termination, of_termination: Termination { Emigration, Other }
-    payout_reason, of_payout_reason: PayoutReason { Estate, Emigration, Resettled, TransferImpossible }
-    premium, of_premium: Premium { Resident, Care }
-    credential_kind, of_credential_kind: CredentialKind { ElectronicCode, IdentityCard, SocialSecurityCard }
-    suspension_reason, of_suspension_reason: SuspensionReason { Impersonation, FalseSettlement, Other }
-    dispute_reason, of_dispute_reason: DisputeReason { SumDiffers, SettlementUnknown, CountedTwice, Other }
-    credit_kind, of_credit_kind: CreditKind { Contribution, OpeningBalance, Interest, Correction }
-    debit_reason, of_debit_reason: DebitReason { Correction, SpentAtHome, Returned }
-    decline_reason, of_decline_reason: DeclineReason { BalanceExceeded, BelowFloor, AccountUnknown, AccountBlocked, Other }
+    read_cancellation_step, write_cancellation_step: CancellationStep { Sent, Failed, Confirmed, Withdrawn, Reversed }
+    read_termination, write_termination: Termination { Emigration, Other }
+    read_payout_reason, write_payout_reason: PayoutReason { Estate, Emigration, Resettled, TransferImpossible }
+    read_premium, write_premium: Premium { Resident, Care }
+    read_credential_kind, write_credential_kind: CredentialKind { ElectronicCode, IdentityCard, SocialSecurityCard }
+    read_suspension_reason, write_suspension_reason: SuspensionReason { Impersonation, FalseSettlement, Other }
+    read_dispute_reason, write_dispute_reason: DisputeReason { SumDiffers, SettlementUnknown, CountedTwice, Other }
+    read_credit_kind, write_credit_kind: CreditKind { Contribution, OpeningBalance, Interest, Correction }
+    read_debit_reason, write_debit_reason: DebitReason { Correction, SpentAtHome, Returned }
+    read_decline_reason, write_decline_reason: DeclineReason { BalanceExceeded, BelowFloor, AccountUnknown, AccountBlocked, Other }
 }
 
 // Only nodes write these enums, and clients read them.
-twins! {
-    usage, of_use: Use { Institution, Pharmacy, ResidentPremium, CarePremium, Other }
+enum_conversions! {
+    read_use, write_use: Use { Institution, Pharmacy, ResidentPremium, CarePremium, Other }
 }
 
 // Only nodes write these enums.
-twins! {
-    of_release_cause: ReleaseCause { Donor, Beneficiary, Transfer, Termination, Death, InsuranceChange }
-    of_original: Original { Undone, NoEffect, NotArrived }
-    of_offer_state: OfferState { Open, Accepted, Declined, Returned, Released }
-    of_case_state: CaseState { Applied, Accepted, Sent, Received, Completed, Abandoned, Failed }
-    of_case_step: CaseStep { Send, Complete }
+enum_conversions! {
+    write_release_cause: ReleaseCause { Donor, Beneficiary, Transfer, Termination, Death, InsuranceChange }
+    write_original: Original { Undone, NoEffect, NotArrived }
+    write_offer_state: OfferState { Open, Accepted, Declined, Returned, Released }
+    write_case_state: CaseState { Applied, Accepted, Sent, Received, Completed, Abandoned, Failed }
+    write_case_step: CaseStep { Send, Complete }
 }

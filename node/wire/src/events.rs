@@ -3,8 +3,8 @@
 mod kinds;
 
 use super::BadField;
-use super::text::of_relation;
-use super::twin::{Read, Write, writes};
+use super::convert::{Read, Write, write_conversions};
+use super::text::format_relation;
 use ledger::decision::{LegPaid, LegRefunded, Skipped};
 use ledger::{Event, Refusal};
 use proto::v1::{self as pb, event::Kind};
@@ -16,22 +16,18 @@ pub fn event_to_proto(event: &Event) -> pb::Event {
 
 /// A random event of each kind.
 #[cfg(test)]
-pub(super) fn random_events(from: &mut crate::tests::values::Chance) -> Vec<Event> {
+pub(super) fn random_events(source: &mut crate::tests::values::RandomSource) -> Vec<Event> {
     use crate::tests::values::Random;
-    let (payment, hold) = Random::random(from);
-    let (premium, own) = Random::random(from);
-    let (legs, cash) = Random::random(from);
-    let skipped = Random::random(from);
-    let mut events = kinds::random_events(from);
+    let mut events = kinds::random_events(source);
     events.push(Event::Settled {
-        payment,
-        hold,
-        premium,
-        own,
-        legs,
-        cash,
-        skipped,
-        own_skipped: Random::random(from),
+        payment: Random::random(source),
+        hold: Random::random(source),
+        premium: Random::random(source),
+        own: Random::random(source),
+        legs: Random::random(source),
+        cash: Random::random(source),
+        skipped: Random::random(source),
+        own_skipped: Random::random(source),
     });
     events
 }
@@ -54,7 +50,7 @@ fn settled(event: &Event) -> pb::Settled {
     }
 }
 
-writes! {
+write_conversions! {
     LegPaid { relation, amount, unused }
     LegRefunded { relation, amount, to_quota }
 }
@@ -67,23 +63,25 @@ impl Write<Option<i32>> for Option<Refusal> {
 
 impl Write<pb::Skipped> for Skipped {
     fn write(&self) -> pb::Skipped {
-        pb::Skipped { relation: of_relation(self.relation), reason: i32::from(self.reason.number()) }
+        pb::Skipped { relation: format_relation(self.relation), reason: i32::from(self.reason.number()) }
     }
 }
 
-/// Writes the relations that a payment has passed over.
+/// Writes the relations that a payment has skipped.
 pub(super) fn skipped_to_proto(skipped: &Option<Box<[Skipped]>>) -> Vec<pb::Skipped> {
     skipped.iter().flatten().map(Write::write).collect()
 }
 
-/// Reads them.
-pub(super) fn skipped_from_proto(skipped: &[pb::Skipped]) -> Result<Option<Box<[Skipped]>>, BadField> {
-    let one = |one: &pb::Skipped| {
-        let reason = u16::try_from(one.reason).ok().and_then(|number| Refusal::try_from(number).ok());
-        Ok(Skipped { relation: Read::read(&one.relation)?, reason: reason.ok_or("has an unknown reason")? })
+/// Reads the relations that a payment has skipped.
+pub(super) fn skipped_from_proto(messages: &[pb::Skipped]) -> Result<Option<Box<[Skipped]>>, BadField> {
+    if messages.is_empty() {
+        return Ok(None);
+    }
+    let read = |message: &pb::Skipped| -> Result<Skipped, BadField> {
+        let relation = Read::read(&message.relation)?;
+        let reason = u16::try_from(message.reason).ok().and_then(|number| Refusal::try_from(number).ok());
+        Ok(Skipped { relation, reason: reason.ok_or("has an unknown reason")? })
     };
-    let skipped: Result<Vec<Skipped>, BadField> = skipped.iter().map(one).collect();
-    skipped
-        .map(|skipped| (!skipped.is_empty()).then(|| skipped.into()))
-        .map_err(|error| error.within("skipped"))
+    let skipped: Result<Box<[Skipped]>, BadField> = messages.iter().map(read).collect();
+    skipped.map(Some).map_err(|error| error.within("skipped"))
 }

@@ -1,13 +1,15 @@
 //! Writes the parties and the postings of events, for the feed.
 
-use super::text::{format_person, of_area, of_institution, of_position, of_relation, of_yuan};
+use super::text::{
+    format_area, format_institution, format_person, format_position, format_relation, format_yuan,
+};
 use super::{event_to_proto, stamp_to_proto};
 use ledger::Event;
 use ledger::query::feed::{Concerned, EventContext, FeedParty, PartyRole, Posting, PostingKind};
 use proto::v1 as pb;
 
-/// Writes the event with this number among those of its transaction. The caller, the parties and the postings depend
-/// on the reader, and are left out.
+/// Writes the event with this number among those of its transaction. The caller, the parties and the postings
+/// depend on the reader, and are left out.
 pub fn feed_event_to_proto(
     context: &EventContext,
     number: usize,
@@ -15,13 +17,13 @@ pub fn feed_event_to_proto(
     concerned: &Concerned,
 ) -> pb::FeedEvent {
     pb::FeedEvent {
-        id: format!("{}-{number}", of_position(context.position)),
+        id: format!("{}-{number}", format_position(context.position)),
         index: context.position.index,
         at: Some(stamp_to_proto(context.at)),
         caller: None,
         event: Some(event_to_proto(event)),
         parties: Vec::new(),
-        institution: concerned.institution.map(of_institution).unwrap_or_default(),
+        institution: concerned.institution.map(format_institution).unwrap_or_default(),
         postings: Vec::new(),
     }
 }
@@ -33,13 +35,13 @@ pub fn party_to_proto(party: &FeedParty, with_areas: bool) -> pb::FeedParty {
         PartyRole::Donor => pb::PartyRole::Donor,
         PartyRole::Beneficiary => pb::PartyRole::Beneficiary,
     };
-    let area = |area| if with_areas { of_area(area) } else { String::new() };
+    let area = |area| if with_areas { format_area(area) } else { String::new() };
     pb::FeedParty {
         person: format_person(party.person),
         role: role as i32,
         insurance_area: area(party.areas.insurance),
         account_area: area(party.areas.account),
-        relation: party.relation.map(of_relation).unwrap_or_default(),
+        relation: party.relation.map(format_relation).unwrap_or_default(),
     }
 }
 
@@ -58,10 +60,10 @@ pub fn posting_to_proto(posting: &Posting) -> pb::Posting {
     };
     pb::Posting {
         person: format_person(posting.person),
-        area: of_area(posting.area),
+        area: format_area(posting.area),
         kind: kind as i32,
-        amount: of_yuan(posting.amount),
-        relation: posting.relation.map(of_relation).unwrap_or_default(),
+        amount: format_yuan(posting.amount),
+        relation: posting.relation.map(format_relation).unwrap_or_default(),
         outside: posting.outside,
     }
 }

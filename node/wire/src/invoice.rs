@@ -1,27 +1,27 @@
-//! Reads and writes the facts of a payment for the books of its institution. Messages have them as
-//! plain fields, with the same names.
+//! Reads and writes the invoice of a payment. Messages have its fields as plain fields of their own, with the
+//! same names.
 
 mod books;
 
 use super::BadField;
-use super::twin::{Read, Write};
+use super::convert::{Read, Write};
 use ledger::command::Invoice;
 use proto::v1 as pb;
 
-/// A message with facts for the books.
-pub(super) trait Books: Sized {
-    /// Reads the facts. There is no invoice if none is given.
+/// A message with the fields of an invoice.
+pub(super) trait HasInvoice: Sized {
+    /// Reads the invoice. There is none if no field is set.
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField>;
-    /// Adds the facts.
+    /// Sets the fields of the invoice.
     fn with_invoice(self, invoice: Option<&Invoice>) -> Self;
 }
 
-/// Reads one fact.
-fn fact<T: Read<M>, M>(name: &str, message: &M) -> Result<T, BadField> {
-    T::read(message).map_err(|bad| bad.within(name))
+/// Reads one field, and names it in errors.
+fn read_field<T: Read<M>, M>(name: &str, message: &M) -> Result<T, BadField> {
+    T::read(message).map_err(|error| error.within(name))
 }
 
-/// There is no invoice without any fact.
-fn if_given(invoice: Invoice) -> Option<Box<Invoice>> {
+/// An invoice without any field is none.
+fn non_empty(invoice: Invoice) -> Option<Box<Invoice>> {
     (invoice != Invoice::default()).then(|| Box::new(invoice))
 }

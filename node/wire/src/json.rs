@@ -107,6 +107,7 @@ impl JsonCodec {
         write(&dynamic, skip_defaults)
     }
 
+    /// Turns an error of the JSON parser into the path of a field and a problem that a person can act on.
     fn malformed(&self, path: &str, problem: &serde_json::Error) -> Malformed {
         let text = problem.to_string();
         // The input is a single line, so serde_json's line number would only confuse.
@@ -116,6 +117,7 @@ impl JsonCodec {
             }
             None => (text, None),
         };
+
         let mut problem = text.clone();
         // A text that ends too early has a path that ends in `?`.
         let mut field = path.trim_end_matches(['?', '.']).to_owned();
@@ -132,6 +134,7 @@ impl JsonCodec {
                 problem = format!("no such field, did you mean {suggestion}?");
             }
         }
+
         if let Some(explanation) = self.explain(&field, &text) {
             problem = explanation;
         }
@@ -205,7 +208,7 @@ fn validate(text: &str, limit_lists: bool) -> Option<Malformed> {
     problem.map(|problem| Malformed { field: path.join("."), problem })
 }
 
-/// Skips a JSON value, and stops at the first problem.
+/// Walks a JSON value without building it, and stops at the first duplicate field or overlong list.
 struct Validator<'a> {
     /// The path of the current value.
     path: &'a mut Vec<String>,
@@ -292,8 +295,14 @@ fn field_names(descriptor: &MessageDescriptor) -> Vec<String> {
 
 /// Finds the name that was probably meant by `given`, for "did you mean".
 pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    // No name is like a longer text, and comparing megabytes would hold a thread of the node for seconds.
+    // No name is similar to a longer text, and comparing megabytes would block a thread of the node for
+    // seconds.
     const GIVEN_BYTES_MAX: usize = 256;
+    // The Jaro-Winkler similarity above which a name is suggested.
+    const MIN_SIMILARITY: f64 = 0.8;
+    // A match of the last part of a name loses against an equal match of a whole name.
+    const LAST_PART_WEIGHT: f64 = 0.99;
+
     if given.len() > GIVEN_BYTES_MAX {
         return None;
     }
@@ -303,15 +312,19 @@ pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Opt
         .map(|name| {
             // "hearbeat" without its table should still find "raft.heartbeat".
             let whole = strsim::jaro_winkler(given, name);
-            let part =
-                if given.contains('.') { 0.0 } else { strsim::jaro_winkler(given, &last(name)) * 0.99 };
+            let part = if given.contains('.') {
+                0.0
+            } else {
+                strsim::jaro_winkler(given, &last(name)) * LAST_PART_WEIGHT
+            };
             (whole.max(part), name)
         })
-        .filter(|(similarity, _)| *similarity > 0.8)
-        .max_by(|a, b| a.0.total_cmp(&b.0))
+        .filter(|(similarity, _)| *similarity > MIN_SIMILARITY)
+        .max_by(|(one, _), (other, _)| one.total_cmp(other))
         .map(|(_, name)| name)
 }
 
+/// The first quoted word in an error of the parser.
 fn first_quoted(text: &str) -> Option<String> {
     let start = text.find(['\'', '"', '`'])?;
     let rest = &text[start + 1..];

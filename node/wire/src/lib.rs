@@ -31,17 +31,17 @@
 //!
 //! # Where to read on
 //!
-//! * `text` reads and writes single values: ids, codes, amounts and dates. `enums` has the lists of
-//!   words.
+//! * `text` reads and writes single values: ids, codes, amounts and dates. `enums` converts enums.
+//! * `convert` has the traits and macros that convert a message field by field.
 //! * `calls` converts transactions, in both directions.
 //! * `events` and `answers` convert the results of transactions, and `feed` the parties of events.
-//! * `settlement` writes the bytes of ordinary payments and their results, faster than prost.
 //! * `records`, `movements` and `policy` convert the records that queries return.
 //! * [`json`] reads and writes messages as JSON.
 //! * `proto/gongji/v1/` defines the messages, and `node/ledger/src/types/` the types.
 
 mod answers;
 mod calls;
+mod convert;
 mod enums;
 mod events;
 mod feed;
@@ -50,9 +50,7 @@ pub mod json;
 mod movements;
 mod policy;
 mod records;
-mod settlement;
 mod text;
-mod twin;
 
 #[cfg(test)]
 mod tests;
@@ -64,8 +62,7 @@ pub use feed::*;
 pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
-pub use settlement::{append_decision, append_result};
-pub use text::{format_day, format_digest, format_fen, format_month, format_person};
+pub use text::{format_day, format_digest, format_fen, format_month, format_person, stamp_to_proto};
 
 use calls::{call_from_proto, call_to_proto};
 use ledger::command::Premium;
@@ -75,7 +72,7 @@ use ledger::{
 };
 use prost_types::Timestamp;
 use proto::v1::{self as pb, caller::Who};
-use text::{Problem, of_area, of_institution, of_province, of_request_id, of_uuid};
+use text::{Problem, format_area, format_institution, format_province, format_request_id, format_uuid};
 
 /// The longest signature, in bytes.
 pub const SIGNATURE_BYTES_MAX: usize = 512;
@@ -97,7 +94,7 @@ impl BadField {
         BadField { field: field.into(), problem: problem.into() }
     }
 
-    /// Adds the name of the outer message: `bad.within("transactions[3]")`.
+    /// Adds the name of the outer message: `error.within("transactions[3]")`.
     pub fn within(mut self, outer: &str) -> BadField {
         if !self.field.is_empty() && !self.field.starts_with('[') {
             self.field.insert(0, '.');
@@ -114,12 +111,12 @@ impl From<BadField> for tonic::Status {
 }
 
 /// Adds the name of the field to a problem.
-fn at<T>(field: &str, value: Result<T, Problem>) -> Result<T, BadField> {
+fn in_field<T>(field: &str, value: Result<T, Problem>) -> Result<T, BadField> {
     value.map_err(|error| BadField::new(field, error))
 }
 
 /// Returns a required part of a message.
-fn given<'a, T>(field: &str, part: &'a Option<T>) -> Result<&'a T, BadField> {
+fn required<'a, T>(field: &str, part: &'a Option<T>) -> Result<&'a T, BadField> {
     part.as_ref().ok_or_else(|| BadField::new(field, "is missing"))
 }
 
@@ -131,76 +128,78 @@ pub fn transaction_from_proto(transaction: &pb::Transaction) -> Result<Transacti
         return Err(BadField::new("signature", format!("is longer than {SIGNATURE_BYTES_MAX} bytes")));
     }
     Ok(Transaction {
-        request: at("request_id", text::request_id(&transaction.request_id))?,
+        request: in_field("request_id", text::parse_request_id(&transaction.request_id))?,
         caller: caller_from_proto(transaction.caller.as_ref())?,
         not_after: stamp_if_given("not_after", &transaction.not_after)?,
         signature: transaction.signature.to_vec(),
-        call: call_from_proto(given("call", &transaction.call)?)?,
+        call: call_from_proto(required("call", &transaction.call)?)?,
     })
 }
 
 /// Readers for the values of queries, which name the field in errors.
-macro_rules! of_field {
+macro_rules! field_readers {
     ($($name:ident, $read:ident: $kind:ident;)*) => {$(
         #[doc = concat!("A `", stringify!($kind), "`, of a field.")]
         pub fn $name(field: &str, value: &str) -> Result<$kind, BadField> {
-            at(field, text::$read(value))
+            in_field(field, text::$read(value))
         }
     )*};
 }
 
-of_field! {
-    request_id_from_proto, request_id: RequestId;
-    person_from_proto, person: Person;
-    relation_from_proto, relation: RelationId;
-    payment_from_proto, payment: PaymentId;
-    offer_from_proto, offer: OfferId;
-    application_from_proto, application: ApplicationId;
-    hold_from_proto, hold: HoldId;
-    refund_from_proto, refund: RefundId;
-    case_from_proto, case: CaseId;
-    amount_from_proto, yuan: Fen;
-    institution_from_proto, institution: Institution;
-    province_from_proto, province: Province;
-    area_from_proto, area: Area;
-    month_from_proto, month: Month;
-    day_from_proto, day: Day;
+field_readers! {
+    request_id_from_proto, parse_request_id: RequestId;
+    person_from_proto, parse_person: Person;
+    relation_from_proto, parse_relation: RelationId;
+    payment_from_proto, parse_payment: PaymentId;
+    offer_from_proto, parse_offer: OfferId;
+    application_from_proto, parse_application: ApplicationId;
+    hold_from_proto, parse_hold: HoldId;
+    refund_from_proto, parse_refund: RefundId;
+    case_from_proto, parse_case: CaseId;
+    amount_from_proto, parse_yuan: Fen;
+    institution_from_proto, parse_institution: Institution;
+    province_from_proto, parse_province: Province;
+    area_from_proto, parse_area: Area;
+    month_from_proto, parse_month: Month;
+    day_from_proto, parse_day: Day;
 }
 
 /// Reads a year.
 pub fn year_from_proto(field: &str, year: u32) -> Result<u16, BadField> {
-    at(field, text::year(year))
+    in_field(field, text::parse_year(year))
 }
 
 /// Reads a premium.
 pub fn premium_from_proto(field: &str, number: i32) -> Result<Premium, BadField> {
-    enums::premium(field, number)
+    enums::read_premium(field, number)
 }
 
 /// Reads a province for a filter. An empty field means all provinces.
 pub fn province_if_given(field: &str, province: &str) -> Result<Option<Province>, BadField> {
-    if province.is_empty() { Ok(None) } else { at(field, text::province(province)).map(Some) }
+    if province.is_empty() { Ok(None) } else { in_field(field, text::parse_province(province)).map(Some) }
 }
 
 /// Reads an institution's own reference for a payment.
 pub fn reference_from_proto(field: &str, reference: &str) -> Result<Reference, BadField> {
-    at(field, text::reference(reference))?.ok_or_else(|| BadField::new(field, "is empty"))
+    in_field(field, text::parse_reference(reference))?.ok_or_else(|| BadField::new(field, "is empty"))
 }
 
 /// Reads a cluster's id.
 pub fn cluster_from_proto(field: &str, cluster: &str) -> Result<[u8; 16], BadField> {
-    at(field, text::uuid(cluster))
+    in_field(field, text::parse_uuid(cluster))
 }
 
 /// Reads the field `caller`.
 pub fn caller_from_proto(caller: Option<&pb::Caller>) -> Result<Caller, BadField> {
     let caller = caller.ok_or_else(|| BadField::new("caller", "is missing"))?;
-    Ok(match given("caller", &caller.who)? {
+    Ok(match required("caller", &caller.who)? {
         Who::National(pb::National {}) => Caller::National,
-        Who::Province(code) => Caller::Province(at("caller.province", text::province(code))?),
-        Who::Agency(code) => Caller::Agency(at("caller.agency", text::area(code))?),
-        Who::Institution(code) => Caller::Institution(at("caller.institution", text::institution(code))?),
-        Who::Person(id) => Caller::Person(at("caller.person", text::person(id))?),
+        Who::Province(code) => Caller::Province(in_field("caller.province", text::parse_province(code))?),
+        Who::Agency(code) => Caller::Agency(in_field("caller.agency", text::parse_area(code))?),
+        Who::Institution(code) => {
+            Caller::Institution(in_field("caller.institution", text::parse_institution(code))?)
+        }
+        Who::Person(id) => Caller::Person(in_field("caller.person", text::parse_person(id))?),
         Who::Auditor(pb::Auditor {}) => Caller::Auditor,
         Who::Node(pb::Node {}) => Caller::Node,
     })
@@ -208,7 +207,7 @@ pub fn caller_from_proto(caller: Option<&pb::Caller>) -> Result<Caller, BadField
 
 /// Reads a time.
 pub fn stamp_from_proto(field: &str, stamp: &Timestamp) -> Result<Stamp, BadField> {
-    at(field, text::stamp(stamp.seconds, stamp.nanos))
+    in_field(field, text::parse_stamp(stamp.seconds, stamp.nanos))
 }
 
 fn stamp_if_given(field: &str, stamp: &Option<Timestamp>) -> Result<Option<Stamp>, BadField> {
@@ -220,7 +219,7 @@ fn stamp_if_given(field: &str, stamp: &Option<Timestamp>) -> Result<Option<Stamp
 /// Writes a transaction.
 pub fn transaction_to_proto(transaction: &Transaction) -> pb::Transaction {
     pb::Transaction {
-        request_id: of_request_id(transaction.request),
+        request_id: format_request_id(transaction.request),
         caller: Some(caller_to_proto(transaction.caller)),
         not_after: transaction.not_after.map(stamp_to_proto),
         signature: transaction.signature.clone().into(),
@@ -232,9 +231,9 @@ pub fn transaction_to_proto(transaction: &Transaction) -> pb::Transaction {
 pub fn caller_to_proto(caller: Caller) -> pb::Caller {
     let who = match caller {
         Caller::National => Who::National(pb::National {}),
-        Caller::Province(province) => Who::Province(of_province(province)),
-        Caller::Agency(area) => Who::Agency(of_area(area)),
-        Caller::Institution(institution) => Who::Institution(of_institution(institution)),
+        Caller::Province(province) => Who::Province(format_province(province)),
+        Caller::Agency(area) => Who::Agency(format_area(area)),
+        Caller::Institution(institution) => Who::Institution(format_institution(institution)),
         Caller::Person(person) => Who::Person(format_person(person)),
         Caller::Auditor => Who::Auditor(pb::Auditor {}),
         Caller::Node => Who::Node(pb::Node {}),
@@ -242,18 +241,12 @@ pub fn caller_to_proto(caller: Caller) -> pb::Caller {
     pb::Caller { who: Some(who) }
 }
 
-/// Writes a time.
-pub fn stamp_to_proto(stamp: Stamp) -> Timestamp {
-    let (seconds, nanos) = text::of_stamp(stamp);
-    Timestamp { seconds, nanos }
-}
-
 /// Writes a request id.
 pub fn request_id_to_proto(request: RequestId) -> String {
-    of_request_id(request)
+    format_request_id(request)
 }
 
 /// Writes a cluster's id.
 pub fn cluster_to_proto(cluster: [u8; 16]) -> String {
-    of_uuid(cluster)
+    format_uuid(cluster)
 }

@@ -1,11 +1,14 @@
 //! Reads and writes obligations and their movements. `gongji statement` reads those that a node has
 //! written.
 
-use super::enums::{of_use, usage};
+use super::enums::{read_use, write_use};
 use super::events::{skipped_from_proto, skipped_to_proto};
-use super::invoice::Books;
-use super::text::{self, format_fen, of_area, of_case, of_institution, of_payment, of_position, of_relation};
-use super::{BadField, at, given, stamp_from_proto, stamp_to_proto};
+use super::invoice::HasInvoice;
+use super::text::{
+    self, format_area, format_case, format_fen, format_institution, format_payment, format_position,
+    format_relation,
+};
+use super::{BadField, in_field, required, stamp_from_proto, stamp_to_proto};
 use ledger::Month;
 use ledger::query::clearing::Obligation;
 use ledger::query::movements::{Movement, MovementKind};
@@ -21,18 +24,18 @@ pub fn movement_to_proto(movement: &Movement) -> pb::Movement {
         MovementKind::Portability => pb::MovementKind::Portability,
     };
     pb::Movement {
-        position: of_position(movement.position),
+        position: format_position(movement.position),
         line: movement.line.into(),
         at: Some(stamp_to_proto(movement.at)),
         kind: kind as i32,
-        payment: movement.payment.map(of_payment).unwrap_or_default(),
-        case: movement.case.map(of_case).unwrap_or_default(),
-        payer: of_area(movement.payer),
-        payee: of_area(movement.payee),
-        usage: of_use(movement.usage),
+        payment: movement.payment.map(format_payment).unwrap_or_default(),
+        case: movement.case.map(format_case).unwrap_or_default(),
+        payer: format_area(movement.payer),
+        payee: format_area(movement.payee),
+        usage: write_use(movement.usage),
         amount: format_fen(movement.fen.into()),
-        relation: movement.relation.map(of_relation).unwrap_or_default(),
-        institution: movement.institution.map(of_institution).unwrap_or_default(),
+        relation: movement.relation.map(format_relation).unwrap_or_default(),
+        institution: movement.institution.map(format_institution).unwrap_or_default(),
         skipped: skipped_to_proto(&movement.skipped),
         ..Default::default()
     }
@@ -49,48 +52,46 @@ pub fn movement_from_proto(movement: &pb::Movement) -> Result<Movement, BadField
         pb::MovementKind::Unspecified => return Err(BadField::new("kind", "is not given")),
     };
     let line = u16::try_from(movement.line).map_err(|_| BadField::new("line", "is too large"))?;
-    let (negative, amount) = match movement.amount.strip_prefix('-') {
-        Some(amount) => (true, amount),
-        None => (false, movement.amount.as_str()),
-    };
-    let fen = at("amount", text::yuan(amount))?.get() as i64; // below 2^63
+    let is_negative = movement.amount.starts_with('-');
+    let amount = movement.amount.strip_prefix('-').unwrap_or(&movement.amount);
+    let fen = in_field("amount", text::parse_yuan(amount))?.get() as i64; // below 2^63
     Ok(Movement {
-        position: at("position", text::position(&movement.position))?,
+        position: in_field("position", text::parse_position(&movement.position))?,
         line,
-        at: stamp_from_proto("at", given("at", &movement.at)?)?,
+        at: stamp_from_proto("at", required("at", &movement.at)?)?,
         kind,
-        payment: if_given("payment", &movement.payment, text::payment)?,
-        case: if_given("case", &movement.case, text::case)?,
-        payer: at("payer", text::area(&movement.payer))?,
-        payee: at("payee", text::area(&movement.payee))?,
-        usage: usage("usage", movement.usage)?,
-        fen: if negative { -fen } else { fen },
-        relation: if_given("relation", &movement.relation, text::relation)?,
-        institution: if_given("institution", &movement.institution, text::institution)?,
+        payment: optional_field("payment", &movement.payment, text::parse_payment)?,
+        case: optional_field("case", &movement.case, text::parse_case)?,
+        payer: in_field("payer", text::parse_area(&movement.payer))?,
+        payee: in_field("payee", text::parse_area(&movement.payee))?,
+        usage: read_use("usage", movement.usage)?,
+        fen: if is_negative { -fen } else { fen },
+        relation: optional_field("relation", &movement.relation, text::parse_relation)?,
+        institution: optional_field("institution", &movement.institution, text::parse_institution)?,
         invoice: movement.invoice()?.map(|invoice| *invoice),
         skipped: skipped_from_proto(&movement.skipped)?,
     })
 }
 
-fn if_given<T>(
+fn optional_field<T>(
     field: &str,
     value: &str,
     read: impl Fn(&str) -> Result<T, text::Problem>,
 ) -> Result<Option<T>, BadField> {
-    if value.is_empty() { Ok(None) } else { at(field, read(value)).map(Some) }
+    if value.is_empty() { Ok(None) } else { in_field(field, read(value)).map(Some) }
 }
 
 /// Reads an obligation and its month.
 pub fn obligation_from_proto(obligation: &pb::Obligation) -> Result<(Month, Obligation), BadField> {
     let record = ObligationRecord {
-        charged: at("charged", text::sum(&obligation.charged))?,
-        refunded: at("refunded", text::sum(&obligation.refunded))?,
+        charged: in_field("charged", text::parse_sum(&obligation.charged))?,
+        refunded: in_field("refunded", text::parse_sum(&obligation.refunded))?,
     };
     let parsed = Obligation {
-        payer: at("payer", text::area(&obligation.payer))?,
-        payee: at("payee", text::area(&obligation.payee))?,
-        usage: usage("usage", obligation.usage)?,
+        payer: in_field("payer", text::parse_area(&obligation.payer))?,
+        payee: in_field("payee", text::parse_area(&obligation.payee))?,
+        usage: read_use("usage", obligation.usage)?,
         record,
     };
-    Ok((at("month", text::month(&obligation.month))?, parsed))
+    Ok((in_field("month", text::parse_month(&obligation.month))?, parsed))
 }

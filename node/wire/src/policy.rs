@@ -2,12 +2,12 @@
 //! checks if their values make sense.
 
 use super::BadField;
-use super::twin::{Read, Write, parts, twins};
+use super::convert::{Read, Write, conversions, optional_conversions};
 use ledger::command::{AreaTerms, DirectLimits, ProvinceTerms};
 use ledger::{Fen, Policy};
 use proto::v1 as pb;
 
-twins! {
+conversions! {
     Policy {
         request_window_ms, request_ahead_ms, proposal_days, donors_max, own_account_first, hold_ms, offers,
         offer_return_minute, one_offer_at_a_time, raises_per_day, raise_max by or_zero, closed_from_minute,
@@ -23,7 +23,7 @@ twins! {
     DirectLimits { payment_max, month_max }
 }
 
-parts! {
+optional_conversions! {
     Policy: pb::Policy;
     AreaTerms: pb::AreaTerms;
     ProvinceTerms: pb::ProvinceTerms;
@@ -41,7 +41,7 @@ fn or_true(yes: &Option<bool>) -> Result<bool, BadField> {
 
 /// Reads a policy.
 pub fn policy_from_proto(field: &str, policy: &pb::Policy) -> Result<Policy, BadField> {
-    Policy::read(policy).map_err(|bad| bad.within(field))
+    Policy::read(policy).map_err(|error| error.within(field))
 }
 
 /// Writes a policy.

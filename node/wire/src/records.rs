@@ -1,8 +1,8 @@
 //! Writes the records that queries return.
 //!
-//! A record of the ledger is made for rules: it has numbers of other records, and sums that the rules
-//! need. A client gets ids instead of numbers, and only the fields that mean something outside. Each file
-//! has the records of one subject.
+//! A record of the ledger is made for the rules: it has numbers of other records, and sums that the rules
+//! need. A client gets ids instead of numbers, and only the fields that matter to it. Each file has the
+//! records of one subject.
 
 mod accounts;
 mod clearing;

@@ -5,11 +5,10 @@ mod calls;
 mod events;
 mod fuzz;
 mod malformed;
-mod settlement;
 pub(super) mod values;
 
 use super::calls::ORDER_MAX;
-use super::text::{format_day, format_fen, of_difference, of_reference, of_sum, of_yuan};
+use super::text::{format_day, format_difference, format_fen, format_reference, format_sum, format_yuan};
 use super::*;
 use ledger::command::{
     AreaTerms, Credential, CredentialKind, Expiry, InsuranceStatus, Invoice, Party, Premium, Spend, Tariff,
@@ -36,7 +35,7 @@ fn field_number(bytes: &[u8]) -> u32 {
     u32::try_from(tag >> 3).expect("a field's number")
 }
 
-/// So many cases of a property, from a seed that is printed.
+/// The settings for this many cases of a property, from a seed that is printed.
 fn cases(cases: u32) -> ProptestConfig {
     let seed = ::fuzz::fresh_seed();
     println!("seed {seed}; replay: GONGJI_TEST_SEED={seed} cargo test --workspace --lib tests::");

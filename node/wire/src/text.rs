@@ -1,7 +1,7 @@
-//! Reads and writes the small values of messages as text: ids, codes, amounts and dates.
+//! Parses and formats the scalar values of messages: ids, codes, amounts and dates.
 //!
-//! Every transaction needs these functions, so they are fast and allocate nothing but their result.
-//! Each value has only one valid form. So equal requests have equal bytes.
+//! Every transaction needs these functions, so they are fast and allocate nothing but their result. Each
+//! value has only one valid form, so equal requests have equal bytes.
 
 mod money;
 mod time;
@@ -31,7 +31,7 @@ const HEX_VALUES: [u8; 256] = {
 };
 
 /// Reads a UUID of 36 characters.
-pub fn uuid(text: &str) -> Result<[u8; 16], Problem> {
+pub fn parse_uuid(text: &str) -> Result<[u8; 16], Problem> {
     const FORM: Problem = "is not a UUID of 36 characters";
     // The positions of the two digits of each byte: 8-4-4-4-12.
     const DIGIT_OFFSETS: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
@@ -43,49 +43,26 @@ pub fn uuid(text: &str) -> Result<[u8; 16], Problem> {
         return Err(FORM);
     }
     let mut id = [0; 16];
-    let mut bad = 0;
+    // An invalid digit has the value 0xff, which sets the high bits here.
+    let mut all_bits = 0;
     for (byte, at) in id.iter_mut().zip(DIGIT_OFFSETS) {
         let high = HEX_VALUES[usize::from(bytes[at])];
         let low = HEX_VALUES[usize::from(bytes[at + 1])];
-        bad |= high | low;
+        all_bits |= high | low;
         *byte = high << 4 | low & 0x0f;
     }
-    if bad > 0x0f { Err(FORM) } else { Ok(id) }
-}
-
-/// A short ASCII text that needs no memory of its own: the end of the buffer.
-pub struct ShortText {
-    buffer: [u8; 36],
-    start: usize,
-}
-
-impl ShortText {
-    pub fn as_bytes(&self) -> &[u8] {
-        &self.buffer[self.start..]
-    }
-}
-
-impl From<ShortText> for String {
-    fn from(text: ShortText) -> String {
-        std::str::from_utf8(text.as_bytes()).expect("only ASCII was written").to_owned()
-    }
+    if all_bits > 0x0f { Err(FORM) } else { Ok(id) }
 }
 
 /// Writes a UUID.
-pub fn short_uuid(id: [u8; 16]) -> ShortText {
-    let mut buffer = [0; 36];
-    uuid::Uuid::from_bytes(id).hyphenated().encode_lower(&mut buffer);
-    ShortText { buffer, start: 0 }
-}
-
-/// Writes a UUID.
-pub fn of_uuid(id: [u8; 16]) -> String {
-    short_uuid(id).into()
+pub fn format_uuid(id: [u8; 16]) -> String {
+    let mut buffer = [0; uuid::fmt::Hyphenated::LENGTH];
+    uuid::Uuid::from_bytes(id).hyphenated().encode_lower(&mut buffer).to_owned()
 }
 
 /// Reads a request id: a UUIDv7.
-pub fn request_id(text: &str) -> Result<RequestId, Problem> {
-    let id = uuid(text)?;
+pub fn parse_request_id(text: &str) -> Result<RequestId, Problem> {
+    let id = parse_uuid(text)?;
     if id[6] >> 4 != 7 || id[8] >> 6 != 0b10 {
         return Err("is not a UUIDv7");
     }
@@ -93,14 +70,14 @@ pub fn request_id(text: &str) -> Result<RequestId, Problem> {
 }
 
 /// Writes a request id.
-pub fn of_request_id(request: RequestId) -> String {
-    of_uuid(request.0)
+pub fn format_request_id(request: RequestId) -> String {
+    format_uuid(request.0)
 }
 
 /// Reads a person, a UUID. Refuses identity numbers.
-pub fn person(text: &str) -> Result<Person, Problem> {
-    match uuid(text) {
-        Ok([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]) => Err("is the empty UUID"),
+pub fn parse_person(text: &str) -> Result<Person, Problem> {
+    match parse_uuid(text) {
+        Ok(id) if id == [0; 16] => Err("is the empty UUID"),
         Ok(id) => Ok(Person(id)),
         Err(_) if looks_like_identity_number(text.trim()) => {
             Err("looks like an identity number; the ledger takes opaque UUIDs only")
@@ -111,7 +88,7 @@ pub fn person(text: &str) -> Result<Person, Problem> {
 
 /// Writes a person.
 pub fn format_person(person: Person) -> String {
-    of_uuid(person.0)
+    format_uuid(person.0)
 }
 
 /// True for 17 digits and a digit or X, and for the 15 digits of old identity numbers.
@@ -131,38 +108,35 @@ pub fn format_digest(hash: Digest) -> String {
 }
 
 /// Reads a log position: "1311-0".
-pub fn position(text: &str) -> Result<Position, Problem> {
+pub fn parse_position(text: &str) -> Result<Position, Problem> {
     const FORM: Problem = "is not of the form INDEX-PLACE, such as \"1311-0\"";
     if text.is_empty() {
         return Err("is empty");
     }
-    let (index, place) = text.split_once('-').ok_or(FORM)?;
+    let (index, offset) = text.split_once('-').ok_or(FORM)?;
     let canonical = |part: &str| {
         let digits = part.bytes().all(|byte| byte.is_ascii_digit());
         !part.is_empty() && digits && (part.len() == 1 || !part.starts_with('0'))
     };
-    if !canonical(index) || !canonical(place) {
+    if !canonical(index) || !canonical(offset) {
         return Err(FORM);
     }
-    Ok(Position { index: index.parse().map_err(|_| FORM)?, offset: place.parse().map_err(|_| FORM)? })
+    Ok(Position { index: index.parse().map_err(|_| FORM)?, offset: offset.parse().map_err(|_| FORM)? })
 }
 
 /// Writes a log position.
-pub fn short_position(position: Position) -> ShortText {
-    // There are up to 20 digits of an index, the hyphen and 5 digits of a position.
-    let mut buffer = [0; 36];
-    let hyphen = digits_before(&mut buffer, 36, u64::from(position.offset)) - 1;
+pub fn format_position(position: Position) -> String {
+    // An index has up to 20 digits, and an offset up to 5.
+    const MAX_BYTES: usize = 20 + 1 + 5;
+    let mut buffer = [0; MAX_BYTES];
+    let hyphen = digits_before(&mut buffer, MAX_BYTES, u64::from(position.offset)) - 1;
     buffer[hyphen] = b'-';
     let start = digits_before(&mut buffer, hyphen, position.index);
-    ShortText { buffer, start }
+    ascii_string(&buffer[start..])
 }
 
-/// Writes a log position.
-pub fn of_position(position: Position) -> String {
-    short_position(position).into()
-}
-
-/// Writes a number that ends before a position in the buffer. Returns its start.
+/// Writes the digits of a number backwards into the buffer, before the index `end`. Returns the index of the
+/// first digit.
 fn digits_before(buffer: &mut [u8], end: usize, number: u64) -> usize {
     let mut at = end;
     let mut rest = number;
@@ -176,29 +150,33 @@ fn digits_before(buffer: &mut [u8], end: usize, number: u64) -> usize {
     }
 }
 
+fn ascii_string(bytes: &[u8]) -> String {
+    std::str::from_utf8(bytes).expect("only ASCII was written").to_owned()
+}
+
 /// Defines the readers and writers of ids that are log positions.
-macro_rules! places {
+macro_rules! position_ids {
     ($($read:ident, $write:ident: $id:ident;)*) => {$(
-        #[doc = concat!("Reads the place in the log that is a `", stringify!($id), "`.")]
+        #[doc = concat!("Reads a log position as a `", stringify!($id), "`.")]
         pub fn $read(text: &str) -> Result<$id, Problem> {
-            position(text).map($id)
+            parse_position(text).map($id)
         }
 
-        #[doc = concat!("Writes a `", stringify!($id), "` as its place in the log.")]
+        #[doc = concat!("Writes a `", stringify!($id), "` as its log position.")]
         pub fn $write(id: $id) -> String {
-            of_position(id.0)
+            format_position(id.0)
         }
     )*};
 }
 
-places! {
-    relation, of_relation: RelationId;
-    payment, of_payment: PaymentId;
-    offer, of_offer: OfferId;
-    application, of_application: ApplicationId;
-    hold, of_hold: HoldId;
-    refund, of_refund: RefundId;
-    case, of_case: CaseId;
+position_ids! {
+    parse_relation, format_relation: RelationId;
+    parse_payment, format_payment: PaymentId;
+    parse_offer, format_offer: OfferId;
+    parse_application, format_application: ApplicationId;
+    parse_hold, format_hold: HoldId;
+    parse_refund, format_refund: RefundId;
+    parse_case, format_case: CaseId;
 }
 
 /// Reads a number with an exact count of digits.
@@ -213,29 +191,29 @@ fn digits(text: &str, count: usize, form: Problem) -> Result<u32, Problem> {
 }
 
 /// Reads a province: "32".
-pub fn province(text: &str) -> Result<Province, Problem> {
+pub fn parse_province(text: &str) -> Result<Province, Problem> {
     let code = digits(text, 2, "is not a province of two digits, such as \"32\"")?;
     u8::try_from(code).ok().and_then(Province::new).ok_or("is not a province of the scheme")
 }
 
 /// Writes a province.
-pub fn of_province(province: Province) -> String {
+pub fn format_province(province: Province) -> String {
     province.to_string()
 }
 
 /// Reads an area: "320500".
-pub fn area(text: &str) -> Result<Area, Problem> {
+pub fn parse_area(text: &str) -> Result<Area, Problem> {
     let code = digits(text, 6, "is not a pooling area of six digits, such as \"320500\"")?;
     Area::new(code).ok_or("does not start with a province of the scheme")
 }
 
 /// Writes an area.
-pub fn of_area(area: Area) -> String {
+pub fn format_area(area: Area) -> String {
     area.to_string()
 }
 
 /// Reads an institution: "H41010000001".
-pub fn institution(text: &str) -> Result<Institution, Problem> {
+pub fn parse_institution(text: &str) -> Result<Institution, Problem> {
     if text.is_empty() {
         return Err("is empty");
     }
@@ -243,22 +221,22 @@ pub fn institution(text: &str) -> Result<Institution, Problem> {
 }
 
 /// Writes an institution.
-pub fn of_institution(institution: Institution) -> String {
+pub fn format_institution(institution: Institution) -> String {
     institution.as_str().to_owned()
 }
 
 /// Reads a kind of medical service: "11", "140104".
-pub fn med_type(text: &str) -> Result<MedType, Problem> {
+pub fn parse_med_type(text: &str) -> Result<MedType, Problem> {
     MedType::new(text).ok_or("is not a med_type of 2 to 8 digits, such as \"11\"")
 }
 
 /// Writes a kind of medical service.
-pub fn of_med_type(kind: MedType) -> String {
+pub fn format_med_type(kind: MedType) -> String {
     kind.as_str().to_owned()
 }
 
 /// Reads a case number. Refuses identity numbers.
-pub fn file(text: &str) -> Result<FileNumber, Problem> {
+pub fn parse_file(text: &str) -> Result<FileNumber, Problem> {
     if text.is_empty() {
         return Err("is empty");
     }
@@ -270,12 +248,12 @@ pub fn file(text: &str) -> Result<FileNumber, Problem> {
 }
 
 /// Writes a case number.
-pub fn of_file(file: FileNumber) -> String {
+pub fn format_file(file: FileNumber) -> String {
     file.as_str().to_owned()
 }
 
 /// Reads an institution's own reference for a payment, if there is one. Refuses identity numbers.
-pub fn reference(text: &str) -> Result<Option<Reference>, Problem> {
+pub fn parse_reference(text: &str) -> Result<Option<Reference>, Problem> {
     if text.is_empty() {
         return Ok(None);
     }
@@ -287,7 +265,7 @@ pub fn reference(text: &str) -> Result<Option<Reference>, Problem> {
 }
 
 /// Writes an institution's own reference for a payment. Empty without one.
-pub fn of_reference(reference: Option<Reference>) -> String {
+pub fn format_reference(reference: Option<Reference>) -> String {
     reference.map_or_else(String::new, |reference| reference.as_str().to_owned())
 }
 
@@ -317,7 +295,11 @@ fn is_identity_number(text: &str) -> bool {
     }
     // The last character has the weight 1. Each one before it has twice the weight, modulo 11.
     let value = |byte: u8| if byte.is_ascii_digit() { u32::from(byte - b'0') } else { 10 };
-    let (sum, _) =
-        bytes.iter().rev().fold((0, 1), |(sum, weight), byte| (sum + value(*byte) * weight, weight * 2 % 11));
+    let mut sum = 0;
+    let mut weight = 1;
+    for byte in bytes.iter().rev() {
+        sum += value(*byte) * weight;
+        weight = weight * 2 % 11;
+    }
     sum % 11 == 1
 }

@@ -1,6 +1,6 @@
 //! Writes the code that follows from the API, and checks that the committed files are up to date.
 //!
-//! The files are plain Rust and stand in the repository, so that grep, rustfmt and editors find every method. This
+//! The files are plain Rust and are committed, so that grep, rustfmt and editors find every method. This
 //! program needs none of them, so it runs even while the other crates do not compile.
 
 mod messages;
@@ -27,7 +27,8 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
     // These bytes keep the custom options, which prost's own types would drop.
     let descriptors = compiler.encode_file_descriptor_set();
     let api = DescriptorPool::decode(descriptors.as_slice())?;
-    let (v1, encoded) = messages::code(compiler.file_descriptor_set())?;
+    let messages::Generated { v1, encoded } = messages::generate(compiler.file_descriptor_set())?;
+
     let with_header = |code: String| format!("{HEADER}{}\n", code.trim_end()).into_bytes();
     let included = [
         ("proto/generated/descriptors.bin", descriptors),
@@ -42,6 +43,7 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
             update(name, &bytes);
         }
     }
+
     let modules = [
         ("client/src/call/verbs.rs", verbs::sdk(&api)),
         ("client/src/query/records.rs", queries::sdk_records(&api)),
@@ -75,12 +77,12 @@ fn update(name: &str, bytes: &[u8]) {
     fs::write(path(name), bytes).expect("the file is writable");
 }
 
-/// Code without the signs that rustfmt adds and removes. So the check needs no rustfmt.
+/// Code without the characters that rustfmt adds and removes, so that the check needs no rustfmt.
 fn unformatted(code: &str) -> String {
     code.chars().filter(|character| !character.is_whitespace() && !",{}".contains(*character)).collect()
 }
 
-/// The code for each item, one behind the other.
+/// Concatenates the code for each item.
 fn concat_map<T>(items: impl IntoIterator<Item = T>, code: impl Fn(T) -> String) -> String {
     items.into_iter().map(code).collect()
 }
@@ -91,7 +93,12 @@ fn message(api: &DescriptorPool, name: &str) -> MessageDescriptor {
 
 /// `GetOffer` becomes `get_offer`.
 fn snake_case(name: &str) -> String {
-    let before = |letter: char| letter.is_uppercase().then_some('_');
-    let letters = name.chars().flat_map(|letter| before(letter).into_iter().chain(letter.to_lowercase()));
-    letters.skip(1).collect()
+    let mut snake = String::new();
+    for letter in name.chars() {
+        if letter.is_uppercase() && !snake.is_empty() {
+            snake.push('_');
+        }
+        snake.extend(letter.to_lowercase());
+    }
+    snake
 }

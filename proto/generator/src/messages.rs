@@ -1,12 +1,19 @@
-//! The messages and services, as prost and tonic write them.
+//! Generates the messages and services with prost and tonic.
 
 use prost_build::{Service, ServiceGenerator};
 use prost_types::FileDescriptorSet;
 use std::path::PathBuf;
 use std::{fs, io};
 
-/// The code of `proto::v1`, and that of the server in `proto::encoded`.
-pub fn code(api: FileDescriptorSet) -> io::Result<(String, String)> {
+/// The code that prost and tonic have generated.
+pub struct Generated {
+    /// The module `proto::v1`.
+    pub v1: String,
+    /// The server in `proto::encoded`.
+    pub encoded: String,
+}
+
+pub fn generate(api: FileDescriptorSet) -> io::Result<Generated> {
     let folder = tempfile::tempdir()?;
     let encoded = folder.path().join("encoded.rs");
     prost_build::Config::new()
@@ -16,7 +23,10 @@ pub fn code(api: FileDescriptorSet) -> io::Result<(String, String)> {
         .enable_type_names()
         .service_generator(Box::new(Services { encoded: encoded.clone() }))
         .compile_fds(api)?;
-    Ok((fs::read_to_string(folder.path().join("gongji.v1.rs"))?, fs::read_to_string(encoded)?))
+    Ok(Generated {
+        v1: fs::read_to_string(folder.path().join("gongji.v1.rs"))?,
+        encoded: fs::read_to_string(encoded)?,
+    })
 }
 
 /// Selects the codecs: limited lists for the services for clients, and checksums for messages between nodes.
@@ -34,7 +44,7 @@ impl ServiceGenerator for Services {
         };
         let counted = || tonic_prost_build::configure().codec_path("crate::counted::Counted");
         *code += &match service.proto_name.as_str() {
-            // Payments take this way, so their messages are not boxed.
+            // This is the hot path of payments, so their messages are not boxed.
             "Ledger" => {
                 fs::write(&self.encoded, generate_with(counted().build_client(false)))
                     .expect("the folder exists");
@@ -43,14 +53,15 @@ impl ServiceGenerator for Services {
             "Peer" => {
                 erased(&generate_with(tonic_prost_build::configure().codec_path("crate::checked::Checked")))
             }
-            // Servers of tests answer a few queries only. The node has an answer for each method in `queries`.
+            // Servers of tests answer a few queries only. The node has an answer for each method in
+            // `queries`.
             "Query" => erased(&generate_with(counted().generate_default_stubs(true))),
             _ => erased(&generate_with(counted())),
         };
     }
 }
 
-/// Leads the unary methods of a service through `proto::erased`.
+/// Routes the unary methods of a service through `proto::erased`.
 fn erased(service: &str) -> String {
     let replace = |code: &str, old: &str, new: &str| {
         assert!(code.contains(old), "tonic no longer writes `{old}`");
@@ -58,9 +69,12 @@ fn erased(service: &str) -> String {
     };
     let service = replace(service, "self.inner.unary(", "crate::erased::call(&mut self.inner, ");
     let service = replace(&service, "grpc.unary(method,", "grpc.unary(crate::erased::method(codec, method),");
-    let method = |code: &str| match code.contains("grpc.unary(") {
-        true => replace(code, "server::Grpc::new(codec)", "server::Grpc::new(crate::erased::codec(&codec))"),
-        false => code.to_owned(),
+    let method = |code: &str| {
+        if code.contains("grpc.unary(") {
+            replace(code, "server::Grpc::new(codec)", "server::Grpc::new(crate::erased::codec(&codec))")
+        } else {
+            code.to_owned()
+        }
     };
     service.split_inclusive("let codec = ").map(method).collect()
 }

@@ -1,4 +1,4 @@
-//! The code for each query.
+//! Generates the code for each query: the SDK's methods, the commands, and the node's service.
 
 use super::{concat_map, snake_case};
 use prost_reflect::{DescriptorPool, Kind, MethodDescriptor};
@@ -24,13 +24,17 @@ impl Lookup {
         let call = snake_case(method.name());
         let id = input.fields().find(|field| field.kind() == Kind::String);
         let part = output.fields().find(|field| field.name() != "header");
-        let (Some(id), Some((Kind::Message(record), part))) = (id, part.map(|part| (part.kind(), part)))
-        else {
-            panic!("{call} finds no record by a text");
-        };
-        let [question, id, part, record] =
-            [input.name(), id.name(), part.name(), record.name()].map(String::from);
-        Lookup { method, call, question, id, part, record }
+        let id = id.unwrap_or_else(|| panic!("the request of {call} has no id"));
+        let part = part.unwrap_or_else(|| panic!("the response of {call} has only a header"));
+        let Kind::Message(record) = part.kind() else { panic!("the response of {call} has no record") };
+        Lookup {
+            method,
+            call,
+            question: input.name().to_owned(),
+            id: id.name().to_owned(),
+            part: part.name().to_owned(),
+            record: record.name().to_owned(),
+        }
     }
 
     /// The comment of the method, on one line.
@@ -43,11 +47,14 @@ impl Lookup {
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
-    /// The descriptions of the record and of its id.
-    fn texts(&self) -> (String, String) {
-        let help =
-            option(&self.method, "help").unwrap_or_else(|| self.comment().trim_end_matches('.').into());
-        (help, option(&self.method, "argument").unwrap_or_default())
+    /// The description of the record. The command line looks it up in its Chinese catalogue.
+    fn help(&self) -> String {
+        option(&self.method, "help").unwrap_or_else(|| self.comment().trim_end_matches('.').into())
+    }
+
+    /// The description of the id.
+    fn argument(&self) -> String {
+        option(&self.method, "argument").unwrap_or_default()
     }
 }
 
@@ -78,7 +85,8 @@ fn lists(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
 /// The SDK's method for each record.
 pub fn sdk_records(api: &DescriptorPool) -> String {
     let methods = concat_map(records(api), |lookup| {
-        let (help, argument) = lookup.texts();
+        let help = lookup.help();
+        let argument = lookup.argument();
         let Lookup { call, question, id, part, record, .. } = lookup;
         format!(
             "
@@ -100,15 +108,17 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
     let methods = concat_map(lists(api), |lookup| {
         let Lookup { method, call, question, id, .. } = &lookup;
         let input = method.input();
-        let words = || input.fields().filter_map(|field| Some((field.kind().as_enum()?.clone(), field)));
-        let taken = concat_map(words(), |(kind, field)| format!("{}: pb::{},", field.name(), kind.name()));
-        let given = concat_map(words(), |(_, field)| format!("{0}: {0}.into(),", field.name()));
+        let enum_fields =
+            || input.fields().filter_map(|field| Some((field.kind().as_enum()?.clone(), field)));
+        let parameters =
+            concat_map(enum_fields(), |(kind, field)| format!("{}: pb::{},", field.name(), kind.name()));
+        let arguments = concat_map(enum_fields(), |(_, field)| format!("{0}: {0}.into(),", field.name()));
         format!(
             "
             /// {}
-            pub fn {}(&self, {id}: impl Into<String>, {taken}) -> Pages<pb::{question}> {{
+            pub fn {}(&self, {id}: impl Into<String>, {parameters}) -> Pages<pb::{question}> {{
                 let question = pb::{question} {{
-                    {id}: {id}.into(), {given} consistency: self.consistency.into(), ..Default::default()
+                    {id}: {id}.into(), {arguments} consistency: self.consistency.into(), ..Default::default()
                 }};
                 Pages {{ client: self.clone(), question, ended: false }}
             }}\n",
@@ -141,7 +151,8 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
 pub fn commands(api: &DescriptorPool) -> String {
     let command = |lookup: &Lookup| lookup.method.name().trim_start_matches("Get").to_owned();
     let variants = concat_map(records(api), |lookup| {
-        let (help, argument) = lookup.texts();
+        let help = lookup.help();
+        let argument = lookup.argument();
         let id = &lookup.id;
         format!(
             "#[command(about = {help:?})]\n{} {{\n#[arg(help = {argument:?})]\n{id}: String }},\n",

@@ -42,6 +42,8 @@ pub fn catalogue(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
 pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let methods = pool.services().flat_map(|service| service.methods().collect::<Vec<_>>());
     let requests: Vec<MessageDescriptor> = methods.map(|method| method.input()).collect();
+
+    // Find all messages that can occur in a request.
     let mut found: Vec<MessageDescriptor> = Vec::new();
     let mut pending = requests.clone();
     while let Some(message) = pending.pop() {
@@ -50,7 +52,8 @@ pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
             found.push(message);
         }
     }
-    // A message counts if it has a list or a message that counts. Each round finds one more level.
+
+    // Keep those that have a list, or contain a message that is kept. Each round finds one more.
     let mut with_lists: Vec<MessageDescriptor> = Vec::new();
     loop {
         let has_list = |message: &MessageDescriptor| {
@@ -64,6 +67,7 @@ pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
             None => break,
         }
     }
+
     let mut code = String::from("&[\n");
     for message in &with_lists {
         let is_request = requests.contains(message);

@@ -1,4 +1,5 @@
-//! The code for each verb and each event.
+//! Generates the code for each verb and each event: the SDK's implementations, and the conversions in
+//! `node/wire`.
 
 use super::{concat_map, message, snake_case};
 use prost_reflect::{DescriptorPool, MessageDescriptor};
@@ -51,32 +52,35 @@ pub fn calls(api: &DescriptorPool) -> String {
     let verbs = variants(api, "Transaction", "call");
     let names = || verbs.iter().map(MessageDescriptor::name);
     let reads = concat_map(names(), |name| {
-        format!("PbCall::{name}(it) => ({:?}, Read::read(it).map(Call::{name})),\n", snake_case(name))
+        format!(
+            "PbCall::{name}(message) => ({:?}, Read::read(message).map(Call::{name})),\n",
+            snake_case(name)
+        )
     });
     let writes = concat_map(names(), |name| format!("Call::{name}(verb) => PbCall::{name}(verb.write()),\n"));
-    let twins = concat_map(verbs.iter().filter(|verb| !BY_HAND.contains(&verb.name())), |verb| {
+    let conversions = concat_map(verbs.iter().filter(|verb| !BY_HAND.contains(&verb.name())), |verb| {
         format!("    {} {{ {} }}\n", verb.name(), fields(verb).join(", "))
     });
-    let random = concat_map(names(), |name| format!("Call::{name}(Random::random(from)),\n"));
+    let random = concat_map(names(), |name| format!("Call::{name}(Random::random(source)),\n"));
     format!(
         "use super::*;
         #[cfg(test)]
-        use crate::tests::values::{{Chance, Random}};
+        use crate::tests::values::{{RandomSource, Random}};
 
         /// Reads the verb of a transaction.
         pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {{
-            let (name, read) = match call {{ {reads} }};
-            read.map_err(|bad| bad.within(name))
+            let (name, result) = match call {{ {reads} }};
+            result.map_err(|error| error.within(name))
         }}
 
         /// Writes the verb of a transaction.
         pub fn call_to_proto(call: &Call) -> PbCall {{ match call {{ {writes} }} }}
 
-        twins! {{\n{twins}}}
+        conversions! {{\n{conversions}}}
 
         /// A random call of each verb.
         #[cfg(test)]
-        pub fn random_calls(from: &mut Chance) -> Vec<Call> {{ vec![{random}] }}"
+        pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {{ vec![{random}] }}"
     )
 }
 
@@ -85,21 +89,22 @@ pub fn events(api: &DescriptorPool) -> String {
     let mut events = variants(api, "Event", "kind");
     events.retain(|event| event.name() != "Settled");
     // The ledger has the shorter names for moments: `expires` for `expires_at`.
-    let own = |field: &str| field.strip_suffix("_at").unwrap_or(field).to_owned();
+    let ledger_name = |field: &str| field.strip_suffix("_at").unwrap_or(field).to_owned();
     let writes = concat_map(&events, |event| {
         let name = event.name();
-        let taken = concat_map(fields(event), |field| own(&field) + ",");
-        let given = concat_map(fields(event), |field| format!("{field}: {}.write(),", own(&field)));
-        format!("Event::{name} {{ {taken} }} => Kind::{name}(pb::{name} {{ {given} }}),\n")
+        let patterns = concat_map(fields(event), |field| ledger_name(&field) + ",");
+        let values = concat_map(fields(event), |field| format!("{field}: {}.write(),", ledger_name(&field)));
+        format!("Event::{name} {{ {patterns} }} => Kind::{name}(pb::{name} {{ {values} }}),\n")
     });
     let random = concat_map(&events, |event| {
-        let given = concat_map(fields(event), |field| format!("{}: Random::random(from),", own(&field)));
-        format!("Event::{} {{ {given} }},\n", event.name())
+        let values =
+            concat_map(fields(event), |field| format!("{}: Random::random(source),", ledger_name(&field)));
+        format!("Event::{} {{ {values} }},\n", event.name())
     });
     format!(
         "use super::{{Event, Kind, Write, pb, settled}};
         #[cfg(test)]
-        use crate::tests::values::{{Chance, Random}};
+        use crate::tests::values::{{RandomSource, Random}};
 
         /// Writes an event.
         pub fn kind(event: &Event) -> Kind {{
@@ -108,27 +113,28 @@ pub fn events(api: &DescriptorPool) -> String {
 
         /// A random event of each kind but `Settled`.
         #[cfg(test)]
-        pub fn random_events(from: &mut Chance) -> Vec<Event> {{ vec![{random}] }}"
+        pub fn random_events(source: &mut RandomSource) -> Vec<Event> {{ vec![{random}] }}"
     )
 }
 
-/// Reads and writes the facts for the books of an institution, in each message that has a bill.
+/// Reads and writes the fields of an invoice, in each message that has a bill.
 pub fn books(api: &DescriptorPool) -> String {
     let option = api.get_extension_by_name("gongji.v1.books").expect("the option books");
     let settle = message(api, "Settle");
-    let facts = settle.fields().filter(|field| field.options().has_extension(&option));
-    let facts: Vec<String> = facts.map(|field| field.name().to_owned()).collect();
+    let invoice_fields = settle.fields().filter(|field| field.options().has_extension(&option));
+    let invoice_fields: Vec<String> = invoice_fields.map(|field| field.name().to_owned()).collect();
     let has = |message: &MessageDescriptor, name: &str| message.get_field_by_name(name).is_some();
     let books = concat_map(
         api.all_messages().filter(|message| has(message, "reference") && has(message, "bill")),
         |message| {
-            let own: Vec<&String> = facts.iter().filter(|fact| has(&message, fact)).collect();
-            let reads = concat_map(&own, |fact| format!("{fact}: fact({fact:?}, &self.{fact})?,"));
-            let writes = concat_map(&own, |fact| format!("self.{fact} = invoice.{fact}.write();"));
+            let present: Vec<&String> = invoice_fields.iter().filter(|field| has(&message, field)).collect();
+            let reads =
+                concat_map(&present, |field| format!("{field}: read_field({field:?}, &self.{field})?,"));
+            let writes = concat_map(&present, |field| format!("self.{field} = invoice.{field}.write();"));
             format!(
-                "impl Books for pb::{} {{
+                "impl HasInvoice for pb::{} {{
                 fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {{
-                    Ok(if_given(Invoice {{ {reads} ..Invoice::default() }}))
+                    Ok(non_empty(Invoice {{ {reads} ..Invoice::default() }}))
                 }}
 
                 fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {{
@@ -141,13 +147,13 @@ pub fn books(api: &DescriptorPool) -> String {
         },
     );
     format!(
-        "#![allow(clippy::needless_update, reason = \"some messages have only a part of the facts\")]
+        "#![allow(clippy::needless_update, reason = \"some messages have only some fields of an invoice\")]
 
-        use super::{{BadField, Books, Invoice, Write, fact, if_given, pb}};
+        use super::{{BadField, HasInvoice, Invoice, Write, non_empty, pb, read_field}};
 
         {books}
         #[cfg(test)]
         crate::tests::values::random_structs! {{ Invoice {{ {} }} }}",
-        facts.join(", ")
+        invoice_fields.join(", ")
     )
 }

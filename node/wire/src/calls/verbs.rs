@@ -2,102 +2,138 @@
 
 use super::*;
 #[cfg(test)]
-use crate::tests::values::{Chance, Random};
+use crate::tests::values::{Random, RandomSource};
 
 /// Reads the verb of a transaction.
 pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
-    let (name, read) = match call {
-        PbCall::Genesis(it) => ("genesis", Read::read(it).map(Call::Genesis)),
-        PbCall::RegisterProvince(it) => ("register_province", Read::read(it).map(Call::RegisterProvince)),
-        PbCall::RegisterArea(it) => ("register_area", Read::read(it).map(Call::RegisterArea)),
-        PbCall::SetAreaOpen(it) => ("set_area_open", Read::read(it).map(Call::SetAreaOpen)),
-        PbCall::SetPolicy(it) => ("set_policy", Read::read(it).map(Call::SetPolicy)),
-        PbCall::RegisterInstitution(it) => {
-            ("register_institution", Read::read(it).map(Call::RegisterInstitution))
+    let (name, result) = match call {
+        PbCall::Genesis(message) => ("genesis", Read::read(message).map(Call::Genesis)),
+        PbCall::RegisterProvince(message) => {
+            ("register_province", Read::read(message).map(Call::RegisterProvince))
         }
-        PbCall::EnrolPerson(it) => ("enrol_person", Read::read(it).map(Call::EnrolPerson)),
-        PbCall::CreditAccount(it) => ("credit_account", Read::read(it).map(Call::CreditAccount)),
-        PbCall::ActivateWallet(it) => ("activate_wallet", Read::read(it).map(Call::ActivateWallet)),
-        PbCall::ProposeRelation(it) => ("propose_relation", Read::read(it).map(Call::ProposeRelation)),
-        PbCall::AcceptRelation(it) => ("accept_relation", Read::read(it).map(Call::AcceptRelation)),
-        PbCall::DeclineRelation(it) => ("decline_relation", Read::read(it).map(Call::DeclineRelation)),
-        PbCall::SetQuota(it) => ("set_quota", Read::read(it).map(Call::SetQuota)),
-        PbCall::ReduceQuota(it) => ("reduce_quota", Read::read(it).map(Call::ReduceQuota)),
-        PbCall::SetPriority(it) => ("set_priority", Read::read(it).map(Call::SetPriority)),
-        PbCall::Settle(it) => ("settle", Read::read(it).map(Call::Settle)),
-        PbCall::Refund(it) => ("refund", Read::read(it).map(Call::Refund)),
-        PbCall::ReleaseRelation(it) => ("release_relation", Read::read(it).map(Call::ReleaseRelation)),
-        PbCall::Tick(it) => ("tick", Read::read(it).map(Call::Tick)),
-        PbCall::AcceptOffer(it) => ("accept_offer", Read::read(it).map(Call::AcceptOffer)),
-        PbCall::DeclineOffer(it) => ("decline_offer", Read::read(it).map(Call::DeclineOffer)),
-        PbCall::AuthoriseSpend(it) => ("authorise_spend", Read::read(it).map(Call::AuthoriseSpend)),
-        PbCall::ConfirmSpend(it) => ("confirm_spend", Read::read(it).map(Call::ConfirmSpend)),
-        PbCall::VoidSpend(it) => ("void_spend", Read::read(it).map(Call::VoidSpend)),
-        PbCall::PayPremium(it) => ("pay_premium", Read::read(it).map(Call::PayPremium)),
-        PbCall::Reverse(it) => ("reverse", Read::read(it).map(Call::Reverse)),
-        PbCall::SetInsuranceStatus(it) => {
-            ("set_insurance_status", Read::read(it).map(Call::SetInsuranceStatus))
+        PbCall::RegisterArea(message) => ("register_area", Read::read(message).map(Call::RegisterArea)),
+        PbCall::SetAreaOpen(message) => ("set_area_open", Read::read(message).map(Call::SetAreaOpen)),
+        PbCall::SetPolicy(message) => ("set_policy", Read::read(message).map(Call::SetPolicy)),
+        PbCall::RegisterInstitution(message) => {
+            ("register_institution", Read::read(message).map(Call::RegisterInstitution))
         }
-        PbCall::SetRetired(it) => ("set_retired", Read::read(it).map(Call::SetRetired)),
-        PbCall::TerminateInsurance(it) => {
-            ("terminate_insurance", Read::read(it).map(Call::TerminateInsurance))
+        PbCall::EnrolPerson(message) => ("enrol_person", Read::read(message).map(Call::EnrolPerson)),
+        PbCall::CreditAccount(message) => ("credit_account", Read::read(message).map(Call::CreditAccount)),
+        PbCall::ActivateWallet(message) => ("activate_wallet", Read::read(message).map(Call::ActivateWallet)),
+        PbCall::ProposeRelation(message) => {
+            ("propose_relation", Read::read(message).map(Call::ProposeRelation))
         }
-        PbCall::RegisterDeath(it) => ("register_death", Read::read(it).map(Call::RegisterDeath)),
-        PbCall::Payout(it) => ("payout", Read::read(it).map(Call::Payout)),
-        PbCall::MoveWithinProvince(it) => {
-            ("move_within_province", Read::read(it).map(Call::MoveWithinProvince))
+        PbCall::AcceptRelation(message) => ("accept_relation", Read::read(message).map(Call::AcceptRelation)),
+        PbCall::DeclineRelation(message) => {
+            ("decline_relation", Read::read(message).map(Call::DeclineRelation))
         }
-        PbCall::ApplyTransfer(it) => ("apply_transfer", Read::read(it).map(Call::ApplyTransfer)),
-        PbCall::AcceptTransfer(it) => ("accept_transfer", Read::read(it).map(Call::AcceptTransfer)),
-        PbCall::SendTransfer(it) => ("send_transfer", Read::read(it).map(Call::SendTransfer)),
-        PbCall::ReceiveTransfer(it) => ("receive_transfer", Read::read(it).map(Call::ReceiveTransfer)),
-        PbCall::CompleteTransfer(it) => ("complete_transfer", Read::read(it).map(Call::CompleteTransfer)),
-        PbCall::AbandonTransfer(it) => ("abandon_transfer", Read::read(it).map(Call::AbandonTransfer)),
-        PbCall::FailTransfer(it) => ("fail_transfer", Read::read(it).map(Call::FailTransfer)),
-        PbCall::Suspend(it) => ("suspend", Read::read(it).map(Call::Suspend)),
-        PbCall::LiftSuspension(it) => ("lift_suspension", Read::read(it).map(Call::LiftSuspension)),
-        PbCall::SetTariff(it) => ("set_tariff", Read::read(it).map(Call::SetTariff)),
-        PbCall::SetCalendar(it) => ("set_calendar", Read::read(it).map(Call::SetCalendar)),
-        PbCall::ClosePeriod(it) => ("close_period", Read::read(it).map(Call::ClosePeriod)),
-        PbCall::ConfirmClearing(it) => ("confirm_clearing", Read::read(it).map(Call::ConfirmClearing)),
-        PbCall::DisputeClearing(it) => ("dispute_clearing", Read::read(it).map(Call::DisputeClearing)),
-        PbCall::PayClearing(it) => ("pay_clearing", Read::read(it).map(Call::PayClearing)),
-        PbCall::FundPrepayment(it) => ("fund_prepayment", Read::read(it).map(Call::FundPrepayment)),
-        PbCall::AdjustPrepayment(it) => ("adjust_prepayment", Read::read(it).map(Call::AdjustPrepayment)),
-        PbCall::DeactivateWallet(it) => ("deactivate_wallet", Read::read(it).map(Call::DeactivateWallet)),
-        PbCall::SetTimeBack(it) => ("set_time_back", Read::read(it).map(Call::SetTimeBack)),
-        PbCall::SetAreaTerms(it) => ("set_area_terms", Read::read(it).map(Call::SetAreaTerms)),
-        PbCall::SetProvinceTerms(it) => ("set_province_terms", Read::read(it).map(Call::SetProvinceTerms)),
-        PbCall::ImportQuota(it) => ("import_quota", Read::read(it).map(Call::ImportQuota)),
-        PbCall::SetDirectLimits(it) => ("set_direct_limits", Read::read(it).map(Call::SetDirectLimits)),
-        PbCall::ReversePayment(it) => ("reverse_payment", Read::read(it).map(Call::ReversePayment)),
-        PbCall::ActivateRules(it) => ("activate_rules", Read::read(it).map(Call::ActivateRules)),
-        PbCall::BookCredit(it) => ("book_credit", Read::read(it).map(Call::BookCredit)),
-        PbCall::DebitAccount(it) => ("debit_account", Read::read(it).map(Call::DebitAccount)),
-        PbCall::SetAccountKeeping(it) => ("set_account_keeping", Read::read(it).map(Call::SetAccountKeeping)),
-        PbCall::FundApplication(it) => ("fund_application", Read::read(it).map(Call::FundApplication)),
-        PbCall::DeclineApplication(it) => {
-            ("decline_application", Read::read(it).map(Call::DeclineApplication))
+        PbCall::SetQuota(message) => ("set_quota", Read::read(message).map(Call::SetQuota)),
+        PbCall::ReduceQuota(message) => ("reduce_quota", Read::read(message).map(Call::ReduceQuota)),
+        PbCall::SetPriority(message) => ("set_priority", Read::read(message).map(Call::SetPriority)),
+        PbCall::Settle(message) => ("settle", Read::read(message).map(Call::Settle)),
+        PbCall::Refund(message) => ("refund", Read::read(message).map(Call::Refund)),
+        PbCall::ReleaseRelation(message) => {
+            ("release_relation", Read::read(message).map(Call::ReleaseRelation))
         }
-        PbCall::FundQuota(it) => ("fund_quota", Read::read(it).map(Call::FundQuota)),
-        PbCall::ImportRelation(it) => ("import_relation", Read::read(it).map(Call::ImportRelation)),
-        PbCall::ReplaceId(it) => ("replace_id", Read::read(it).map(Call::ReplaceId)),
-        PbCall::DateDeath(it) => ("date_death", Read::read(it).map(Call::DateDeath)),
-        PbCall::RevokeDeath(it) => ("revoke_death", Read::read(it).map(Call::RevokeDeath)),
-        PbCall::Recover(it) => ("recover", Read::read(it).map(Call::Recover)),
-        PbCall::MoveInstitution(it) => ("move_institution", Read::read(it).map(Call::MoveInstitution)),
-        PbCall::ReplaceInstitution(it) => {
-            ("replace_institution", Read::read(it).map(Call::ReplaceInstitution))
+        PbCall::Tick(message) => ("tick", Read::read(message).map(Call::Tick)),
+        PbCall::AcceptOffer(message) => ("accept_offer", Read::read(message).map(Call::AcceptOffer)),
+        PbCall::DeclineOffer(message) => ("decline_offer", Read::read(message).map(Call::DeclineOffer)),
+        PbCall::AuthoriseSpend(message) => ("authorise_spend", Read::read(message).map(Call::AuthoriseSpend)),
+        PbCall::ConfirmSpend(message) => ("confirm_spend", Read::read(message).map(Call::ConfirmSpend)),
+        PbCall::VoidSpend(message) => ("void_spend", Read::read(message).map(Call::VoidSpend)),
+        PbCall::PayPremium(message) => ("pay_premium", Read::read(message).map(Call::PayPremium)),
+        PbCall::Reverse(message) => ("reverse", Read::read(message).map(Call::Reverse)),
+        PbCall::SetInsuranceStatus(message) => {
+            ("set_insurance_status", Read::read(message).map(Call::SetInsuranceStatus))
         }
-        PbCall::MergeArea(it) => ("merge_area", Read::read(it).map(Call::MergeArea)),
-        PbCall::ReturnPayout(it) => ("return_payout", Read::read(it).map(Call::ReturnPayout)),
-        PbCall::RecallClearing(it) => ("recall_clearing", Read::read(it).map(Call::RecallClearing)),
-        PbCall::ConfirmRecall(it) => ("confirm_recall", Read::read(it).map(Call::ConfirmRecall)),
-        PbCall::RecallPrepayment(it) => ("recall_prepayment", Read::read(it).map(Call::RecallPrepayment)),
-        PbCall::RecallImport(it) => ("recall_import", Read::read(it).map(Call::RecallImport)),
-        PbCall::TrackCancellation(it) => ("track_cancellation", Read::read(it).map(Call::TrackCancellation)),
+        PbCall::SetRetired(message) => ("set_retired", Read::read(message).map(Call::SetRetired)),
+        PbCall::TerminateInsurance(message) => {
+            ("terminate_insurance", Read::read(message).map(Call::TerminateInsurance))
+        }
+        PbCall::RegisterDeath(message) => ("register_death", Read::read(message).map(Call::RegisterDeath)),
+        PbCall::Payout(message) => ("payout", Read::read(message).map(Call::Payout)),
+        PbCall::MoveWithinProvince(message) => {
+            ("move_within_province", Read::read(message).map(Call::MoveWithinProvince))
+        }
+        PbCall::ApplyTransfer(message) => ("apply_transfer", Read::read(message).map(Call::ApplyTransfer)),
+        PbCall::AcceptTransfer(message) => ("accept_transfer", Read::read(message).map(Call::AcceptTransfer)),
+        PbCall::SendTransfer(message) => ("send_transfer", Read::read(message).map(Call::SendTransfer)),
+        PbCall::ReceiveTransfer(message) => {
+            ("receive_transfer", Read::read(message).map(Call::ReceiveTransfer))
+        }
+        PbCall::CompleteTransfer(message) => {
+            ("complete_transfer", Read::read(message).map(Call::CompleteTransfer))
+        }
+        PbCall::AbandonTransfer(message) => {
+            ("abandon_transfer", Read::read(message).map(Call::AbandonTransfer))
+        }
+        PbCall::FailTransfer(message) => ("fail_transfer", Read::read(message).map(Call::FailTransfer)),
+        PbCall::Suspend(message) => ("suspend", Read::read(message).map(Call::Suspend)),
+        PbCall::LiftSuspension(message) => ("lift_suspension", Read::read(message).map(Call::LiftSuspension)),
+        PbCall::SetTariff(message) => ("set_tariff", Read::read(message).map(Call::SetTariff)),
+        PbCall::SetCalendar(message) => ("set_calendar", Read::read(message).map(Call::SetCalendar)),
+        PbCall::ClosePeriod(message) => ("close_period", Read::read(message).map(Call::ClosePeriod)),
+        PbCall::ConfirmClearing(message) => {
+            ("confirm_clearing", Read::read(message).map(Call::ConfirmClearing))
+        }
+        PbCall::DisputeClearing(message) => {
+            ("dispute_clearing", Read::read(message).map(Call::DisputeClearing))
+        }
+        PbCall::PayClearing(message) => ("pay_clearing", Read::read(message).map(Call::PayClearing)),
+        PbCall::FundPrepayment(message) => ("fund_prepayment", Read::read(message).map(Call::FundPrepayment)),
+        PbCall::AdjustPrepayment(message) => {
+            ("adjust_prepayment", Read::read(message).map(Call::AdjustPrepayment))
+        }
+        PbCall::DeactivateWallet(message) => {
+            ("deactivate_wallet", Read::read(message).map(Call::DeactivateWallet))
+        }
+        PbCall::SetTimeBack(message) => ("set_time_back", Read::read(message).map(Call::SetTimeBack)),
+        PbCall::SetAreaTerms(message) => ("set_area_terms", Read::read(message).map(Call::SetAreaTerms)),
+        PbCall::SetProvinceTerms(message) => {
+            ("set_province_terms", Read::read(message).map(Call::SetProvinceTerms))
+        }
+        PbCall::ImportQuota(message) => ("import_quota", Read::read(message).map(Call::ImportQuota)),
+        PbCall::SetDirectLimits(message) => {
+            ("set_direct_limits", Read::read(message).map(Call::SetDirectLimits))
+        }
+        PbCall::ReversePayment(message) => ("reverse_payment", Read::read(message).map(Call::ReversePayment)),
+        PbCall::ActivateRules(message) => ("activate_rules", Read::read(message).map(Call::ActivateRules)),
+        PbCall::BookCredit(message) => ("book_credit", Read::read(message).map(Call::BookCredit)),
+        PbCall::DebitAccount(message) => ("debit_account", Read::read(message).map(Call::DebitAccount)),
+        PbCall::SetAccountKeeping(message) => {
+            ("set_account_keeping", Read::read(message).map(Call::SetAccountKeeping))
+        }
+        PbCall::FundApplication(message) => {
+            ("fund_application", Read::read(message).map(Call::FundApplication))
+        }
+        PbCall::DeclineApplication(message) => {
+            ("decline_application", Read::read(message).map(Call::DeclineApplication))
+        }
+        PbCall::FundQuota(message) => ("fund_quota", Read::read(message).map(Call::FundQuota)),
+        PbCall::ImportRelation(message) => ("import_relation", Read::read(message).map(Call::ImportRelation)),
+        PbCall::ReplaceId(message) => ("replace_id", Read::read(message).map(Call::ReplaceId)),
+        PbCall::DateDeath(message) => ("date_death", Read::read(message).map(Call::DateDeath)),
+        PbCall::RevokeDeath(message) => ("revoke_death", Read::read(message).map(Call::RevokeDeath)),
+        PbCall::Recover(message) => ("recover", Read::read(message).map(Call::Recover)),
+        PbCall::MoveInstitution(message) => {
+            ("move_institution", Read::read(message).map(Call::MoveInstitution))
+        }
+        PbCall::ReplaceInstitution(message) => {
+            ("replace_institution", Read::read(message).map(Call::ReplaceInstitution))
+        }
+        PbCall::MergeArea(message) => ("merge_area", Read::read(message).map(Call::MergeArea)),
+        PbCall::ReturnPayout(message) => ("return_payout", Read::read(message).map(Call::ReturnPayout)),
+        PbCall::RecallClearing(message) => ("recall_clearing", Read::read(message).map(Call::RecallClearing)),
+        PbCall::ConfirmRecall(message) => ("confirm_recall", Read::read(message).map(Call::ConfirmRecall)),
+        PbCall::RecallPrepayment(message) => {
+            ("recall_prepayment", Read::read(message).map(Call::RecallPrepayment))
+        }
+        PbCall::RecallImport(message) => ("recall_import", Read::read(message).map(Call::RecallImport)),
+        PbCall::TrackCancellation(message) => {
+            ("track_cancellation", Read::read(message).map(Call::TrackCancellation))
+        }
     };
-    read.map_err(|bad| bad.within(name))
+    result.map_err(|error| error.within(name))
 }
 
 /// Writes the verb of a transaction.
@@ -183,7 +219,7 @@ pub fn call_to_proto(call: &Call) -> PbCall {
     }
 }
 
-twins! {
+conversions! {
     Genesis { cluster, policy }
     RegisterProvince { province, kinship, effective }
     RegisterArea { area }
@@ -254,84 +290,84 @@ twins! {
 
 /// A random call of each verb.
 #[cfg(test)]
-pub fn random_calls(from: &mut Chance) -> Vec<Call> {
+pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
     vec![
-        Call::Genesis(Random::random(from)),
-        Call::RegisterProvince(Random::random(from)),
-        Call::RegisterArea(Random::random(from)),
-        Call::SetAreaOpen(Random::random(from)),
-        Call::SetPolicy(Random::random(from)),
-        Call::RegisterInstitution(Random::random(from)),
-        Call::EnrolPerson(Random::random(from)),
-        Call::CreditAccount(Random::random(from)),
-        Call::ActivateWallet(Random::random(from)),
-        Call::ProposeRelation(Random::random(from)),
-        Call::AcceptRelation(Random::random(from)),
-        Call::DeclineRelation(Random::random(from)),
-        Call::SetQuota(Random::random(from)),
-        Call::ReduceQuota(Random::random(from)),
-        Call::SetPriority(Random::random(from)),
-        Call::Settle(Random::random(from)),
-        Call::Refund(Random::random(from)),
-        Call::ReleaseRelation(Random::random(from)),
-        Call::Tick(Random::random(from)),
-        Call::AcceptOffer(Random::random(from)),
-        Call::DeclineOffer(Random::random(from)),
-        Call::AuthoriseSpend(Random::random(from)),
-        Call::ConfirmSpend(Random::random(from)),
-        Call::VoidSpend(Random::random(from)),
-        Call::PayPremium(Random::random(from)),
-        Call::Reverse(Random::random(from)),
-        Call::SetInsuranceStatus(Random::random(from)),
-        Call::SetRetired(Random::random(from)),
-        Call::TerminateInsurance(Random::random(from)),
-        Call::RegisterDeath(Random::random(from)),
-        Call::Payout(Random::random(from)),
-        Call::MoveWithinProvince(Random::random(from)),
-        Call::ApplyTransfer(Random::random(from)),
-        Call::AcceptTransfer(Random::random(from)),
-        Call::SendTransfer(Random::random(from)),
-        Call::ReceiveTransfer(Random::random(from)),
-        Call::CompleteTransfer(Random::random(from)),
-        Call::AbandonTransfer(Random::random(from)),
-        Call::FailTransfer(Random::random(from)),
-        Call::Suspend(Random::random(from)),
-        Call::LiftSuspension(Random::random(from)),
-        Call::SetTariff(Random::random(from)),
-        Call::SetCalendar(Random::random(from)),
-        Call::ClosePeriod(Random::random(from)),
-        Call::ConfirmClearing(Random::random(from)),
-        Call::DisputeClearing(Random::random(from)),
-        Call::PayClearing(Random::random(from)),
-        Call::FundPrepayment(Random::random(from)),
-        Call::AdjustPrepayment(Random::random(from)),
-        Call::DeactivateWallet(Random::random(from)),
-        Call::SetTimeBack(Random::random(from)),
-        Call::SetAreaTerms(Random::random(from)),
-        Call::SetProvinceTerms(Random::random(from)),
-        Call::ImportQuota(Random::random(from)),
-        Call::SetDirectLimits(Random::random(from)),
-        Call::ReversePayment(Random::random(from)),
-        Call::ActivateRules(Random::random(from)),
-        Call::BookCredit(Random::random(from)),
-        Call::DebitAccount(Random::random(from)),
-        Call::SetAccountKeeping(Random::random(from)),
-        Call::FundApplication(Random::random(from)),
-        Call::DeclineApplication(Random::random(from)),
-        Call::FundQuota(Random::random(from)),
-        Call::ImportRelation(Random::random(from)),
-        Call::ReplaceId(Random::random(from)),
-        Call::DateDeath(Random::random(from)),
-        Call::RevokeDeath(Random::random(from)),
-        Call::Recover(Random::random(from)),
-        Call::MoveInstitution(Random::random(from)),
-        Call::ReplaceInstitution(Random::random(from)),
-        Call::MergeArea(Random::random(from)),
-        Call::ReturnPayout(Random::random(from)),
-        Call::RecallClearing(Random::random(from)),
-        Call::ConfirmRecall(Random::random(from)),
-        Call::RecallPrepayment(Random::random(from)),
-        Call::RecallImport(Random::random(from)),
-        Call::TrackCancellation(Random::random(from)),
+        Call::Genesis(Random::random(source)),
+        Call::RegisterProvince(Random::random(source)),
+        Call::RegisterArea(Random::random(source)),
+        Call::SetAreaOpen(Random::random(source)),
+        Call::SetPolicy(Random::random(source)),
+        Call::RegisterInstitution(Random::random(source)),
+        Call::EnrolPerson(Random::random(source)),
+        Call::CreditAccount(Random::random(source)),
+        Call::ActivateWallet(Random::random(source)),
+        Call::ProposeRelation(Random::random(source)),
+        Call::AcceptRelation(Random::random(source)),
+        Call::DeclineRelation(Random::random(source)),
+        Call::SetQuota(Random::random(source)),
+        Call::ReduceQuota(Random::random(source)),
+        Call::SetPriority(Random::random(source)),
+        Call::Settle(Random::random(source)),
+        Call::Refund(Random::random(source)),
+        Call::ReleaseRelation(Random::random(source)),
+        Call::Tick(Random::random(source)),
+        Call::AcceptOffer(Random::random(source)),
+        Call::DeclineOffer(Random::random(source)),
+        Call::AuthoriseSpend(Random::random(source)),
+        Call::ConfirmSpend(Random::random(source)),
+        Call::VoidSpend(Random::random(source)),
+        Call::PayPremium(Random::random(source)),
+        Call::Reverse(Random::random(source)),
+        Call::SetInsuranceStatus(Random::random(source)),
+        Call::SetRetired(Random::random(source)),
+        Call::TerminateInsurance(Random::random(source)),
+        Call::RegisterDeath(Random::random(source)),
+        Call::Payout(Random::random(source)),
+        Call::MoveWithinProvince(Random::random(source)),
+        Call::ApplyTransfer(Random::random(source)),
+        Call::AcceptTransfer(Random::random(source)),
+        Call::SendTransfer(Random::random(source)),
+        Call::ReceiveTransfer(Random::random(source)),
+        Call::CompleteTransfer(Random::random(source)),
+        Call::AbandonTransfer(Random::random(source)),
+        Call::FailTransfer(Random::random(source)),
+        Call::Suspend(Random::random(source)),
+        Call::LiftSuspension(Random::random(source)),
+        Call::SetTariff(Random::random(source)),
+        Call::SetCalendar(Random::random(source)),
+        Call::ClosePeriod(Random::random(source)),
+        Call::ConfirmClearing(Random::random(source)),
+        Call::DisputeClearing(Random::random(source)),
+        Call::PayClearing(Random::random(source)),
+        Call::FundPrepayment(Random::random(source)),
+        Call::AdjustPrepayment(Random::random(source)),
+        Call::DeactivateWallet(Random::random(source)),
+        Call::SetTimeBack(Random::random(source)),
+        Call::SetAreaTerms(Random::random(source)),
+        Call::SetProvinceTerms(Random::random(source)),
+        Call::ImportQuota(Random::random(source)),
+        Call::SetDirectLimits(Random::random(source)),
+        Call::ReversePayment(Random::random(source)),
+        Call::ActivateRules(Random::random(source)),
+        Call::BookCredit(Random::random(source)),
+        Call::DebitAccount(Random::random(source)),
+        Call::SetAccountKeeping(Random::random(source)),
+        Call::FundApplication(Random::random(source)),
+        Call::DeclineApplication(Random::random(source)),
+        Call::FundQuota(Random::random(source)),
+        Call::ImportRelation(Random::random(source)),
+        Call::ReplaceId(Random::random(source)),
+        Call::DateDeath(Random::random(source)),
+        Call::RevokeDeath(Random::random(source)),
+        Call::Recover(Random::random(source)),
+        Call::MoveInstitution(Random::random(source)),
+        Call::ReplaceInstitution(Random::random(source)),
+        Call::MergeArea(Random::random(source)),
+        Call::ReturnPayout(Random::random(source)),
+        Call::RecallClearing(Random::random(source)),
+        Call::ConfirmRecall(Random::random(source)),
+        Call::RecallPrepayment(Random::random(source)),
+        Call::RecallImport(Random::random(source)),
+        Call::TrackCancellation(Random::random(source)),
     ]
 }

@@ -1,19 +1,19 @@
 // Generated from the API by proto/generator. `scripts/golden.sh` writes it again.
 
-#![allow(clippy::needless_update, reason = "some messages have only a part of the facts")]
+#![allow(clippy::needless_update, reason = "some messages have only some fields of an invoice")]
 
-use super::{BadField, Books, Invoice, Write, fact, if_given, pb};
+use super::{BadField, HasInvoice, Invoice, Write, non_empty, pb, read_field};
 
-impl Books for pb::Settle {
+impl HasInvoice for pb::Settle {
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
-        Ok(if_given(Invoice {
-            reference: fact("reference", &self.reference)?,
-            bill: fact("bill", &self.bill)?,
-            total: fact("total", &self.total)?,
-            fund: fact("fund", &self.fund)?,
-            treated_on: fact("treated_on", &self.treated_on)?,
-            booked_as: fact("booked_as", &self.booked_as)?,
-            booked_on: fact("booked_on", &self.booked_on)?,
+        Ok(non_empty(Invoice {
+            reference: read_field("reference", &self.reference)?,
+            bill: read_field("bill", &self.bill)?,
+            total: read_field("total", &self.total)?,
+            fund: read_field("fund", &self.fund)?,
+            treated_on: read_field("treated_on", &self.treated_on)?,
+            booked_as: read_field("booked_as", &self.booked_as)?,
+            booked_on: read_field("booked_on", &self.booked_on)?,
             ..Invoice::default()
         }))
     }
@@ -32,16 +32,16 @@ impl Books for pb::Settle {
     }
 }
 
-impl Books for pb::AuthoriseSpend {
+impl HasInvoice for pb::AuthoriseSpend {
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
-        Ok(if_given(Invoice {
-            reference: fact("reference", &self.reference)?,
-            bill: fact("bill", &self.bill)?,
-            total: fact("total", &self.total)?,
-            fund: fact("fund", &self.fund)?,
-            treated_on: fact("treated_on", &self.treated_on)?,
-            booked_as: fact("booked_as", &self.booked_as)?,
-            booked_on: fact("booked_on", &self.booked_on)?,
+        Ok(non_empty(Invoice {
+            reference: read_field("reference", &self.reference)?,
+            bill: read_field("bill", &self.bill)?,
+            total: read_field("total", &self.total)?,
+            fund: read_field("fund", &self.fund)?,
+            treated_on: read_field("treated_on", &self.treated_on)?,
+            booked_as: read_field("booked_as", &self.booked_as)?,
+            booked_on: read_field("booked_on", &self.booked_on)?,
             ..Invoice::default()
         }))
     }
@@ -60,13 +60,13 @@ impl Books for pb::AuthoriseSpend {
     }
 }
 
-impl Books for pb::PayPremium {
+impl HasInvoice for pb::PayPremium {
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
-        Ok(if_given(Invoice {
-            reference: fact("reference", &self.reference)?,
-            bill: fact("bill", &self.bill)?,
-            total: fact("total", &self.total)?,
-            fund: fact("fund", &self.fund)?,
+        Ok(non_empty(Invoice {
+            reference: read_field("reference", &self.reference)?,
+            bill: read_field("bill", &self.bill)?,
+            total: read_field("total", &self.total)?,
+            fund: read_field("fund", &self.fund)?,
             ..Invoice::default()
         }))
     }
@@ -82,16 +82,16 @@ impl Books for pb::PayPremium {
     }
 }
 
-impl Books for pb::Payment {
+impl HasInvoice for pb::Payment {
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
-        Ok(if_given(Invoice {
-            reference: fact("reference", &self.reference)?,
-            bill: fact("bill", &self.bill)?,
-            total: fact("total", &self.total)?,
-            fund: fact("fund", &self.fund)?,
-            treated_on: fact("treated_on", &self.treated_on)?,
-            booked_as: fact("booked_as", &self.booked_as)?,
-            booked_on: fact("booked_on", &self.booked_on)?,
+        Ok(non_empty(Invoice {
+            reference: read_field("reference", &self.reference)?,
+            bill: read_field("bill", &self.bill)?,
+            total: read_field("total", &self.total)?,
+            fund: read_field("fund", &self.fund)?,
+            treated_on: read_field("treated_on", &self.treated_on)?,
+            booked_as: read_field("booked_as", &self.booked_as)?,
+            booked_on: read_field("booked_on", &self.booked_on)?,
             ..Invoice::default()
         }))
     }
@@ -110,13 +110,13 @@ impl Books for pb::Payment {
     }
 }
 
-impl Books for pb::Movement {
+impl HasInvoice for pb::Movement {
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
-        Ok(if_given(Invoice {
-            reference: fact("reference", &self.reference)?,
-            bill: fact("bill", &self.bill)?,
-            total: fact("total", &self.total)?,
-            fund: fact("fund", &self.fund)?,
+        Ok(non_empty(Invoice {
+            reference: read_field("reference", &self.reference)?,
+            bill: read_field("bill", &self.bill)?,
+            total: read_field("total", &self.total)?,
+            fund: read_field("fund", &self.fund)?,
             ..Invoice::default()
         }))
     }
@@ -132,13 +132,13 @@ impl Books for pb::Movement {
     }
 }
 
-impl Books for pb::Hold {
+impl HasInvoice for pb::Hold {
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
-        Ok(if_given(Invoice {
-            reference: fact("reference", &self.reference)?,
-            bill: fact("bill", &self.bill)?,
-            total: fact("total", &self.total)?,
-            fund: fact("fund", &self.fund)?,
+        Ok(non_empty(Invoice {
+            reference: read_field("reference", &self.reference)?,
+            bill: read_field("bill", &self.bill)?,
+            total: read_field("total", &self.total)?,
+            fund: read_field("fund", &self.fund)?,
             ..Invoice::default()
         }))
     }
@@ -154,13 +154,13 @@ impl Books for pb::Hold {
     }
 }
 
-impl Books for pb::ReconcileRow {
+impl HasInvoice for pb::ReconcileRow {
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
-        Ok(if_given(Invoice {
-            reference: fact("reference", &self.reference)?,
-            bill: fact("bill", &self.bill)?,
-            total: fact("total", &self.total)?,
-            fund: fact("fund", &self.fund)?,
+        Ok(non_empty(Invoice {
+            reference: read_field("reference", &self.reference)?,
+            bill: read_field("bill", &self.bill)?,
+            total: read_field("total", &self.total)?,
+            fund: read_field("fund", &self.fund)?,
             ..Invoice::default()
         }))
     }

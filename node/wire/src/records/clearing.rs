@@ -1,8 +1,8 @@
 //! Writes obligations, months, clearing lines, positions and prepayment funds.
 
-use super::super::enums::*;
-use super::super::stamp_to_proto;
-use super::super::text::*;
+use crate::enums::*;
+use crate::stamp_to_proto;
+use crate::text::*;
 use ledger::query::clearing::{
     ClearingLine, FundUsage, Obligation, ProvinceLine, ProvincePosition, Recommended,
 };
@@ -15,12 +15,12 @@ pub fn obligation_to_proto(month: Month, obligation: &Obligation) -> pb::Obligat
     let Obligation { payer, payee, usage, record } = *obligation;
     pb::Obligation {
         month: format_month(month),
-        payer: of_area(payer),
-        payee: of_area(payee),
-        usage: of_use(usage),
-        charged: of_sum(record.charged),
-        refunded: of_sum(record.refunded),
-        owed: of_difference(record.charged, record.refunded),
+        payer: format_area(payer),
+        payee: format_area(payee),
+        usage: write_use(usage),
+        charged: format_sum(record.charged),
+        refunded: format_sum(record.refunded),
+        owed: format_difference(record.charged, record.refunded),
     }
 }
 
@@ -28,11 +28,11 @@ pub fn obligation_to_proto(month: Month, obligation: &Obligation) -> pb::Obligat
 pub fn period_to_proto(month: Month, record: &PeriodRecord) -> pb::Period {
     pb::Period {
         month: format_month(month),
-        begun: of_position(record.begun),
+        begun: format_position(record.begun),
         closed_at: record.closed.map(stamp_to_proto),
         obligations: record.obligations,
         lines: record.lines,
-        total: of_sum(record.total),
+        total: format_sum(record.total),
         digest: format_digest(record.digest),
     }
 }
@@ -42,23 +42,23 @@ pub fn line_to_proto(month: Month, line: &ClearingLine) -> pb::ClearingLine {
     let ClearingLine { payer, payee, record } = line;
     let disputes = record.disputes.iter().map(|(at, province, reason, file)| pb::Dispute {
         at: Some(stamp_to_proto(*at)),
-        province: of_province(*province),
-        reason: of_dispute_reason(*reason),
-        file: of_file(*file),
+        province: format_province(*province),
+        reason: write_dispute_reason(*reason),
+        file: format_file(*file),
     });
     pb::ClearingLine {
         month: format_month(month),
-        payer: of_area(*payer),
-        payee: of_area(*payee),
-        amount: of_sum(record.amount),
+        payer: format_area(*payer),
+        payee: format_area(*payee),
+        amount: format_sum(record.amount),
         payer_confirmed: record.payer_confirmed,
         payee_confirmed: record.payee_confirmed,
-        advanced: of_sum(record.advanced),
-        paid: of_sum(record.paid),
-        refilled: of_sum(record.refilled),
-        outstanding: of_sum(record.outstanding()),
+        advanced: format_sum(record.advanced),
+        paid: format_sum(record.paid),
+        refilled: format_sum(record.refilled),
+        outstanding: format_sum(record.outstanding()),
         disputes: disputes.collect(),
-        recall: record.recall.as_ref().map(|recall| of_yuan(recall.amount)),
+        recall: record.recall.as_ref().map(|recall| format_yuan(recall.amount)),
     }
 }
 
@@ -67,11 +67,11 @@ pub fn province_line_to_proto(line: ((Province, Province), ProvinceLine)) -> pb:
     let ((payer, payee), ProvinceLine { amount, paid, lines, payer_confirmed, payee_confirmed, disputed }) =
         line;
     pb::ProvinceLine {
-        payer: of_province(payer),
-        payee: of_province(payee),
-        amount: of_sum(amount),
-        paid: of_sum(paid),
-        outstanding: of_sum(amount.saturating_sub(paid)),
+        payer: format_province(payer),
+        payee: format_province(payee),
+        amount: format_sum(amount),
+        paid: format_sum(paid),
+        outstanding: format_sum(amount.saturating_sub(paid)),
         lines,
         payer_confirmed,
         payee_confirmed,
@@ -81,20 +81,25 @@ pub fn province_line_to_proto(line: ((Province, Province), ProvinceLine)) -> pb:
 
 /// The number of recent payments in a province.
 pub fn province_activity_to_proto((province, payments): (Province, u32)) -> pb::ProvinceActivity {
-    pb::ProvinceActivity { province: of_province(province), payments }
+    pb::ProvinceActivity { province: format_province(province), payments }
 }
 
 /// The sum and the number of recent payments with money from one province in another.
 pub fn flow_to_proto(((payer, payee), (sum, payments)): ((Province, Province), (Sum, u32))) -> pb::Flow {
-    pb::Flow { payer: of_province(payer), payee: of_province(payee), amount: of_sum(sum), payments }
+    pb::Flow {
+        payer: format_province(payer),
+        payee: format_province(payee),
+        amount: format_sum(sum),
+        payments,
+    }
 }
 
 /// The payables and receivables of a province across its border.
 pub fn position_to_proto(position: &ProvincePosition) -> pb::ProvincePosition {
     pb::ProvincePosition {
-        province: of_province(position.province),
-        owes: of_sum(position.owes),
-        is_owed: of_sum(position.owed),
+        province: format_province(position.province),
+        owes: format_sum(position.owes),
+        is_owed: format_sum(position.owed),
         net: format_fen(position.net()),
     }
 }
@@ -112,17 +117,17 @@ pub fn fund_to_proto(
         FundLevel::Red => pb::FundLevel::Red,
     };
     pb::Fund {
-        province: of_province(province),
-        size: of_yuan(usage.fund.size),
-        balance: of_yuan(usage.fund.balance),
-        drawn: of_sum(usage.fund.drawn),
-        funded: of_sum(usage.fund.funded),
-        returned: of_sum(usage.fund.returned),
+        province: format_province(province),
+        size: format_yuan(usage.fund.size),
+        balance: format_yuan(usage.fund.balance),
+        drawn: format_sum(usage.fund.drawn),
+        funded: format_sum(usage.fund.funded),
+        returned: format_sum(usage.fund.returned),
         month: format_month(month),
-        used: of_sum(usage.used),
+        used: format_sum(usage.used),
         percent: usage.percent,
         level: level as i32,
-        recommended: of_sum(recommended.size),
+        recommended: format_sum(recommended.size),
         recommended_months: recommended.months.into(),
     }
 }

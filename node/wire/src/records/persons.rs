@@ -1,11 +1,11 @@
 //! Writes persons, institutions, relations, offers and transfer cases.
 
-use super::super::enums::*;
-use super::super::text::*;
-use super::super::twin::Write;
-use super::super::{caller_to_proto, stamp_to_proto};
+use crate::convert::Write;
+use crate::enums::*;
+use crate::text::*;
+use crate::{caller_to_proto, stamp_to_proto};
 use ledger::command::Expiry;
-use ledger::decision::{CaseStep, ReleaseCause};
+use ledger::decision::CaseStep;
 use ledger::state::{
     Account, ApplicationNo, ApplicationState, CaseNo, Direct, GrantNo, InstitutionRecord, OfferNo, PersonNo,
     RecordNo, RelationNo, RelationRecord, RelationState, Suspension,
@@ -18,20 +18,24 @@ use std::collections::BTreeSet;
 pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
     let record = &state.persons[person];
     let former: BTreeSet<_> = state.ids_of(person).filter(|id| *id != state.current_id(person)).collect();
-    let case = |case: Option<CaseNo>| case.map(|case| of_case(state.cases.key(case))).unwrap_or_default();
+    let case = |case: Option<CaseNo>| case.map(|case| format_case(state.cases.key(case))).unwrap_or_default();
     pb::Person {
         person: format_person(state.current_id(person)),
-        insurance: of_insurance(record.insurance),
-        area: of_area(state.home_area(person)),
+        insurance: write_insurance(record.insurance),
+        area: format_area(state.home_area(person)),
         wallet_active: record.wallet_active,
         account: record.account.as_ref().map(|account| account_to_proto(state, account)),
-        donors: record.donors.iter().map(|relation| of_relation(state.relations.key(*relation))).collect(),
-        status: of_insurance_status(record.status),
+        donors: record
+            .donors
+            .iter()
+            .map(|relation| format_relation(state.relations.key(*relation)))
+            .collect(),
+        status: write_insurance_status(record.status),
         retired: record.retired,
         suspension: record.suspended.as_deref().copied().map(suspension_to_proto),
         transfer: case(record.transfer),
         failed_transfer: case(record.failed_transfer),
-        releasing: record.releasing.map(of_release_cause).unwrap_or_default(),
+        releasing: record.releasing.map(write_release_cause).unwrap_or_default(),
         holds: record.holds,
         returning: returning(state, person),
         died_on: record.life().death.map(|death| death.day).write(),
@@ -47,7 +51,7 @@ fn returning(state: &State, donor: PersonNo) -> Vec<pb::ReturningMoney> {
     while let Some(((returns, _), _)) = state.returns.range((from, donor)..).next() {
         if let Some(amount) = state.returns.get((*returns, donor)) {
             let returns_at = Some(stamp_to_proto(*returns));
-            found.push(pb::ReturningMoney { returns_at, amount: of_yuan(*amount) });
+            found.push(pb::ReturningMoney { returns_at, amount: format_yuan(*amount) });
         }
         from = returns.plus_ms(1);
     }
@@ -57,24 +61,24 @@ fn returning(state: &State, donor: PersonNo) -> Vec<pb::ReturningMoney> {
 fn account_to_proto(state: &State, account: &Account) -> pb::Account {
     let raised_on = Some(account.raised_on).filter(|day| *day != Day(0)); // day 0 stands for none
     pb::Account {
-        available: of_yuan(account.available),
-        reserved: of_yuan(account.reserved),
-        credited: of_yuan(account.credited),
-        area: of_area(state.effective_area(account.area)),
-        held: of_yuan(account.held),
-        paid_out: of_yuan(account.paid_out),
+        available: format_yuan(account.available),
+        reserved: format_yuan(account.reserved),
+        credited: format_yuan(account.credited),
+        area: format_area(state.effective_area(account.area)),
+        held: format_yuan(account.held),
+        paid_out: format_yuan(account.paid_out),
         raised_on: raised_on.map(format_day).unwrap_or_default(),
         raises: account.raises.into(),
         offers: account.offers.into(),
-        debited: of_yuan(account.debited.unwrap_or_default()),
+        debited: format_yuan(account.debited.unwrap_or_default()),
         outside: state.keeps_outside(account.area, state.time()),
     }
 }
 
 fn suspension_to_proto(suspension: Suspension) -> pb::Suspension {
     pb::Suspension {
-        reason: of_suspension_reason(suspension.reason),
-        file: of_file(suspension.file),
+        reason: write_suspension_reason(suspension.reason),
+        file: format_file(suspension.file),
         since: Some(stamp_to_proto(suspension.since)),
         imposed_by: suspension.by.map(caller_to_proto),
     }
@@ -84,11 +88,11 @@ fn suspension_to_proto(suspension: Suspension) -> pb::Suspension {
 pub fn institution_to_proto(state: &State, institution: RecordNo<InstitutionRecord>) -> pb::Institution {
     let record = &state.institutions[institution];
     pb::Institution {
-        institution: of_institution(state.institutions.key(institution)),
-        kind: of_institution_kind(record.kind),
-        area: of_area(state.effective_area(record.area)),
+        institution: format_institution(state.institutions.key(institution)),
+        kind: write_institution_kind(record.kind),
+        area: format_area(state.effective_area(record.area)),
         successor: record.successor().write(),
-        predecessors: record.predecessors().iter().copied().map(of_institution).collect(),
+        predecessors: record.predecessors().iter().copied().map(format_institution).collect(),
         wallet_open: record.wallet_open,
         suspension: record.suspended.map(suspension_to_proto),
     }
@@ -118,14 +122,14 @@ pub fn balances_to_proto<'a>(
     }
     pb::Balances {
         person: format_person(state.current_id(person)),
-        available: of_yuan(available),
-        reserved: of_yuan(reserved),
-        total: of_sum([available, reserved, held, in_transit].into_iter().fold(Sum::ZERO, Sum::plus)),
+        available: format_yuan(available),
+        reserved: format_yuan(reserved),
+        total: format_sum([available, reserved, held, in_transit].into_iter().fold(Sum::ZERO, Sum::plus)),
         given_relations: given.count() as u32,
-        received_unused: of_sum(received_unused),
+        received_unused: format_sum(received_unused),
         received_relations,
-        held: of_yuan(held),
-        in_transit: of_yuan(in_transit),
+        held: format_yuan(held),
+        in_transit: format_yuan(in_transit),
     }
 }
 
@@ -143,26 +147,26 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
     };
     let counter = record.counter.as_deref().copied().unwrap_or_default();
     let applications =
-        state.applications_of(relation).map(|open| of_application(state.applications.key(open)));
+        state.applications_of(relation).map(|open| format_application(state.applications.key(open)));
     pb::Relation {
-        relation: of_relation(state.relations.key(relation)),
+        relation: format_relation(state.relations.key(relation)),
         donor: format_person(state.current_id(record.donor)),
         beneficiary: format_person(state.current_id(record.beneficiary)),
-        kinship: of_kinship(record.kinship),
+        kinship: write_kinship(record.kinship),
         state: relation_state as i32,
         proposed_by: proposed.map(|(by, _)| format_person(state.current_id(by))).unwrap_or_default(),
         lapses_at: proposed.map(|(_, lapses)| stamp_to_proto(lapses)),
         sequence: record.sequence,
-        limit: of_yuan(record.limit),
-        used: of_yuan(record.used),
-        unused: of_yuan(record.unused),
+        limit: format_yuan(record.limit),
+        used: format_yuan(record.used),
+        unused: format_yuan(record.unused),
         raised_at: record.raised.map(stamp_to_proto),
-        held: of_yuan(record.held),
+        held: format_yuan(record.held),
         expires_at: record.expires.map(stamp_to_proto),
-        offers: record.offers.iter().map(|offer| of_offer(state.offers.key(*offer))).collect(),
-        release_cause: cause.map(|cause: ReleaseCause| of_release_cause(cause)).unwrap_or_default(),
-        historic: of_yuan(record.historic()),
-        returned: of_sum(record.returned),
+        offers: record.offers.iter().map(|offer| format_offer(state.offers.key(*offer))).collect(),
+        release_cause: cause.map(write_release_cause).unwrap_or_default(),
+        historic: format_yuan(record.historic()),
+        returned: format_sum(record.returned),
         direct: record.direct.as_deref().map(|direct| direct_to_proto(direct, state.time().month())),
         applications: applications.collect(),
         since: counter.since.map(format_day).unwrap_or_default(),
@@ -176,7 +180,7 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
 /// Direct aid, with the amount that was spent in the current month.
 fn direct_to_proto(direct: &Direct, month: Month) -> pb::DirectAid {
     let spent = direct.spent_in(month);
-    pb::DirectAid { limits: (direct.limits).write(), spent_this_month: of_yuan(spent) }
+    pb::DirectAid { limits: direct.limits.write(), spent_this_month: format_yuan(spent) }
 }
 
 /// Money that a donor added to a quota.
@@ -187,7 +191,7 @@ pub fn grant_to_proto(state: &State, grant: GrantNo) -> pb::Grant {
         relation: relation.relation,
         beneficiary: relation.beneficiary,
         kinship: relation.kinship,
-        amount: of_yuan(record.amount),
+        amount: format_yuan(record.amount),
         at: Some(stamp_to_proto(record.at)),
         state: relation.state,
         agency: record.agency.map(caller_to_proto),
@@ -204,13 +208,13 @@ pub fn application_to_proto(state: &State, application: ApplicationNo) -> pb::Ap
         ApplicationState::Lapsed => (pb::ApplicationState::Lapsed, None),
     };
     pb::Application {
-        application: of_application(state.applications.key(application)),
-        relation: of_relation(state.relations.key(record.relation)),
-        amount: of_yuan(record.amount),
+        application: format_application(state.applications.key(application)),
+        relation: format_relation(state.relations.key(record.relation)),
+        amount: format_yuan(record.amount),
         made_at: Some(stamp_to_proto(record.made)),
         lapses_at: Some(stamp_to_proto(record.lapses)),
         state: application_state as i32,
-        reason: reason.map(of_decline_reason).unwrap_or_default(),
+        reason: reason.map(write_decline_reason).unwrap_or_default(),
         agency: record.agency.map(caller_to_proto),
     }
 }
@@ -219,12 +223,12 @@ pub fn application_to_proto(state: &State, application: ApplicationNo) -> pb::Ap
 pub fn offer_to_proto(state: &State, offer: OfferNo) -> pb::Offer {
     let record = &state.offers[offer];
     pb::Offer {
-        offer: of_offer(state.offers.key(offer)),
-        relation: of_relation(state.relations.key(record.relation)),
-        amount: of_yuan(record.amount),
+        offer: format_offer(state.offers.key(offer)),
+        relation: format_relation(state.relations.key(record.relation)),
+        amount: format_yuan(record.amount),
         made_at: Some(stamp_to_proto(record.made)),
         returns_at: Some(stamp_to_proto(record.returns)),
-        state: of_offer_state(record.state),
+        state: write_offer_state(record.state),
         expiry: match record.expiry {
             Expiry::Keep => None,
             Expiry::Never => Some(offer::Expiry::Never(pb::Never {})),
@@ -237,19 +241,19 @@ pub fn offer_to_proto(state: &State, offer: OfferNo) -> pb::Offer {
 pub fn case_to_proto(state: &State, case: CaseNo) -> pb::Case {
     let record = &state.cases[case];
     let steps = [CaseStep::Send, CaseStep::Complete].into_iter().zip(record.overdue);
-    let overdue = steps.filter(|(_, overdue)| *overdue).map(|(step, _)| of_case_step(step));
+    let overdue = steps.filter(|(_, overdue)| *overdue).map(|(step, _)| write_case_step(step));
     let waiting = record.waiting.iter().map(|(area, usage, amount)| pb::WaitingLine {
-        area: of_area(*area),
-        usage: of_use(*usage),
-        amount: of_yuan(*amount),
+        area: format_area(*area),
+        usage: write_use(*usage),
+        amount: format_yuan(*amount),
     });
     pb::Case {
-        case: of_case(state.cases.key(case)),
+        case: format_case(state.cases.key(case)),
         person: format_person(state.current_id(record.person)),
-        from: of_area(record.from),
-        to: of_area(record.to),
-        state: of_case_state(record.state),
-        balance: of_yuan(record.balance),
+        from: format_area(record.from),
+        to: format_area(record.to),
+        state: write_case_state(record.state),
+        balance: format_yuan(record.balance),
         applied_at: Some(stamp_to_proto(record.applied)),
         accepted_at: record.accepted.map(stamp_to_proto),
         source_due: record.source_due.map(format_day).unwrap_or_default(),

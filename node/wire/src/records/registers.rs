@@ -1,9 +1,9 @@
 //! Writes policies, provinces, areas, tariffs and calendars.
 
-use super::super::enums::*;
-use super::super::text::*;
-use super::super::twin::Write;
-use super::super::{policy_to_proto, stamp_to_proto};
+use crate::convert::Write;
+use crate::enums::*;
+use crate::text::*;
+use crate::{policy_to_proto, stamp_to_proto};
 use ledger::command::Tariff;
 use ledger::state::{AreaRecord, CalendarRecord, MergerRecord, ProvinceRecord, TariffRecord};
 use ledger::{Area, Policy, Province, Stamp};
@@ -22,11 +22,11 @@ pub fn policies_to_proto(versions: &[(Stamp, Policy)]) -> Vec<pb::PolicyVersion>
 pub fn province_to_proto(province: Province, record: &ProvinceRecord, now: Stamp) -> pb::Province {
     let versions = record.scopes.iter().map(|(effective, scope)| pb::ScopeVersion {
         effective: Some(stamp_to_proto(*effective)),
-        kinship: of_kinship_scope(*scope),
+        kinship: write_kinship_scope(*scope),
     });
     let terms = record.terms.iter().map(|(effective, terms)| pb::ProvinceTermsVersion {
         effective: Some(stamp_to_proto(*effective)),
-        terms: (terms).write(),
+        terms: terms.write(),
     });
     let keeping = record.keeping.iter().flatten().map(|(effective, keeping)| pb::AccountKeepingVersion {
         effective: Some(stamp_to_proto(*effective)),
@@ -34,10 +34,10 @@ pub fn province_to_proto(province: Province, record: &ProvinceRecord, now: Stamp
         application_seconds: keeping.application_seconds,
     });
     pb::Province {
-        province: of_province(province),
-        kinship: of_kinship_scope(record.scope_at(now)),
+        province: format_province(province),
+        kinship: write_kinship_scope(record.scope_at(now)),
         versions: versions.collect(),
-        terms: (record.terms_at(now)).write(),
+        terms: record.terms_at(now).write(),
         terms_versions: terms.collect(),
         accounts_outside: record.keeping_at(now).outside,
         keeping_versions: keeping.collect(),
@@ -52,15 +52,15 @@ pub fn area_to_proto(area: Area, record: &AreaRecord, merger: Option<&MergerReco
     });
     let terms = record.terms.iter().map(|(effective, terms)| pb::AreaTermsVersion {
         effective: Some(stamp_to_proto(*effective)),
-        terms: (terms).write(),
+        terms: terms.write(),
     });
     pb::Area {
-        area: of_area(area),
+        area: format_area(area),
         open: record.is_open_at(now),
         pool: merger.map(|merger| merger.pool).write(),
         merged_from: merger.map(|merger| merger.month).write(),
         openings: openings.collect(),
-        terms: (record.terms_at(now)).write(),
+        terms: record.terms_at(now).write(),
         terms_versions: terms.collect(),
     }
 }
@@ -75,7 +75,7 @@ pub fn tariffs_to_proto(
         tariff: Some(match tariff {
             Tariff::NotOffered => tariff_version::Tariff::NotOffered(pb::NotOffered {}),
             Tariff::AnyAmount => tariff_version::Tariff::AnyAmount(pb::AnyAmount {}),
-            Tariff::Exactly(amount) => tariff_version::Tariff::Exactly(of_yuan(*amount)),
+            Tariff::Exactly(amount) => tariff_version::Tariff::Exactly(format_yuan(*amount)),
         }),
     };
     let current = record.versions.iter().rev().find(|(effective, _)| *effective <= now).map(version);

@@ -1,8 +1,8 @@
 //! Writes the sources of a person's money, their obstacles, and the shares of a payment in the clearing.
 
-use super::super::text::{format_fen, format_month, format_person, of_area, of_yuan};
-use super::super::twin::Write;
 use super::persons::relation_to_proto;
+use crate::convert::Write;
+use crate::text::{format_area, format_fen, format_month, format_person, format_yuan};
 use ledger::query::sources::{Obstacle, Source, Spendable};
 use ledger::state::{PersonNo, RelationNo};
 use ledger::{Area, Month, State};
@@ -12,13 +12,13 @@ use proto::v1::{self as pb, ClearingStage, ObstacleKind};
 pub fn spendable_to_proto(state: &State, person: PersonNo, spendable: &Spendable) -> pb::Spendable {
     let source = |&Source { relation, amount, obstacle }: &Source| pb::Source {
         relation: relation.map(|relation| relation_to_proto(state, relation)),
-        amount: of_yuan(amount),
+        amount: format_yuan(amount),
         obstacle: obstacle.map(|obstacle| obstacle_to_proto(state, relation, obstacle)),
     };
     pb::Spendable {
         person: format_person(state.current_id(person)),
-        area: of_area(spendable.area),
-        amount: of_yuan(spendable.amount),
+        area: format_area(spendable.area),
+        amount: format_yuan(spendable.amount),
         refusal: spendable.refusal.write(),
         sources: spendable.sources.iter().map(source).collect(),
     }
@@ -36,13 +36,15 @@ pub fn obstacle_to_proto(state: &State, relation: Option<RelationNo>, obstacle: 
     };
     let pb::Relation { relation, kinship, release_cause, finished_at, .. } =
         relation.map(|relation| relation_to_proto(state, relation)).unwrap_or_default();
-    let (release_cause, finished_at) =
-        if obstacle == Obstacle::Ended { (release_cause, finished_at) } else { (0, None) };
+    // The end of the relation is shown only if it is the obstacle.
+    let has_ended = obstacle == Obstacle::Ended;
+    let release_cause = if has_ended { release_cause } else { 0 };
+    let finished_at = if has_ended { finished_at } else { None };
     pb::Obstacle { relation, kinship, kind: kind.into(), reason: reason.write(), release_cause, finished_at }
 }
 
-/// A payment's share in the debt of a payer to a payee for a month. `sees_line` is false for those who may not know how far
-/// the two areas have come.
+/// A payment's share in the debt of a payer to a payee for a month. `sees_line` is false for a reader who may
+/// not see whether the clearing line is confirmed or paid.
 pub fn share_to_proto(
     state: &State,
     key: (Month, Area, Area),
@@ -51,15 +53,16 @@ pub fn share_to_proto(
 ) -> pb::ClearingShare {
     let (month, payer, payee) = key;
     let is_closed = state.periods.get(month).is_some_and(|period| period.closed.is_some());
-    let stage = match (is_closed && sees_line).then(|| state.lines.get(key)).flatten() {
+    let line = if is_closed && sees_line { state.lines.get(key) } else { None };
+    let stage = match line {
         None if is_closed => ClearingStage::Closed,
         None => ClearingStage::Open,
         Some(line) if line.paid == line.amount => ClearingStage::Paid,
         Some(line) if line.payer_confirmed && line.payee_confirmed => ClearingStage::Due,
         Some(_) => ClearingStage::Unconfirmed,
     };
-    let payer = of_area(payer);
-    let payee = of_area(payee);
+    let payer = format_area(payer);
+    let payee = format_area(payee);
     pb::ClearingShare {
         month: format_month(month),
         payer,

@@ -1,11 +1,11 @@
 //! Writes payments, refunds and spending holds.
 
-use super::super::enums::*;
-use super::super::events::skipped_to_proto;
-use super::super::invoice::Books;
-use super::super::text::*;
-use super::super::twin::Write;
-use super::super::{caller_to_proto, request_id_to_proto, stamp_to_proto};
+use crate::convert::Write;
+use crate::enums::*;
+use crate::events::skipped_to_proto;
+use crate::invoice::HasInvoice;
+use crate::text::*;
+use crate::{caller_to_proto, request_id_to_proto, stamp_to_proto};
 use ledger::state::{
     Cancellation, Destination, HoldNo, HoldState, Payee, PaymentNo, PaymentRecord, RefundNo, RefundPart,
 };
@@ -24,15 +24,15 @@ impl From<&Payee> for PayeeFields {
     fn from(payee: &Payee) -> PayeeFields {
         match *payee {
             Payee::Institution(institution, med_type) => PayeeFields {
-                institution: of_institution(institution),
-                med_type: of_med_type(med_type),
+                institution: format_institution(institution),
+                med_type: format_med_type(med_type),
                 premium: 0,
                 premium_year: 0,
             },
             Payee::Premium(premium, year) => PayeeFields {
                 institution: String::new(),
                 med_type: String::new(),
-                premium: of_premium(premium),
+                premium: write_premium(premium),
                 premium_year: year.into(),
             },
         }
@@ -45,40 +45,40 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
     let PayeeFields { institution, med_type, premium, premium_year } = (&record.payee).into();
     let refunded = record.amount.checked_sub(record.unrefunded()).unwrap_or(Fen::ZERO);
     pb::Payment {
-        payment: of_payment(state.payments.key(payment)),
+        payment: format_payment(state.payments.key(payment)),
         beneficiary: format_person(state.current_id(record.beneficiary)),
         institution,
-        area: of_area(record.area),
+        area: format_area(record.area),
         at: Some(stamp_to_proto(record.at)),
-        usage: of_use(record.usage),
-        amount: of_yuan(record.amount),
+        usage: write_use(record.usage),
+        amount: format_yuan(record.amount),
         own: Some(pb::OwnPart {
-            area: of_area(record.own.area),
-            amount: of_yuan(record.own.amount),
-            refunded: of_yuan(record.own.refunded),
+            area: format_area(record.own.area),
+            amount: format_yuan(record.own.amount),
+            refunded: format_yuan(record.own.refunded),
         }),
         legs: record
             .legs
             .iter()
             .map(|leg| pb::Leg {
-                relation: of_relation(state.relations.key(leg.relation)),
+                relation: format_relation(state.relations.key(leg.relation)),
                 donor: format_person(state.current_id(state.relations[leg.relation].donor)),
-                area: of_area(leg.area),
-                amount: of_yuan(leg.amount),
-                refunded: of_yuan(leg.refunded),
+                area: format_area(leg.area),
+                amount: format_yuan(leg.amount),
+                refunded: format_yuan(leg.refunded),
             })
             .collect(),
-        cash: of_yuan(record.cash),
-        cash_refunded: of_yuan(record.cash_refunded),
+        cash: format_yuan(record.cash),
+        cash_refunded: format_yuan(record.cash_refunded),
         own_first: record.own_first,
         med_type,
         premium,
         premium_year,
-        insurance: of_insurance(record.insurance),
-        home: of_area(record.home),
+        insurance: write_insurance(record.insurance),
+        home: format_area(record.home),
         authorised_at: Some(stamp_to_proto(record.authorised)),
         reinstated: record.reinstated,
-        refunded: of_yuan(refunded),
+        refunded: format_yuan(refunded),
         reversed: record.reversed,
         request_id: paying_request(state, payment).map_or_else(String::new, request_id_to_proto),
         skipped: skipped_to_proto(&record.skipped),
@@ -90,7 +90,7 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
             .map(cancellation_to_proto)
             .collect(),
         state: payment_state(record).into(),
-        aid: of_sum(record.legs.iter().map(|leg| leg.amount).fold(Sum::ZERO, Sum::plus)),
+        aid: format_sum(record.legs.iter().map(|leg| leg.amount).fold(Sum::ZERO, Sum::plus)),
         ..Default::default()
     }
     .with_invoice(record.invoice.as_deref())
@@ -129,14 +129,14 @@ fn paying_request(state: &State, payment: PaymentNo) -> Option<RequestId> {
 pub fn refund_to_proto(state: &State, refund: RefundNo) -> pb::RefundRecord {
     let record = &state.refunds[refund];
     pb::RefundRecord {
-        refund: of_refund(state.refunds.key(refund)),
-        payment: of_payment(state.payments.key(record.payment)),
+        refund: format_refund(state.refunds.key(refund)),
+        payment: format_payment(state.payments.key(record.payment)),
         at: Some(stamp_to_proto(record.at)),
-        amount: of_yuan(record.amount),
-        cash: of_yuan(record.cash),
+        amount: format_yuan(record.amount),
+        cash: format_yuan(record.cash),
         own: record.own.as_ref().map(|part| part_to_proto(state, part)),
         legs: record.legs.iter().map(|part| part_to_proto(state, part)).collect(),
-        undoes: record.undoes.map(|undone| of_refund(state.refunds.key(undone))).unwrap_or_default(),
+        undoes: record.undoes.map(|undone| format_refund(state.refunds.key(undone))).unwrap_or_default(),
         undone: record.undone,
         recovered_by: record.recovery.as_ref().map(|recovery| caller_to_proto(recovery.by)),
         file: record.recovery.as_ref().map(|recovery| recovery.file).write(),
@@ -146,11 +146,11 @@ pub fn refund_to_proto(state: &State, refund: RefundNo) -> pb::RefundRecord {
 fn part_to_proto(state: &State, part: &RefundPart) -> pb::RefundPart {
     pb::RefundPart {
         leg: part.place.into(),
-        amount: of_yuan(part.amount),
+        amount: format_yuan(part.amount),
         to: Some(match part.to {
-            Destination::Quota(area) => refund_part::To::Quota(of_area(area)),
-            Destination::Account(area) => refund_part::To::Account(of_area(area)),
-            Destination::Transit(case) => refund_part::To::Transit(of_case(state.cases.key(case))),
+            Destination::Quota(area) => refund_part::To::Quota(format_area(area)),
+            Destination::Account(area) => refund_part::To::Account(format_area(area)),
+            Destination::Transit(case) => refund_part::To::Transit(format_case(state.cases.key(case))),
         }),
     }
 }
@@ -165,29 +165,29 @@ pub fn hold_to_proto(state: &State, hold: HoldNo) -> pb::Hold {
         HoldState::TimedOut => (pb::HoldState::TimedOut, None),
     };
     pb::Hold {
-        hold: of_hold(state.holds.key(hold)),
+        hold: format_hold(state.holds.key(hold)),
         beneficiary: format_person(state.current_id(record.beneficiary)),
-        institution: of_institution(record.institution),
-        med_type: of_med_type(record.med_type),
-        area: of_area(record.area),
-        usage: of_use(record.usage),
+        institution: format_institution(record.institution),
+        med_type: format_med_type(record.med_type),
+        area: format_area(record.area),
+        usage: write_use(record.usage),
         at: Some(stamp_to_proto(record.at)),
         expires_at: Some(stamp_to_proto(record.expires)),
-        amount: of_yuan(record.amount),
-        own: of_yuan(record.own),
+        amount: format_yuan(record.amount),
+        own: format_yuan(record.own),
         legs: record
             .legs
             .iter()
             .map(|leg| pb::HeldLeg {
-                relation: of_relation(state.relations.key(leg.relation)),
+                relation: format_relation(state.relations.key(leg.relation)),
                 donor: format_person(state.current_id(state.relations[leg.relation].donor)),
-                amount: of_yuan(leg.amount),
+                amount: format_yuan(leg.amount),
             })
             .collect(),
-        cash: of_yuan(record.cash),
+        cash: format_yuan(record.cash),
         own_first: record.own_first,
         state: hold_state as i32,
-        payment: payment.map(|payment| of_payment(state.payments.key(payment))).unwrap_or_default(),
+        payment: payment.map(|payment| format_payment(state.payments.key(payment))).unwrap_or_default(),
         skipped: skipped_to_proto(&record.skipped),
         own_skipped: record.own_skipped.write(),
         ..Default::default()

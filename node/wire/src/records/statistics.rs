@@ -1,11 +1,11 @@
 //! Writes the published report, and the reconciliation of a day.
 
-use super::super::enums::*;
-use super::super::events::skipped_to_proto;
-use super::super::invoice::Books;
-use super::super::stamp_to_proto;
-use super::super::text::*;
 use super::spending::PayeeFields;
+use crate::enums::*;
+use crate::events::skipped_to_proto;
+use crate::invoice::HasInvoice;
+use crate::stamp_to_proto;
+use crate::text::*;
 use ledger::Month;
 use ledger::query::reconcile::{ClearingType, Group, Parts, ReconcileRow, Total};
 use ledger::query::statistics::{Figure, Report, ReportLine};
@@ -15,7 +15,7 @@ use proto::v1 as pb;
 pub fn statistics_to_proto(report: &Report) -> pb::Statistics {
     let line = |line: &ReportLine| Some(line_to_proto(line));
     let provinces = report.provinces.iter().map(|(province, figures)| pb::StatisticsProvince {
-        province: of_province(*province),
+        province: format_province(*province),
         line: line(figures),
     });
     pb::Statistics {
@@ -31,8 +31,8 @@ pub fn statistics_to_proto(report: &Report) -> pb::Statistics {
         other: line(&report.other),
         residual: line(&report.residual),
         provinces: provinces.collect(),
-        top_by_count: report.top_by_count.iter().copied().map(of_province).collect(),
-        top_by_amount: report.top_by_amount.iter().copied().map(of_province).collect(),
+        top_by_count: report.top_by_count.iter().copied().map(format_province).collect(),
+        top_by_amount: report.top_by_amount.iter().copied().map(format_province).collect(),
     }
 }
 
@@ -56,20 +56,20 @@ fn figure_to_proto(figure: &Figure) -> pb::Figure {
 pub fn reconcile_row_to_proto(row: &ReconcileRow) -> pb::ReconcileRow {
     let PayeeFields { institution, med_type, premium, premium_year } = (&row.payee).into();
     pb::ReconcileRow {
-        position: of_position(row.position),
-        payment: of_payment(row.payment),
-        refund: row.refund.map(of_refund).unwrap_or_default(),
+        position: format_position(row.position),
+        payment: format_payment(row.payment),
+        refund: row.refund.map(format_refund).unwrap_or_default(),
         at: Some(stamp_to_proto(row.at)),
         institution,
         med_type,
         premium,
         premium_year,
-        insurance: of_insurance(row.group.insurance),
-        clearing_type: of_clearing_type(row.group.clearing),
+        insurance: write_insurance(row.group.insurance),
+        clearing_type: write_clearing_type(row.group.clearing),
         is_refund: row.group.refund,
         parts: Some(parts_to_proto(&row.parts)),
         skipped: skipped_to_proto(&row.skipped),
-        file: row.file.map(of_file),
+        file: row.file.map(format_file),
         ..Default::default()
     }
     .with_invoice(row.invoice.as_ref())
@@ -78,8 +78,8 @@ pub fn reconcile_row_to_proto(row: &ReconcileRow) -> pb::ReconcileRow {
 /// A total of the reconciliation.
 pub fn total_to_proto(group: &Group, total: &Total) -> pb::ReconcileTotal {
     pb::ReconcileTotal {
-        insurance: of_insurance(group.insurance),
-        clearing_type: of_clearing_type(group.clearing),
+        insurance: write_insurance(group.insurance),
+        clearing_type: write_clearing_type(group.clearing),
         is_refund: group.refund,
         count: total.count,
         parts: Some(parts_to_proto(&total.parts)),
@@ -95,7 +95,7 @@ fn parts_to_proto(parts: &Parts) -> pb::ReconcileParts {
     }
 }
 
-fn of_clearing_type(clearing: ClearingType) -> i32 {
+fn write_clearing_type(clearing: ClearingType) -> i32 {
     (match clearing {
         ClearingType::Outpatient => pb::ClearingType::Outpatient,
         ClearingType::Inpatient => pb::ClearingType::Inpatient,

@@ -34,7 +34,7 @@ fn the_catalogue_and_the_contract_name_the_same_refusals_in_the_same_order() {
 
 #[test]
 fn a_refusal_goes_out_with_its_number() {
-    let request = text::request_id(REQUEST).expect("well-formed");
+    let request = text::parse_request_id(REQUEST).expect("well-formed");
     let position = Position { index: 1311, offset: 4 };
     let refused = Outcome::Refused(Refusal::NotCovered, None);
     let answer = Answer { repeated: true, ..Answer::new(position, refused) };
@@ -48,7 +48,7 @@ fn a_refusal_goes_out_with_its_number() {
 
 #[test]
 fn a_refusal_goes_out_with_its_hint() {
-    let request = text::request_id(REQUEST).expect("well-formed");
+    let request = text::parse_request_id(REQUEST).expect("well-formed");
     let position = Position { index: 1311, offset: 4 };
     let fen = |fen| Fen::new(fen).expect("small");
     let noon = Stamp(1_792_123_200_000);
@@ -77,7 +77,7 @@ fn a_refusal_goes_out_with_its_hint() {
 
 #[test]
 fn what_was_reversed_goes_out_as_reversed() {
-    let request = text::request_id(REQUEST).expect("well-formed");
+    let request = text::parse_request_id(REQUEST).expect("well-formed");
     let at = |index| Position { index, offset: 1 };
     let first =
         First { position: at(7), outcome: Outcome::Done(Default::default()), reversed_by: Some(at(9)) };
@@ -127,7 +127,7 @@ fn more_refunded_than_charged_is_owed_below_zero() {
         charged: Sum::ZERO.plus(Fen::MAX).plus(Fen::MAX),
         refunded: (0..3).fold(Sum::ZERO, |sum, _| sum.plus(Fen::MAX)),
     };
-    let month = text::month("2026-10").expect("well-formed");
+    let month = text::parse_month("2026-10").expect("well-formed");
     let payer = area(320_500);
     let payee = area(410_100);
     let usage = Use::Pharmacy;

@@ -50,8 +50,8 @@ fn the_defaults_for_senders_are_those_of_the_ledger() {
 }
 
 /// A random call of every verb.
-pub fn calls(from: &mut Chance) -> Vec<Call> {
-    let mut calls = crate::calls::random_calls(from);
+pub fn calls(source: &mut RandomSource) -> Vec<Call> {
+    let mut calls = crate::calls::random_calls(source);
     calls.iter_mut().for_each(make_readable);
     calls
 }
@@ -78,10 +78,12 @@ proptest! {
 
     #[test]
     fn every_transaction_survives_the_wire(seed in any::<u64>()) {
-        let from = &mut Chance::wide(seed);
-        for call in calls(from) {
-            let (request, caller) = Random::random(from);
-            let (not_after, signature) = Random::random(from);
+        let source = &mut RandomSource::wide(seed);
+        for call in calls(source) {
+            let request = Random::random(source);
+            let caller = Random::random(source);
+            let not_after = Random::random(source);
+            let signature = Random::random(source);
             let sent = Transaction { request, caller, not_after, signature, call };
             let bytes = transaction_to_proto(&sent).encode_to_vec();
             let decoded = pb::Transaction::decode(bytes.as_slice()).expect("decodes");
@@ -91,26 +93,26 @@ proptest! {
 
     #[test]
     fn amounts_have_one_way_to_be_written(amount in random::<Fen>()) {
-        let written = of_yuan(amount);
-        prop_assert_eq!(text::yuan(&written), Ok(amount));
-        prop_assert_eq!(text::sum(&written), Ok(Sum::ZERO.plus(amount)));
+        let written = format_yuan(amount);
+        prop_assert_eq!(text::parse_yuan(&written), Ok(amount));
+        prop_assert_eq!(text::parse_sum(&written), Ok(Sum::ZERO.plus(amount)));
         let expected = format!("{}.{:02}", amount.get() / 100, amount.get() % 100);
         prop_assert_eq!(written, expected);
     }
 
     #[test]
     fn no_text_is_read_as_an_amount_unless_it_is_one(text in "[-+ 0-9.,eE]{0,20}") {
-        if let Ok(amount) = text::yuan(&text) {
-            prop_assert_eq!(of_yuan(amount), text.clone());
+        if let Ok(amount) = text::parse_yuan(&text) {
+            prop_assert_eq!(format_yuan(amount), text.clone());
         }
-        if let Ok(sum) = text::sum(&text) {
-            prop_assert_eq!(of_sum(sum), text);
+        if let Ok(sum) = text::parse_sum(&text) {
+            prop_assert_eq!(format_sum(sum), text);
         }
     }
 
     #[test]
     fn no_text_is_read_as_a_day_unless_it_is_one(text in "[0-9]{3,5}-[0-9]{1,2}-[0-9]{1,3}") {
-        if let Ok(day) = text::day(&text) {
+        if let Ok(day) = text::parse_day(&text) {
             prop_assert_eq!(format_day(day), text);
         }
     }
@@ -118,11 +120,11 @@ proptest! {
     #[test]
     fn differences_are_written_with_their_sign(charged in random::<Fen>(), refunded in random::<Fen>()) {
         let plus = charged.get();
-let minus = refunded.get();
+        let minus = refunded.get();
         let fen = plus.abs_diff(minus);
         let sign = if plus < minus { "-" } else { "" };
         let expected = format!("{sign}{}.{:02}", fen / 100, fen % 100);
-        prop_assert_eq!(of_difference(Sum::ZERO.plus(charged), Sum::ZERO.plus(refunded)), expected.clone());
+        prop_assert_eq!(format_difference(Sum::ZERO.plus(charged), Sum::ZERO.plus(refunded)), expected.clone());
         prop_assert_eq!(format_fen(i128::from(plus) - i128::from(minus)), expected);
     }
 }

@@ -1,15 +1,15 @@
 //! Tests that events and refusals lose nothing when they are written.
 
-use super::super::events::random_events as events;
 use super::values::*;
 use super::*;
+use crate::events::random_events as events;
 use ledger::{Answer, Outcome, Refusal};
 use prost::Message;
 
 #[test]
 fn every_event_of_the_wire_is_tried() {
     let mut tried = BTreeSet::new();
-    for event in events(&mut Chance::wide(1)) {
+    for event in events(&mut RandomSource::wide(1)) {
         let bytes = event_to_proto(&event).encode_to_vec();
         let number = field_number(&bytes);
         assert!(tried.insert(number), "event {number} is tried twice");
@@ -19,7 +19,7 @@ fn every_event_of_the_wire_is_tried() {
 
 #[test]
 fn every_refusal_goes_out_by_its_number_and_with_its_words() {
-    let request = text::request_id(REQUEST).expect("well-formed");
+    let request = text::parse_request_id(REQUEST).expect("well-formed");
     for refusal in Refusal::ALL {
         let outcome = Outcome::Refused(*refusal, None);
         let answer = Answer::new(Position { index: 1, offset: 0 }, outcome);
@@ -37,11 +37,11 @@ proptest! {
     #[test]
     fn different_events_are_different_on_the_wire(seeds in any::<[u64; 2]>()) {
         // Often, they differ in one field only.
-        let [first, second] = seeds.map(|seed| events(&mut Chance::narrow(seed)));
+        let [first, second] = seeds.map(|seed| events(&mut RandomSource::narrow(seed)));
         for (one, other) in first.iter().zip(&second) {
             let written = event_to_proto(one);
-let second = event_to_proto(other);
-            prop_assert_eq!(one == other, written == second, "{:?} and {:?}", one, other);
+            let written_other = event_to_proto(other);
+            prop_assert_eq!(one == other, written == written_other, "{:?} and {:?}", one, other);
             let decoded = pb::Event::decode(written.encode_to_vec().as_slice()).expect("decodes");
             prop_assert_eq!(decoded, written);
         }

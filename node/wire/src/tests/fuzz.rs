@@ -2,7 +2,7 @@
 //! written and read.
 
 use super::calls::calls;
-use super::values::Chance;
+use super::values::RandomSource;
 use super::*;
 use ::fuzz::{Decoded, Format, INPUTS};
 use prost::Message;
@@ -10,7 +10,7 @@ use prost::Message;
 #[test]
 fn fuzz_messages() {
     let transaction = |call| Transaction {
-        request: text::request_id(REQUEST).expect("an id"),
+        request: text::parse_request_id(REQUEST).expect("an id"),
         caller: Caller::National,
         not_after: Some(Stamp(1_772_323_200_000)),
         signature: vec![1, 2],
@@ -21,7 +21,7 @@ fn fuzz_messages() {
         Ok(message) => transaction_from_proto(&message).map_err(|error| error.to_string()),
         Err(error) => Err(error.to_string()),
     };
-    let calls = calls(&mut Chance::wide(1)).into_iter();
+    let calls = calls(&mut RandomSource::wide(1)).into_iter();
     let samples: Vec<Vec<u8>> = calls.map(|call| sent(&transaction(call))).collect();
     let samples: Vec<Vec<u8>> = samples.into_iter().filter(|sample| read(sample).is_ok()).collect();
     assert!(samples.len() > 30, "{} calls", samples.len());

@@ -118,8 +118,8 @@ fn malformed_amounts_are_named() {
         });
         assert_eq!((field.as_str(), problem.as_str()), ("settle.amount", expected), "{amount:?}");
     }
-    assert_eq!(text::yuan("99999999999999.99"), Ok(Fen::MAX));
-    assert_eq!(text::yuan("0.00"), Ok(Fen::ZERO), "whether zero is allowed is the ledger's to say");
+    assert_eq!(text::parse_yuan("99999999999999.99"), Ok(Fen::MAX));
+    assert_eq!(text::parse_yuan("0.00"), Ok(Fen::ZERO), "whether zero is allowed is the ledger's to say");
 }
 
 #[test]
@@ -418,7 +418,7 @@ fn malformed_calls_of_the_whole_rule_book_are_named() {
     }
     // A case number may have 18 digits, unless its last digit is the check digit of an identity
     // number.
-    assert!(text::file("110105194912310021").is_ok());
+    assert!(text::parse_file("110105194912310021").is_ok());
 }
 
 #[test]
@@ -435,7 +435,7 @@ fn a_reference_is_no_identity_number() {
         transaction_from_proto(&pb::Transaction { call: Some(call), ..good() }).map(|transaction| {
             match transaction.call {
                 Call::Settle(Settle(spend)) => {
-                    of_reference(spend.invoice.and_then(|invoice| invoice.reference))
+                    format_reference(spend.invoice.and_then(|invoice| invoice.reference))
                 }
                 other => panic!("{other:?}"),
             }

@@ -8,53 +8,54 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
 /// The source of random values.
-pub struct Chance {
+pub struct RandomSource {
     rng: SmallRng,
     /// True if each type has only two values, so that equal ones are common.
     is_narrow: bool,
 }
 
-impl Chance {
+impl RandomSource {
     /// All values are possible.
-    pub fn wide(seed: u64) -> Chance {
-        Chance { rng: SmallRng::seed_from_u64(seed), is_narrow: false }
+    pub fn wide(seed: u64) -> RandomSource {
+        RandomSource { rng: SmallRng::seed_from_u64(seed), is_narrow: false }
     }
 
     /// Each type has two values.
-    pub fn narrow(seed: u64) -> Chance {
-        Chance { is_narrow: true, ..Chance::wide(seed) }
+    pub fn narrow(seed: u64) -> RandomSource {
+        RandomSource { is_narrow: true, ..RandomSource::wide(seed) }
     }
 
     fn make<T>(&mut self, make: impl FnOnce(&mut SmallRng) -> T) -> T {
-        match self.is_narrow {
-            true => make(&mut SmallRng::seed_from_u64(self.rng.random_range(0..2))),
-            false => make(&mut self.rng),
+        if self.is_narrow {
+            make(&mut SmallRng::seed_from_u64(self.rng.random_range(0..2)))
+        } else {
+            make(&mut self.rng)
         }
     }
 
     /// One of these values.
-    pub fn choose<T: Copy>(&mut self, from: &[T]) -> T {
-        *from.choose(&mut self.rng).expect("some values")
+    pub fn choose<T: Copy>(&mut self, values: &[T]) -> T {
+        *values.choose(&mut self.rng).expect("some values")
     }
 }
 
 /// A type with random values.
 pub trait Random: Sized {
-    fn random(from: &mut Chance) -> Self;
+    fn random(source: &mut RandomSource) -> Self;
 }
 
 /// Random values for a property.
 pub fn random<T: Random + std::fmt::Debug>() -> impl Strategy<Value = T> {
-    any::<u64>().prop_map(|seed| T::random(&mut Chance::wide(seed)))
+    any::<u64>().prop_map(|seed| T::random(&mut RandomSource::wide(seed)))
 }
 
 /// Random values of structs, from those of their fields.
 macro_rules! random_structs {
     ($($kind:ident { $($field:ident),* $(,)? })*) => {$(
         impl $crate::tests::values::Random for $kind {
-            fn random(from: &mut $crate::tests::values::Chance) -> $kind {
-                let _ = &from;
-                $kind { $($field: $crate::tests::values::Random::random(from)),* }
+            fn random(source: &mut $crate::tests::values::RandomSource) -> $kind {
+                let _ = &source;
+                $kind { $($field: $crate::tests::values::Random::random(source)),* }
             }
         }
     )*};
@@ -71,9 +72,9 @@ random_structs! {
 macro_rules! random_values {
     ($($kind:ty: $make:expr;)*) => {$(
         impl Random for $kind {
-            fn random(from: &mut Chance) -> $kind {
+            fn random(source: &mut RandomSource) -> $kind {
                 let make: fn(&mut SmallRng) -> $kind = $make;
-                from.make(make)
+                source.make(make)
             }
         }
     )*};
@@ -87,8 +88,8 @@ random_values! {
     u64: |rng| rng.random();
     [u8; 16]: |rng| rng.random();
     Fen: |rng| {
-        let most = if rng.random() { 200 } else { Fen::MAX.get() };
-        Fen::new(rng.random_range(0..=most)).expect("within the largest")
+        let max = if rng.random() { 200 } else { Fen::MAX.get() };
+        Fen::new(rng.random_range(0..=max)).expect("within the largest")
     };
     // It has up to 36 digits before the point.
     Sum: |rng| {
@@ -122,13 +123,13 @@ random_values! {
             0 => format!("豫医保异〔2026〕{}号", text_of(rng, 1..=6, DIGITS)),
             _ => text_of(rng, 1..=24, &format!("{LETTERS}-")),
         };
-        // Identity numbers are turned away.
-        if let Ok(file) = text::file(&text) {
+        // Identity numbers are refused.
+        if let Ok(file) = text::parse_file(&text) {
             return file;
         }
     };
     Reference: |rng| loop {
-        if let Ok(Some(reference)) = text::reference(&text_of(rng, 1..=64, &format!("{LETTERS}_./:-"))) {
+        if let Ok(Some(reference)) = text::parse_reference(&text_of(rng, 1..=64, &format!("{LETTERS}_./:-"))) {
             return reference;
         }
     };
@@ -147,8 +148,8 @@ fn text_of(rng: &mut SmallRng, length: std::ops::RangeInclusive<usize>, letters:
 macro_rules! random_ids {
     ($($kind:ident)*) => {$(
         impl Random for $kind {
-            fn random(from: &mut Chance) -> $kind {
-                $kind(Random::random(from))
+            fn random(source: &mut RandomSource) -> $kind {
+                $kind(Random::random(source))
             }
         }
     )*};
@@ -157,47 +158,48 @@ macro_rules! random_ids {
 random_ids! { RelationId ApplicationId OfferId HoldId PaymentId RefundId CaseId Settle AuthoriseSpend }
 
 impl<T: Random> Random for Option<T> {
-    fn random(from: &mut Chance) -> Option<T> {
-        bool::random(from).then(|| T::random(from))
+    fn random(source: &mut RandomSource) -> Option<T> {
+        bool::random(source).then(|| T::random(source))
     }
 }
 
 impl<T: Random> Random for Legs<T> {
-    fn random(from: &mut Chance) -> Legs<T> {
-        Vec::random(from).into()
+    fn random(source: &mut RandomSource) -> Legs<T> {
+        Vec::random(source).into()
     }
 }
 
 impl<T: Random> Random for Vec<T> {
-    fn random(from: &mut Chance) -> Vec<T> {
-        let length = from.choose(&[0, 1, 2, 4]);
-        (0..length).map(|_| T::random(from)).collect()
+    fn random(source: &mut RandomSource) -> Vec<T> {
+        let length = source.choose(&[0, 1, 2, 4]);
+        (0..length).map(|_| T::random(source)).collect()
     }
 }
 
 impl<T: Random, U: Random> Random for (T, U) {
-    fn random(from: &mut Chance) -> (T, U) {
-        (T::random(from), U::random(from))
+    fn random(source: &mut RandomSource) -> (T, U) {
+        (T::random(source), U::random(source))
     }
 }
 
 impl Random for Party {
-    fn random(from: &mut Chance) -> Party {
-        match bool::random(from) {
-            true => Party::Person(Person::random(from)),
-            false => Party::Institution(Institution::random(from)),
+    fn random(source: &mut RandomSource) -> Party {
+        if bool::random(source) {
+            Party::Person(Person::random(source))
+        } else {
+            Party::Institution(Institution::random(source))
         }
     }
 }
 
 impl Random for Caller {
-    fn random(from: &mut Chance) -> Caller {
-        match from.choose(&[0, 1, 2, 3, 4, 5, 6]) {
+    fn random(source: &mut RandomSource) -> Caller {
+        match source.choose(&[0, 1, 2, 3, 4, 5, 6]) {
             0 => Caller::National,
-            1 => Caller::Province(Province::random(from)),
-            2 => Caller::Agency(Area::random(from)),
-            3 => Caller::Institution(Institution::random(from)),
-            4 => Caller::Person(Person::random(from)),
+            1 => Caller::Province(Province::random(source)),
+            2 => Caller::Agency(Area::random(source)),
+            3 => Caller::Institution(Institution::random(source)),
+            4 => Caller::Person(Person::random(source)),
             5 => Caller::Auditor,
             _ => Caller::Node,
         }
@@ -205,83 +207,87 @@ impl Random for Caller {
 }
 
 impl Random for Expiry {
-    fn random(from: &mut Chance) -> Expiry {
-        match from.choose(&[0, 1, 2]) {
+    fn random(source: &mut RandomSource) -> Expiry {
+        match source.choose(&[0, 1, 2]) {
             0 => Expiry::Keep,
             1 => Expiry::Never,
-            _ => Expiry::At(Stamp::random(from)),
+            _ => Expiry::At(Stamp::random(source)),
         }
     }
 }
 
 impl Random for Tariff {
-    fn random(from: &mut Chance) -> Tariff {
-        match from.choose(&[0, 1, 2]) {
+    fn random(source: &mut RandomSource) -> Tariff {
+        match source.choose(&[0, 1, 2]) {
             0 => Tariff::NotOffered,
             1 => Tariff::AnyAmount,
-            _ => Tariff::Exactly(Fen::random(from)),
+            _ => Tariff::Exactly(Fen::random(source)),
         }
     }
 }
 
-/// Facts for the books of an institution. In messages, none of them is the same as no invoice.
-fn invoice(from: &mut Chance) -> Option<Box<Invoice>> {
-    Some(Box::new(Invoice::random(from))).filter(|invoice| **invoice != Invoice::default())
+/// A random invoice. In messages, an empty invoice is the same as none.
+fn invoice(source: &mut RandomSource) -> Option<Box<Invoice>> {
+    Some(Box::new(Invoice::random(source))).filter(|invoice| **invoice != Invoice::default())
 }
 
 impl Random for Spend {
-    fn random(from: &mut Chance) -> Spend {
+    fn random(source: &mut RandomSource) -> Spend {
         Spend {
-            beneficiary: Random::random(from),
-            credential: Random::random(from),
-            institution: Random::random(from),
-            med_type: Random::random(from),
-            amount: Random::random(from),
-            use_own_account: Random::random(from),
-            all_or_nothing: Random::random(from),
-            quota_first: Random::random(from),
-            invoice: invoice(from),
+            beneficiary: Random::random(source),
+            credential: Random::random(source),
+            institution: Random::random(source),
+            med_type: Random::random(source),
+            amount: Random::random(source),
+            use_own_account: Random::random(source),
+            all_or_nothing: Random::random(source),
+            quota_first: Random::random(source),
+            invoice: invoice(source),
         }
     }
 }
 
 impl Random for PayPremium {
-    fn random(from: &mut Chance) -> PayPremium {
+    fn random(source: &mut RandomSource) -> PayPremium {
         PayPremium {
-            beneficiary: Random::random(from),
-            premium: Random::random(from),
-            year: Random::random(from),
-            amount: Random::random(from),
-            use_own_account: Random::random(from),
-            all_or_nothing: Random::random(from),
-            quota_first: Random::random(from),
+            beneficiary: Random::random(source),
+            premium: Random::random(source),
+            year: Random::random(source),
+            amount: Random::random(source),
+            use_own_account: Random::random(source),
+            all_or_nothing: Random::random(source),
+            quota_first: Random::random(source),
             // A premium has no treatment, and is in the books of no institution.
-            invoice: invoice(from)
-                .map(|facts| {
-                    Box::new(Invoice { treated_on: None, booked_as: None, booked_on: None, ..*facts })
+            invoice: invoice(source)
+                .map(|invoice| {
+                    Box::new(Invoice { treated_on: None, booked_as: None, booked_on: None, ..*invoice })
                 })
-                .filter(|facts| **facts != Invoice::default()),
+                .filter(|invoice| **invoice != Invoice::default()),
         }
     }
 }
 
 impl Random for Skipped {
-    fn random(from: &mut Chance) -> Skipped {
-        let reason = from.choose(&[Refusal::AreaClosed, Refusal::AccountFrozen]);
-        Skipped { relation: Random::random(from), reason }
+    fn random(source: &mut RandomSource) -> Skipped {
+        let reason = source.choose(&[Refusal::AreaClosed, Refusal::AccountFrozen]);
+        Skipped { relation: Random::random(source), reason }
     }
 }
 
 impl Random for Refusal {
-    fn random(from: &mut Chance) -> Refusal {
-        from.choose(Refusal::ALL)
+    fn random(source: &mut RandomSource) -> Refusal {
+        source.choose(Refusal::ALL)
     }
 }
 
 impl Random for FundQuota {
-    fn random(from: &mut Chance) -> FundQuota {
-        let ((relation, amount), (reference, imported)) = Random::random(from);
-        let expiry = if imported { Expiry::Keep } else { Random::random(from) };
+    fn random(source: &mut RandomSource) -> FundQuota {
+        let relation = Random::random(source);
+        let amount = Random::random(source);
+        let reference = Random::random(source);
+        let imported = Random::random(source);
+
+        let expiry = if imported { Expiry::Keep } else { Random::random(source) };
         FundQuota { relation, amount, reference, expiry, imported }
     }
 }

@@ -1,6 +1,6 @@
 //! Reads and writes amounts of money.
 
-use super::{Problem, ShortText, digits_before};
+use super::{Problem, ascii_string, digits_before};
 use ledger::{Fen, Sum};
 
 /// The most digits before the point of an amount.
@@ -11,7 +11,7 @@ const SUM_DIGITS_MAX: usize = 36;
 const FORM: Problem = "is not an amount in yuan with exactly two decimals, such as \"98.60\"";
 
 /// Reads an amount: "98.60".
-pub fn yuan(text: &str) -> Result<Fen, Problem> {
+pub fn parse_yuan(text: &str) -> Result<Fen, Problem> {
     const LARGE: Problem = "is above 99999999999999.99, the largest amount";
     let (whole, decimals) = split_digits(text)?;
     if whole.len() > YUAN_DIGITS_MAX {
@@ -23,7 +23,7 @@ pub fn yuan(text: &str) -> Result<Fen, Problem> {
 }
 
 /// Reads a sum, which may be larger than an amount.
-pub fn sum(text: &str) -> Result<Sum, Problem> {
+pub fn parse_sum(text: &str) -> Result<Sum, Problem> {
     let (whole, decimals) = split_digits(text)?;
     if whole.len() > SUM_DIGITS_MAX {
         return Err("is longer than any sum");
@@ -57,30 +57,27 @@ fn split_digits(text: &str) -> Result<(&[u8], &[u8; 2]), Problem> {
 }
 
 /// Writes an amount in yuan.
-pub fn short_yuan(amount: Fen) -> ShortText {
-    // An amount has up to 14 digits, the point and two more digits.
-    let mut buffer = [0; 36];
+pub fn format_yuan(amount: Fen) -> String {
+    // The digits of the yuan end at the point, and two digits of fen follow.
+    const POINT: usize = YUAN_DIGITS_MAX;
     let whole = amount.get() / 100;
     let decimals = amount.get() % 100;
-    buffer[33] = b'.';
-    buffer[34] = b'0' + (decimals / 10) as u8;
-    buffer[35] = b'0' + (decimals % 10) as u8;
-    let start = digits_before(&mut buffer, 33, whole);
-    ShortText { buffer, start }
-}
 
-/// Writes an amount in yuan.
-pub fn of_yuan(amount: Fen) -> String {
-    short_yuan(amount).into()
+    let mut buffer = [0; POINT + 3];
+    buffer[POINT] = b'.';
+    buffer[POINT + 1] = b'0' + (decimals / 10) as u8;
+    buffer[POINT + 2] = b'0' + (decimals % 10) as u8;
+    let start = digits_before(&mut buffer, POINT, whole);
+    ascii_string(&buffer[start..])
 }
 
 /// Writes a sum.
-pub fn of_sum(sum: Sum) -> String {
+pub fn format_sum(sum: Sum) -> String {
     format!("{}.{:02}", sum.get() / 100, sum.get() % 100)
 }
 
 /// Writes the difference of two sums, which may be negative.
-pub fn of_difference(sum: Sum, less: Sum) -> String {
+pub fn format_difference(sum: Sum, less: Sum) -> String {
     let fen = sum.get().abs_diff(less.get());
     signed(sum < less, fen)
 }

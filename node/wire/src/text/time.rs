@@ -2,23 +2,24 @@
 
 use super::{Problem, digits};
 use ledger::{Day, Month, Stamp};
+use prost_types::Timestamp;
 
 /// The last second of the year 9999, the last one that a timestamp can express.
 const SECONDS_MAX: u64 = 253_402_300_799;
 
 /// Reads a level of the rules.
-pub fn rule_level(number: u32) -> Result<u16, Problem> {
+pub fn parse_rule_level(number: u32) -> Result<u16, Problem> {
     u16::try_from(number).ok().filter(|level| *level > 0).ok_or("is no level of the rules")
 }
 
 /// Reads the year of a premium, a tariff or a calendar.
-pub fn year(number: u32) -> Result<u16, Problem> {
+pub fn parse_year(number: u32) -> Result<u16, Problem> {
     let year = u16::try_from(number).ok().filter(|year| (2_000..=9_999).contains(year));
     year.ok_or("is not a year from 2000 to 9999")
 }
 
 /// Reads a month: "2026-10".
-pub fn month(text: &str) -> Result<Month, Problem> {
+pub fn parse_month(text: &str) -> Result<Month, Problem> {
     const FORM: Problem = "is not a month, such as \"2026-10\"";
     if text.is_empty() {
         return Err("is empty");
@@ -37,7 +38,7 @@ pub fn format_month(month: Month) -> String {
 }
 
 /// Reads a time. Fractions of a millisecond are dropped.
-pub fn stamp(seconds: i64, nanos: i32) -> Result<Stamp, Problem> {
+pub fn parse_stamp(seconds: i64, nanos: i32) -> Result<Stamp, Problem> {
     let seconds = u64::try_from(seconds).map_err(|_| "is before 1970")?;
     if seconds > SECONDS_MAX {
         return Err("is after the year 9999");
@@ -48,15 +49,14 @@ pub fn stamp(seconds: i64, nanos: i32) -> Result<Stamp, Problem> {
     }
 }
 
-/// Writes a time as seconds and nanoseconds. A time after the year 9999 is written as the last
-/// possible one.
-pub fn of_stamp(stamp: Stamp) -> (i64, i32) {
+/// Writes a time. A time after the year 9999 is written as the last possible one.
+pub fn stamp_to_proto(stamp: Stamp) -> Timestamp {
     let ms = stamp.0.min(SECONDS_MAX * 1000 + 999);
-    ((ms / 1000) as i64, (ms % 1000) as i32 * 1_000_000)
+    Timestamp { seconds: (ms / 1000) as i64, nanos: (ms % 1000) as i32 * 1_000_000 }
 }
 
 /// Reads a day: "2026-10-03".
-pub fn day(text: &str) -> Result<Day, Problem> {
+pub fn parse_day(text: &str) -> Result<Day, Problem> {
     const FORM: Problem = "is not a day, such as \"2026-10-03\"";
     if text.is_empty() {
         return Err("is empty");

@@ -1,14 +1,14 @@
-//! The forms of the ledger's values in messages. Everything else follows from them.
+//! The traits and macros that convert between the ledger's values and the fields of messages.
 //!
 //! A verb, an event or a group of settings has the same fields in a message as in the ledger. So one line
-//! with their names converts it, and the type of each field chooses the form:
+//! with their names converts it, and the type of each field selects its [`Read`] and [`Write`]:
 //!
 //! ```text
-//! twins! { SetRetired { person, retired } }
+//! conversions! { SetRetired { person, retired } }
 //! ```
 
+use super::BadField;
 use super::text::*;
-use super::{BadField, stamp_to_proto};
 use ledger::decision::Legs;
 use ledger::digest::Digest;
 use ledger::{
@@ -33,7 +33,7 @@ impl From<Problem> for BadField {
     }
 }
 
-/// Texts. An amount that is not given has no text.
+/// Converts values that are strings in messages, each with its parser and its formatter.
 macro_rules! texts {
     ($($kind:ty: $read:path, $write:path;)*) => {$(
         impl Read<String> for $kind {
@@ -51,37 +51,37 @@ macro_rules! texts {
 }
 
 texts! {
-    [u8; 16]: uuid, of_uuid;
-    RequestId: request_id, of_request_id;
-    Person: person, format_person;
-    Province: province, of_province;
-    Area: area, of_area;
-    Institution: institution, of_institution;
-    RelationId: relation, of_relation;
-    OfferId: offer, of_offer;
-    ApplicationId: application, of_application;
-    HoldId: hold, of_hold;
-    PaymentId: payment, of_payment;
-    RefundId: refund, of_refund;
-    CaseId: case, of_case;
-    FileNumber: file, of_file;
-    MedType: med_type, of_med_type;
-    Option<Reference>: reference, of_reference;
-    Fen: yuan, of_yuan;
-    Sum: sum, of_sum;
-    Month: month, format_month;
-    Day: day, format_day;
+    [u8; 16]: parse_uuid, format_uuid;
+    RequestId: parse_request_id, format_request_id;
+    Person: parse_person, format_person;
+    Province: parse_province, format_province;
+    Area: parse_area, format_area;
+    Institution: parse_institution, format_institution;
+    RelationId: parse_relation, format_relation;
+    OfferId: parse_offer, format_offer;
+    ApplicationId: parse_application, format_application;
+    HoldId: parse_hold, format_hold;
+    PaymentId: parse_payment, format_payment;
+    RefundId: parse_refund, format_refund;
+    CaseId: parse_case, format_case;
+    FileNumber: parse_file, format_file;
+    MedType: parse_med_type, format_med_type;
+    Option<Reference>: parse_reference, format_reference;
+    Fen: parse_yuan, format_yuan;
+    Sum: parse_sum, format_sum;
+    Month: parse_month, format_month;
+    Day: parse_day, format_day;
 }
 
 impl Read<String> for Reference {
     fn read(text: &String) -> Result<Reference, BadField> {
-        Ok(reference(text)?.ok_or("is empty")?)
+        Ok(parse_reference(text)?.ok_or("is empty")?)
     }
 }
 
 impl Write<String> for Reference {
     fn write(&self) -> String {
-        of_reference(Some(*self))
+        format_reference(Some(*self))
     }
 }
 
@@ -93,13 +93,13 @@ impl Write<String> for Digest {
 
 impl Write<String> for Option<HoldId> {
     fn write(&self) -> String {
-        self.map(of_hold).unwrap_or_default()
+        self.map(format_hold).unwrap_or_default()
     }
 }
 
 impl Write<String> for Option<ApplicationId> {
     fn write(&self) -> String {
-        self.map(of_application).unwrap_or_default()
+        self.map(format_application).unwrap_or_default()
     }
 }
 
@@ -130,7 +130,7 @@ numbers! {
 
 impl Read<Timestamp> for Stamp {
     fn read(time: &Timestamp) -> Result<Stamp, BadField> {
-        Ok(stamp(time.seconds, time.nanos)?)
+        Ok(parse_stamp(time.seconds, time.nanos)?)
     }
 }
 
@@ -140,8 +140,8 @@ impl Write<Timestamp> for Stamp {
     }
 }
 
-/// Parts of messages that may be absent. A part that must be there is an error if it is not.
-macro_rules! parts {
+/// Converts values that are optional in messages. If the ledger requires the value, its absence is an error.
+macro_rules! optional_conversions {
     ($($kind:ty: $message:ty;)*) => {$(
         impl Read<Option<$message>> for $kind {
             fn read(part: &Option<$message>) -> Result<$kind, BadField> {
@@ -168,9 +168,9 @@ macro_rules! parts {
         }
     )*};
 }
-pub(super) use parts;
+pub(super) use optional_conversions;
 
-parts! {
+optional_conversions! {
     Stamp: Timestamp;
     Fen: String;
     Day: String;
@@ -186,12 +186,13 @@ parts! {
 }
 
 /// Reads a list. Errors name the position of the item.
-pub(super) fn list<T: Read<M>, M>(items: &[M], most: usize, what: &str) -> Result<Vec<T>, BadField> {
-    if items.len() > most {
-        return Err(BadField::new("", format!("names more than {most} {what}")));
+pub(super) fn list<T: Read<M>, M>(items: &[M], limit: usize, what: &str) -> Result<Vec<T>, BadField> {
+    if items.len() > limit {
+        return Err(BadField::new("", format!("names more than {limit} {what}")));
     }
-    let one = |(place, item): (usize, &M)| T::read(item).map_err(|bad| bad.within(&format!("[{place}]")));
-    items.iter().enumerate().map(one).collect()
+    let read_item =
+        |(index, item): (usize, &M)| T::read(item).map_err(|error| error.within(&format!("[{index}]")));
+    items.iter().enumerate().map(read_item).collect()
 }
 
 impl<T: Write<M>, M> Write<Vec<M>> for Vec<T> {
@@ -206,31 +207,31 @@ impl<T: Write<M>, M> Write<Vec<M>> for Legs<T> {
     }
 }
 
-/// Converts groups of fields that have the same names in the ledger and in a message. `by` names the
-/// reader of a field that has rules of its own.
-macro_rules! twins {
+/// Converts structs whose fields have the same names in the ledger and in a message. `by` names a custom
+/// reader of a field.
+macro_rules! conversions {
     ($($kind:ident { $($field:ident $(by $read:path)?),* $(,)? })*) => {$(
-        impl $crate::twin::Read<pb::$kind> for $kind {
-            fn read(it: &pb::$kind) -> Result<$kind, BadField> {
-                let _ = it;
-                Ok($kind { $($field: $crate::twin::twins!(@read it $field $($read)?)
-                    .map_err(|bad: BadField| bad.within(stringify!($field)))?,)* })
+        impl $crate::convert::Read<pb::$kind> for $kind {
+            fn read(message: &pb::$kind) -> Result<$kind, BadField> {
+                let _ = message;
+                Ok($kind { $($field: $crate::convert::conversions!(@read message $field $($read)?)
+                    .map_err(|error: BadField| error.within(stringify!($field)))?,)* })
             }
         }
 
-        $crate::twin::writes! { $kind { $($field),* } }
+        $crate::convert::write_conversions! { $kind { $($field),* } }
     )*};
-    (@read $it:ident $field:ident) => { $crate::twin::Read::read(&$it.$field) };
-    (@read $it:ident $field:ident $read:path) => { $read(&$it.$field) };
+    (@read $message:ident $field:ident) => { $crate::convert::Read::read(&$message.$field) };
+    (@read $message:ident $field:ident $read:path) => { $read(&$message.$field) };
 }
-pub(super) use twins;
+pub(super) use conversions;
 
-/// Writes groups of fields that only nodes write.
-macro_rules! writes {
+/// Converts structs that only nodes write, in that direction.
+macro_rules! write_conversions {
     ($($kind:ident { $($field:ident),* $(,)? })*) => {$(
-        impl $crate::twin::Write<pb::$kind> for $kind {
+        impl $crate::convert::Write<pb::$kind> for $kind {
             fn write(&self) -> pb::$kind {
-                pb::$kind { $($field: $crate::twin::Write::write(&self.$field),)* }
+                pb::$kind { $($field: $crate::convert::Write::write(&self.$field),)* }
             }
         }
 
@@ -238,4 +239,4 @@ macro_rules! writes {
         $crate::tests::values::random_structs! { $kind { $($field),* } }
     )*};
 }
-pub(super) use writes;
+pub(super) use write_conversions;
