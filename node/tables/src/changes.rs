@@ -1,4 +1,4 @@
-//! Hashes the records that an entry has changed.
+//! Computes the chained digest: the hash of the previous digest, and of the records that an entry has changed.
 
 use crate::codec;
 use alloc::vec::Vec;
@@ -7,7 +7,7 @@ use serde::Serialize;
 /// Bytes that are hashed at once. They stay in the processor's cache, and blake3 is fastest for a power of two.
 const HASH_BLOCK_BYTES: usize = 32 << 10;
 
-/// The hash of encoded values, one behind the other.
+/// Hashes a sequence of encoded values.
 pub struct ChangeHasher {
     hasher: blake3::Hasher,
     /// Bytes that are not hashed yet.
@@ -15,7 +15,7 @@ pub struct ChangeHasher {
 }
 
 impl ChangeHasher {
-    /// Begins with the last digest. `buffer` is scratch space.
+    /// Begins with the previous digest. `buffer` is scratch space.
     pub fn chained_to(previous_digest: &[u8; 32], mut buffer: Vec<u8>) -> ChangeHasher {
         buffer.clear();
         buffer.extend_from_slice(previous_digest);

@@ -1,12 +1,12 @@
-//! Records in chunks of 64, which images share with the state.
+//! The records of a table in chunks of 64, with dirty tracking, copy-on-write images and eviction.
 //!
-//! An image must show the state at one moment, although entries go on. Copying all records would
-//! take too long. So the image takes a reference to each chunk, and the first change of a shared
-//! chunk copies it.
+//! The *image* for a checkpoint must show the table at one moment, while further entries are applied. Copying all records
+//! would take too long. So the image shares each chunk, and the first change of a shared chunk copies it (`chunks/image.rs`).
 //!
-//! A record may also leave memory once it is stored ([`Chunks::evict`]). When a rule next reads the
-//! record, its chunk is read from storage again. Rules do not notice this. After a start, only the last
-//! chunk is in memory.
+//! A record may be evicted once it is stored (`chunks/cache.rs`). The next read of it fetches its chunk from storage, and
+//! rules do not notice this. After a start, only the last chunk is resident.
+//!
+//! A *row id* is the position of a record in its table, and an *offset* its position in its chunk.
 
 mod cache;
 mod group;
@@ -30,32 +30,34 @@ use core::ops::Index;
 
 /// Records in a chunk. `RecordMask` has one bit for each.
 pub const CHUNK_LEN: usize = 64;
-/// Chunks that may be fetched before their unused records leave memory.
+/// The number of chunks that may be fetched before their unused records are dropped.
 pub const MAX_FETCHED_CHUNKS: usize = 1_024;
 
 /// A set of records in a chunk, with one bit for each.
 type RecordMask = u64;
 const ALL_RECORDS: RecordMask = RecordMask::MAX;
 
-/// A list of records without gaps: `full_chunks` chunks of [`CHUNK_LEN`] records, and a shorter one behind them.
+/// A list of records without gaps: `full_chunks` chunks of [`CHUNK_LEN`] records, followed by a shorter tail.
 ///
 /// These invariants hold between calls:
 ///
-/// 1. **Shape.** `groups` has room for exactly the full chunks. `tail` has fewer than [`CHUNK_LEN`] records, and is always
-///    in memory. `resident_groups` counts the groups that have their chunks, and `resident_records` the records in those chunks.
-/// 2. **Memory comes first.** A record in memory is the current one. Any other record has not changed since it was
-///    stored, so storage has it as it is. A fetched chunk may be older than memory, and counts only for the records that
-///    memory lacks.
+/// 1. **Shape.** `groups` has slots for exactly the full chunks. `tail` has fewer than [`CHUNK_LEN`] records, and is always
+///    resident. `resident_groups` counts the groups that have their chunks, and `resident_records` the records in those.
+/// 2. **Memory comes first.** A resident record is the current one. Any other record is clean, so storage has its current
+///    version. A fetched chunk may be older than memory, and counts only for the records that are not resident.
 /// 3. **Changes are marked.** A record is marked before it changes. Then it is in `changed` once, until the next entry
-///    begins. It has an `dirty` mark until an image has collected its chunk, and a full chunk with such a mark is in
+///    begins. It has a dirty mark until an image has collected its chunk, and a full chunk with such a mark is in
 ///    `dirty` or in `image_pending`.
-/// 4. **An image shows one moment.** A chunk in `image_pending` has not changed since the image began, because its first change
-///    moves it to `image_saved`. The records of a collected chunk are shared, and are copied before they change (copy-on-write).
-/// 5. **Only stored records leave memory.** An eviction keeps the records with an `dirty` mark. It first
-///    settles the fetched chunks, which may be older than the records that leave.
+/// 4. **An image shows one moment.** A chunk in `image_pending` has not changed since the image began, because its first
+///    change moves it to `image_saved`. The records of a collected chunk are shared, and are copied before they change.
+/// 5. **Only clean records are evicted.** An eviction keeps the records with a dirty mark. It first trims the fetched
+///    chunks, which may be older than the records that it evicts.
 ///
-/// The caller has three duties. It calls [`Chunks::mark_changed`] before [`Chunks::record_mut`]. It takes an image to its end before
-/// it begins the next one. And it does not evict from the beginning of an image until storage has that image.
+/// The caller has three duties:
+///
+/// * It calls [`Chunks::mark_changed`] before [`Chunks::record_mut`].
+/// * It takes an image to its end before it begins the next one.
+/// * It does not evict from the beginning of an image until storage has that image.
 #[derive(Clone, Debug)]
 pub struct Chunks<T> {
     groups: Vec<Group<T>>,
@@ -66,8 +68,10 @@ pub struct Chunks<T> {
     /// The records of the last chunk, which is not full.
     tail: Vec<T>,
     tail_marks: ChangeMarks,
-    /// The places of the records that this entry has changed, without duplicates.
+    /// The row ids of the records that this entry has changed, without duplicates.
     changed: Vec<usize>,
+
+    // Images.
     /// The number of chunks in the last image.
     imaged_chunks: usize,
     /// Full chunks that have changed since the last image.
@@ -80,16 +84,17 @@ pub struct Chunks<T> {
     image_saved: Vec<ChunkImage<T>>,
     /// Parts of the current image that were encoded when it began.
     image_parts: Vec<Part>,
+    // The cache.
     /// A chunk without content, which all empty chunks share.
     shared_empty: Option<Arc<Box<[T]>>>,
     storage: Option<ChunkReader<T>>,
-    /// Full chunks that were read again.
+    /// Full chunks that were fetched from storage, and are not trimmed yet.
     fetched: ChunkSet,
     /// The group that the last eviction has visited.
     clock_hand: usize,
-    /// Records of full chunks that are in memory.
+    /// The number of resident records in full chunks.
     resident_records: usize,
-    /// True while there is room for whole chunks that were read again.
+    /// True while there is enough memory to keep the unused records of fetched chunks, too.
     keeps_whole_chunks: bool,
 }
 
@@ -155,7 +160,7 @@ impl<T> Chunks<T> {
         (0..self.len()).map(|row_id| &self[row_id])
     }
 
-    /// A record, if there is one in memory. This does not count as a use of it.
+    /// A record, if it exists and is resident. This does not count as a use of it.
     pub(super) fn peek(&self, row_id: usize) -> Option<&T> {
         match row_id.checked_sub(self.full_chunks * CHUNK_LEN) {
             Some(offset) => self.tail.get(offset),
@@ -165,10 +170,8 @@ impl<T> Chunks<T> {
 
     /// A full chunk, unless nothing of its group is in memory.
     fn chunk(&self, number: usize) -> Option<&Chunk<T>> {
-        self.groups[number / CHUNKS_PER_GROUP]
-            .chunks
-            .as_ref()
-            .map(|chunks| &chunks[number % CHUNKS_PER_GROUP])
+        let chunks = self.groups[number / CHUNKS_PER_GROUP].chunks.as_ref()?;
+        Some(&chunks[number % CHUNKS_PER_GROUP])
     }
 
     fn chunk_mut(&mut self, number: usize) -> &mut Chunk<T> {
@@ -209,7 +212,7 @@ impl<T> Chunks<T> {
         is_first
     }
 
-    /// The places that the last entry has changed, in the order of their first changes.
+    /// The row ids that the last entry has changed, in the order of their first changes.
     pub fn changed(&self) -> &[usize] {
         &self.changed
     }
@@ -221,7 +224,7 @@ impl<T> Chunks<T> {
         self.close_full_tail();
     }
 
-    /// Makes room for so many full chunks.
+    /// Sets the number of full chunks, and resizes their bookkeeping.
     fn grow(&mut self, full_chunks: usize) {
         self.full_chunks = full_chunks;
         self.groups.resize_with(full_chunks.div_ceil(CHUNKS_PER_GROUP), Group::default);
@@ -230,7 +233,7 @@ impl<T> Chunks<T> {
         }
     }
 
-    /// Closes the last chunk if it is full.
+    /// Turns the tail into a full chunk, if it has enough records.
     fn close_full_tail(&mut self) {
         if self.tail.len() == CHUNK_LEN {
             let records =
@@ -246,7 +249,7 @@ impl<T> Chunks<T> {
         }
     }
 
-    /// The size in memory, in bytes, if the lists inside a record have this size.
+    /// Estimates the size in memory. `heap_bytes` is the usual size of the lists inside one record.
     pub fn resident_bytes(&self, heap_bytes: usize) -> usize {
         let records = self.resident_records + self.tail.len() + self.fetched_count() * CHUNK_LEN;
         let overhead = self.groups.len() * size_of::<Group<T>>()
@@ -256,7 +259,7 @@ impl<T> Chunks<T> {
 }
 
 impl<T: Clone> Chunks<T> {
-    /// Begins an entry.
+    /// Begins an entry, and forgets which records the previous one has changed.
     pub fn begin_entry(&mut self) {
         let mut changed = core::mem::take(&mut self.changed);
         for row_id in changed.drain(..) {
@@ -268,7 +271,7 @@ impl<T: Clone> Chunks<T> {
         }
     }
 
-    /// The record at this place, for a change. The caller must mark it first.
+    /// The record with this row id, for a change. The caller must mark it first.
     pub fn record_mut(&mut self, row_id: usize) -> &mut T {
         let number = row_id / CHUNK_LEN;
         let offset = row_id % CHUNK_LEN;
@@ -283,10 +286,11 @@ impl<T: Clone> Chunks<T> {
         &mut chunk.records.make_mut()[position]
     }
 
-    /// Removes all records from this place on.
+    /// Removes all records from this row id on.
     pub fn truncate(&mut self, len: usize) {
         let full_chunks = len / CHUNK_LEN;
         if full_chunks < self.full_chunks {
+            // The chunk with the new end becomes the tail, so all its records must be resident.
             for number in full_chunks..self.full_chunks {
                 self.save_for_image(number);
                 self.dirty.remove(number);
@@ -314,7 +318,7 @@ impl<T: Clone> Chunks<T> {
 
 #[cfg(test)]
 impl<T> Chunks<T> {
-    /// Pretends that there are so many full chunks. The new ones cannot be read.
+    /// Pretends that there is this number of full chunks. The new ones cannot be read.
     pub(super) fn pretend_full_chunks(&mut self, full_chunks: usize) {
         self.grow(full_chunks);
     }
@@ -324,8 +328,11 @@ impl<T: Clone> Chunks<Option<T>> {
     /// Frees the memory of a chunk if it is empty. All empty chunks share one.
     pub fn release_if_empty(&mut self, row_id: usize) {
         let number = row_id / CHUNK_LEN;
-        let chunk = (number < self.full_chunks).then(|| self.chunk(number)).flatten();
-        let Some(records) = chunk.map(|chunk| &*chunk.records) else { return };
+        if number >= self.full_chunks {
+            return;
+        }
+        let Some(chunk) = self.chunk(number) else { return };
+        let records = &*chunk.records;
         let is_shared = self.shared_empty.as_ref().is_some_and(|empty| core::ptr::eq(records, &***empty));
         if !is_shared && records.len() == CHUNK_LEN && records.iter().all(Option::is_none) {
             let empty =

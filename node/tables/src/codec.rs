@@ -1,7 +1,7 @@
-//! Encodes stored values behind a version byte, as bincode with a fixed width. No other file uses bincode.
+//! Encodes stored values: a version byte, and then bincode with fixed-width integers. No other file uses bincode.
 //!
-//! A value may get more fields after a release ([`later`]). Only values that have one of them take another
-//! form, [`EXTENDED_VERSION`]. All others keep their bytes, and programs without these fields read them.
+//! A struct may get more fields after a release ([`later`]). Only values in which such a field is set take the extended
+//! encoding, [`EXTENDED_VERSION`]. All others keep their bytes, so programs without these fields can read them.
 //!
 //! Every value has exactly one encoding, and decoding checks that all bytes were used.
 
@@ -36,7 +36,7 @@ pub enum DecodeError {
     Version(Option<u8>),
     /// The bytes do not have the layout of their version.
     Layout,
-    /// So many bytes are left over behind the value.
+    /// This number of bytes is left over after the value.
     Trailing(usize),
 }
 
@@ -58,7 +58,7 @@ impl fmt::Display for DecodeError {
 
 impl core::error::Error for DecodeError {}
 
-/// Appends a value's bytes. Only those of values with later fields begin with their version.
+/// Appends a value without a version byte, unless it needs the extended encoding.
 pub fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) {
     if !append_plain(value, out) {
         out.push(EXTENDED_VERSION);
@@ -160,17 +160,17 @@ pub mod later {
     use super::extended;
     use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::Error};
 
-    // Only the form for later fields calls itself readable for humans. That tells the two apart.
+    // `is_human_readable` tells the two encodings apart: it is true for the extended one, and false for bincode.
 
     /// A later field that is there.
     #[derive(Deserialize)]
     #[serde(rename = "later")]
     struct Later<T>(T);
 
-    /// Writes the field. bincode has no place for it, so a value with the field takes the other form.
+    /// Writes the field. If it is set, bincode fails, and the caller falls back to the extended encoding.
     ///
     /// # Errors
-    /// The field is there, and the form is bincode.
+    /// The field is set, and the serializer is bincode's.
     pub fn serialize<T: Serialize, S: Serializer>(
         value: &Option<T>,
         serializer: S,
@@ -189,10 +189,10 @@ pub mod later {
     pub fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<Option<T>, D::Error> {
-        match deserializer.is_human_readable() {
-            true => Ok(Option::deserialize(deserializer)?.map(|Later(value)| value)),
-            false => Ok(None),
+        if !deserializer.is_human_readable() {
+            return Ok(None);
         }
+        Ok(Option::deserialize(deserializer)?.map(|Later(value)| value))
     }
 }
 
@@ -205,29 +205,34 @@ pub fn from_bytes<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, DecodeErro
     }
 }
 
-/// Decodes the first value of these bytes, and moves on to the bytes behind it.
+/// Decodes the first value of these bytes, and advances the slice past it.
 pub(crate) fn decode_prefix<T: DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, DecodeError> {
     let (value, used) = bincode::serde::decode_from_slice(bytes, CONFIG).map_err(|_| DecodeError::Layout)?;
     *bytes = &bytes[used..];
     Ok(value)
 }
 
-/// Encodes a value behind the version byte.
+/// Encodes a value, with the version byte first.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     let mut out = Vec::with_capacity(64);
     encode_into(value, &mut out);
     out
 }
 
-/// Appends a value behind the version byte. A large one is not copied if there is room for it.
+/// Appends a value, with the version byte first. A caller that reserves enough capacity avoids reallocations.
 pub fn encode_into<T: Serialize>(value: &T, out: &mut Vec<u8>) {
     append_all(core::iter::once(value), out);
 }
 
-/// Appends many bytes behind a few. glibc copies more than 2 KiB with an instruction that is 25 times slower on AMD's
-/// processors if source and destination lie nearly alike in their pages.
+/// Appends many bytes after a short prefix, in small blocks.
+///
+/// glibc copies larger blocks with an instruction that is 25 times slower on AMD's processors if source and destination
+/// have nearly the same offset in their pages.
 pub fn copy_into(bytes: &[u8], out: &mut Vec<u8>) {
-    bytes.chunks(2 << 10).for_each(|block| out.extend_from_slice(block));
+    const MAX_FAST_COPY_BYTES: usize = 2 << 10;
+    for block in bytes.chunks(MAX_FAST_COPY_BYTES) {
+        out.extend_from_slice(block);
+    }
 }
 
 /// Decodes a value from exactly these bytes, with the version byte first.
@@ -238,7 +243,7 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     }
 }
 
-/// Decodes bytes of the form for later fields.
+/// Decodes bytes in the extended encoding.
 fn decode_extended<'a, T>(
     bytes: &'a [u8],
     read: impl FnOnce(&mut Input<'a>) -> Result<T, DecodeError>,
@@ -249,14 +254,14 @@ fn decode_extended<'a, T>(
     };
     let value = read(&mut input)?;
     match input.bytes.len() {
-        // Without later fields, the value has the other form.
+        // A value without a later field must be in bincode, so that it has only one encoding.
         0 if input.has_later_field && bytes.len() <= MAX_VALUE_BYTES => Ok(value),
         0 => Err(DecodeError::Layout),
         rest => Err(DecodeError::Trailing(rest)),
     }
 }
 
-/// Appends records behind one version byte.
+/// Appends one version byte, and then all records. If one of them needs the extended encoding, all get it.
 pub(crate) fn append_all<'a, T: Serialize + 'a>(
     records: impl Iterator<Item = &'a T> + Clone,
     out: &mut Vec<u8>,
@@ -266,11 +271,13 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
     if !records.clone().all(|record| append_plain(record, out)) {
         out.truncate(start);
         out.push(EXTENDED_VERSION);
-        records.for_each(|record| extended::append(record, out));
+        for record in records {
+            extended::append(record, out);
+        }
     }
 }
 
-/// Decodes all records behind a version byte. It stops with an error after `most`, because a record of one byte may
+/// Decodes the records of [`append_all`]. It fails if there are more than `max_records`, because a record of one byte may
 /// take hundreds in memory.
 pub(crate) fn decode_all<T: DeserializeOwned>(
     bytes: &[u8],

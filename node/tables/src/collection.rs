@@ -7,10 +7,10 @@ use crate::storage::{KeyChange, Storage, StoredKey};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-/// A table or an index. Its changes can be undone, and its content may leave memory once it is stored. By default, all
-/// stays.
+/// A table or an index. Its changes can be undone, and its content may be evicted once it is stored. With the default
+/// methods, nothing is evicted.
 pub trait Collection {
-    /// Begins an entry. For a forecast, `keeps_old` is true, and the old records are kept.
+    /// Begins an entry. A forecast sets `keep_undo_log`, so that its changes can be undone.
     fn begin_entry(&mut self, keep_undo_log: bool);
     /// Undoes the changes of a forecast.
     fn undo(&mut self);
@@ -23,15 +23,16 @@ pub trait Collection {
     }
     /// Sets the storage that has the records.
     fn attach_storage(&mut self, _storage: &Arc<dyn Storage>, _table: u8) {}
-    /// Takes over all stored records. The last part is given.
+    /// Opens the stored collection from its last part. The other parts are read when they are needed.
     fn open_lazily(&mut self, _last_name: &[u8], _records: &[u8]) -> Result<(), DecodeError> {
         Err(DecodeError::Layout)
     }
     /// Begins an image of the keys that have changed since the last one was stored.
     fn begin_key_image(&mut self) {}
-    /// Appends keys of the image until there are so many.
+    /// Appends key changes of the image, until the output has reached the limit.
     fn take_key_changes(&mut self, _set: u8, _limit: usize, _out: &mut Vec<KeyChange>) {}
-    /// Appends the keys of the records in a chunk that an older table lacks. None if this one does not continue it.
+    /// Appends the keys of those records in a chunk that an older version of the table lacks. Returns none if this table
+    /// is not a later version of it.
     fn keys_added_since(
         &self,
         _older: &Self,
@@ -44,18 +45,17 @@ pub trait Collection {
     {
         Some(())
     }
-    /// Notes that the image is stored.
+    /// Records that a checkpoint has stored the image.
     fn mark_image_stored(&mut self) {}
-    /// Removes records from memory that were not used lately. Looks at one [`EVICTION_STEPS`]th of
-    /// the table.
+    /// Does one of [`EVICTION_STEPS`] steps of evicting the clean records that were not used lately.
     fn evict(&mut self) {}
-    /// True if many chunks were read from storage and are in memory as a whole.
+    /// True if so many whole chunks were fetched from storage that they should be trimmed.
     fn needs_trim(&self) -> bool {
         false
     }
-    /// Keeps only the records of those chunks that were used, unless there is room for all.
+    /// Drops the unused records of the fetched chunks, unless whole chunks are kept.
     fn trim_fetched(&mut self) {}
-    /// Says if there is room for records that were not used.
+    /// Decides if the unused records of fetched chunks stay resident, too.
     fn keep_whole_chunks(&mut self, _enabled: bool) {}
     /// The size of the records in memory, in bytes.
     fn resident_bytes(&self) -> usize {
@@ -66,11 +66,11 @@ pub trait Collection {
 /// A table of records. They count in the digest, and are stored in parts. The names of the parts begin with the number
 /// `table`.
 pub trait Persistent: Collection {
-    /// Adds the records that this entry has changed. It must be called once at the end of each entry.
+    /// Hashes the records that this entry has changed. It must be called once at the end of each entry.
     fn hash_changes(&mut self, hasher: &mut ChangeHasher);
-    /// Begins an image of the records that have changed since the last one, or of all that are in memory.
+    /// Begins an image of the dirty records. With `include_resident`, it also has the clean ones that are resident.
     fn begin_image(&mut self, table: u8, include_resident: bool);
-    /// Appends parts of the image until there are so many.
+    /// Appends parts of the image until `parts` has about `max_parts`.
     fn take_image(&mut self, table: u8, max_parts: usize, parts: &mut Vec<Part>);
     /// Appends all records.
     fn parts(&self, table: u8, parts: &mut Vec<Part>);

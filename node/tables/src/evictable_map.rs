@@ -1,4 +1,4 @@
-//! Maps that grow with the years. Only their newest records are in memory.
+//! Maps that grow with the years. Their stored records are evicted, and are then read from storage at each use.
 
 use super::changes::ChangeHasher;
 use super::{Collection, Map, Part, Persistent, Storage};
@@ -16,13 +16,25 @@ use serde::de::DeserializeOwned;
 const NAMES_PER_READ: usize = 4_096;
 
 /// The storage, and the number of the table there.
-type TableStorage = (Arc<dyn Storage>, u8);
+#[derive(Clone)]
+struct TableStorage {
+    storage: Arc<dyn Storage>,
+    table: u8,
+}
 
-/// Records by their keys, which may leave memory once they are stored. Readers get copies.
+impl TableStorage {
+    /// The stored record with this key.
+    fn read<R: DeserializeOwned>(&self, key: impl Serialize) -> Option<R> {
+        let bytes = self.storage.find_part(&part_name(self.table, key))?;
+        Some(codec::decode(&bytes).expect("storage gives what was stored"))
+    }
+}
+
+/// Records by their keys, which may be evicted once they are stored. Readers get copies.
 #[derive(Clone)]
 pub struct EvictableMap<K, R> {
     resident: Map<K, R>,
-    /// Keys whose stored records do not count.
+    /// Tombstones: the keys of removed records that storage may still have.
     removed: BTreeSet<K>,
     storage: Option<TableStorage>,
     /// True while all records are in memory.
@@ -41,7 +53,7 @@ impl<K, R> Default for EvictableMap<K, R> {
 
 impl<K: fmt::Debug, R: fmt::Debug> fmt::Debug for EvictableMap<K, R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Shelf").field(&self.resident).finish()
+        f.debug_tuple("EvictableMap").field(&self.resident).finish()
     }
 }
 
@@ -52,17 +64,14 @@ fn part_name(table: u8, key: impl Serialize) -> Vec<u8> {
     name
 }
 
-fn read_stored<R: DeserializeOwned>((storage, table): &TableStorage, key: impl Serialize) -> Option<R> {
-    let bytes = storage.find_part(&part_name(*table, key))?;
-    Some(codec::decode(&bytes).expect("storage gives what was stored"))
-}
-
 /// The stored keys whose names begin with these bytes, in no particular order.
 fn stored_keys<K: DeserializeOwned>(storage: Arc<dyn Storage>, prefix: Vec<u8>) -> impl Iterator<Item = K> {
+    // The encoded keys are shorter than this padding, so all names with the prefix sort before it.
     let until = [&prefix[..], &[u8::MAX; 64]].concat();
     let mut from = Some(prefix);
     let pages = core::iter::from_fn(move || {
         let names = storage.part_names(&from.take()?, &until, NAMES_PER_READ);
+        // After a full page, continue with the smallest name after its last one.
         from = names.get(NAMES_PER_READ - 1).map(|last| [&last[..], &[0]].concat());
         Some(names)
     });
@@ -77,8 +86,11 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
 
     /// The record with this key.
     pub fn get(&self, key: K) -> Option<R> {
-        let stored = || read_stored(self.storage_if_evicted().filter(|_| !self.removed.contains(&key))?, key);
-        self.resident.get(key).cloned().or_else(stored)
+        if let Some(record) = self.resident.get(key) {
+            return Some(record.clone());
+        }
+        let storage = self.storage_if_evicted()?;
+        if self.removed.contains(&key) { None } else { storage.read(key) }
     }
 
     /// Brings a record into memory, before it is changed.
@@ -125,20 +137,19 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
         let stored = self.storage_if_evicted().cloned().map(|stored| {
             let known: BTreeSet<K> =
                 resident.iter().map(|(key, _)| key).chain(&self.removed).copied().collect();
-            let keys = stored_keys::<K>(stored.0.clone(), part_name(stored.1, ()));
-            keys.filter(move |key| !known.contains(key))
-                .filter_map(move |key| Some((key, read_stored(&stored, key)?)))
+            let keys = stored_keys::<K>(stored.storage.clone(), part_name(stored.table, ()));
+            keys.filter(move |key| !known.contains(key)).filter_map(move |key| Some((key, stored.read(key)?)))
         });
         resident.into_iter().chain(stored.into_iter().flatten())
     }
 
-    /// The records with keys in this range, in order. All those keys must begin with `first`, as a tuple begins with its
+    /// The records with keys in this range, in order. All those keys must begin with `prefix`, as a tuple begins with its
     /// first field.
     pub fn range(&self, prefix: impl Serialize, range: (Bound<K>, Bound<K>)) -> impl Iterator<Item = (K, R)> {
         let resident = self.resident.range(range).map(|(key, _)| *key);
         let keys: Box<dyn Iterator<Item = K>> = match self.storage_if_evicted() {
             None => Box::new(resident),
-            Some((storage, table)) => {
+            Some(TableStorage { storage, table }) => {
                 let stored = stored_keys(storage.clone(), part_name(*table, prefix));
                 let all: BTreeSet<_> = stored.filter(|key| range.contains(key)).chain(resident).collect();
                 Box::new(all.into_iter())
@@ -154,7 +165,8 @@ impl<K: Copy + Ord, R: Clone> Collection for EvictableMap<K, R> {
     }
 
     fn undo(&mut self) {
-        // A removed record is in memory again, and stays there for as long as its key is among the removed ones.
+        // A tombstone of the forecast stays, but does no harm: its record is resident again, and a resident record wins.
+        // An eviction drops both together.
         self.resident.undo();
     }
 
@@ -163,7 +175,7 @@ impl<K: Copy + Ord, R: Clone> Collection for EvictableMap<K, R> {
     }
 
     fn attach_storage(&mut self, storage: &Arc<dyn Storage>, table: u8) {
-        self.storage = Some((storage.clone(), table));
+        self.storage = Some(TableStorage { storage: storage.clone(), table });
     }
 
     fn open_lazily(&mut self, _last_name: &[u8], _record: &[u8]) -> Result<(), DecodeError> {

@@ -1,4 +1,4 @@
-//! Finds records in memory by a hash of their keys.
+//! The hash index in memory, which maps the keys of records to their row ids.
 
 use super::EVICTION_STEPS;
 use alloc::vec::Vec;
@@ -6,15 +6,20 @@ use core::hash::{BuildHasher, Hash};
 use hashbrown::{DefaultHashBuilder, HashTable};
 use smallvec::SmallVec;
 
-/// Transactions whose records are fetched from memory side by side.
+/// The number of transactions whose records are prefetched into the processor's cache together.
 pub const PREFETCH_WIDTH: usize = 32;
 
-/// Something for each of [`PREFETCH_WIDTH`] transactions.
+/// A vector with an item for each of [`PREFETCH_WIDTH`] transactions.
 pub type PrefetchVec<T> = SmallVec<[T; PREFETCH_WIDTH]>;
 
-/// Shards of an index. Each grows alone, so no entry has to wait while millions of places are
-/// moved.
+/// The number of shards of an index. Each grows alone, so no log entry has to wait while millions of keys are rehashed.
 const DEFAULT_SHARDS: usize = 64;
+/// A shard up to this capacity is never shrunk.
+const MIN_SHRUNK_CAPACITY: usize = 256;
+/// A shard is shrunk if it uses less than its capacity divided by this.
+const SPARSE_RATIO: usize = 8;
+/// The multiplier of Fibonacci hashing, which spreads 32 bits over all 64.
+const FIBONACCI_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// A key of an index.
 pub trait Sharded: Hash {
@@ -24,27 +29,27 @@ pub trait Sharded: Hash {
     }
 }
 
-/// The places of records, by a hash of their keys.
+/// The row ids of records, by a hash of their keys. It does not store the keys themselves.
 #[derive(Clone, Debug)]
 pub struct HashIndex {
     /// Their number is a power of two.
     shards: Vec<HashTable<Entry>>,
     hasher: DefaultHashBuilder,
     len: usize,
-    /// The memory of all shards. Each eviction asks for it.
+    /// The memory of all shards. It is cached, because each eviction needs it.
     bytes: usize,
     /// The number of calls of [`HashIndex::retain`].
     clock_hand: usize,
 }
 
-/// The place of a record in its table, in five bytes.
+/// A row id in five bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PackedRowId([u8; 5]);
 
 impl PackedRowId {
     #[inline]
     pub(super) const fn new(row_id: usize) -> PackedRowId {
-        let [a, b, c, d, e, ..] = (row_id as u64).to_le_bytes(); // a table has room for fewer records
+        let [a, b, c, d, e, ..] = (row_id as u64).to_le_bytes(); // a row id fits into five bytes
         PackedRowId([a, b, c, d, e])
     }
 
@@ -55,11 +60,11 @@ impl PackedRowId {
     }
 }
 
-/// A place and half of its hash. So the index can grow without reading records, and rarely compares
+/// A row id and half of its key's hash. With it, the index can grow without reading records, and rarely compares
 /// a wrong key.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
-    /// A number would leave three bytes between two entries unused.
+    /// A `u32` would add three bytes of padding to each entry.
     hash: [u8; 4],
     row_id: PackedRowId,
 }
@@ -67,7 +72,7 @@ struct Entry {
 impl Entry {
     /// The hash inside a shard.
     fn bucket_hash(&self) -> u64 {
-        u64::from(u32::from_le_bytes(self.hash)).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+        u64::from(u32::from_le_bytes(self.hash)).wrapping_mul(FIBONACCI_MULTIPLIER)
     }
 }
 
@@ -78,30 +83,29 @@ impl Default for HashIndex {
 }
 
 impl HashIndex {
-    /// An index with so many shards: a power of two, up to [`EVICTION_STEPS`].
+    /// Creates an index. The number of shards must be a power of two, up to [`EVICTION_STEPS`].
     pub fn with_shards(shards: usize) -> HashIndex {
         let shards = (0..shards).map(|_| HashTable::new()).collect();
         HashIndex { shards, hasher: DefaultHashBuilder::default(), len: 0, bytes: 0, clock_hand: 0 }
     }
 
-    /// The shard of a key, and an entry for this place.
+    /// The shard of a key, and an entry for this row id.
     fn entry(&self, key: impl Sharded, row_id: usize) -> (usize, Entry) {
         let hash = self.hasher.hash_one(&key);
         let hash_half = ((hash >> 32) as u32).to_le_bytes();
-        (
-            key.shard(hash) as usize & (self.shards.len() - 1),
-            Entry { hash: hash_half, row_id: PackedRowId::new(row_id) },
-        )
+        let shard = key.shard(hash) as usize & (self.shards.len() - 1);
+        (shard, Entry { hash: hash_half, row_id: PackedRowId::new(row_id) })
     }
 
-    /// The place of this key. `is_it` tells if the record at a place has the key.
+    /// The row id of this key. `has_key` tells if the record with a row id has the key.
     pub fn find(&self, key: impl Sharded, has_key: impl Fn(usize) -> bool) -> Option<usize> {
         let (shard, entry) = self.entry(key, 0);
         let has_key = |found: &Entry| found.hash == entry.hash && has_key(found.row_id.get());
         self.shards[shard].find(entry.bucket_hash(), has_key).map(|found| found.row_id.get())
     }
 
-    /// The places that have the hashes of these keys. The hashes come first, so that nothing stands between the reads.
+    /// The probable row ids of these keys: only hashes are compared. All keys are hashed first, so that the processor can
+    /// overlap the cache misses of the look-ups.
     pub fn probe(&self, keys: impl Iterator<Item = impl Sharded>) -> PrefetchVec<Option<usize>> {
         let entries: PrefetchVec<(usize, Entry)> = keys.map(|key| self.entry(key, 0)).collect();
         let find = |(shard, entry): &(usize, Entry)| {
@@ -111,7 +115,7 @@ impl HashIndex {
         entries.iter().map(find).collect()
     }
 
-    /// Adds a place. Its key must be new.
+    /// Adds a key, which must be new.
     pub fn insert(&mut self, key: impl Sharded, row_id: usize) {
         let (shard, entry) = self.entry(key, row_id);
         if self.shards[shard].len() == self.shards[shard].capacity() {
@@ -121,7 +125,7 @@ impl HashIndex {
         self.len += 1;
     }
 
-    /// Removes the place of a key.
+    /// Removes a key with its row id.
     pub fn remove(&mut self, key: impl Sharded, row_id: usize) {
         let (shard, entry) = self.entry(key, row_id);
         let found = self.shards[shard].find_entry(entry.bucket_hash(), |found| found.row_id.get() == row_id);
@@ -130,7 +134,7 @@ impl HashIndex {
         self.shrink(shard);
     }
 
-    /// Removes places that this function does not want to keep. Looks at all in [`EVICTION_STEPS`] calls.
+    /// Removes some of the row ids for which `keep` is false. It visits all shards once in [`EVICTION_STEPS`] calls.
     pub(super) fn retain(&mut self, keep: impl Fn(usize) -> bool) {
         self.clock_hand = (self.clock_hand + 1) % EVICTION_STEPS;
         let calls_per_shard = EVICTION_STEPS / self.shards.len();
@@ -147,29 +151,29 @@ impl HashIndex {
     fn shrink(&mut self, shard: usize) {
         let len = self.shards[shard].len();
         let capacity = self.shards[shard].capacity();
-        if capacity > 256 && len < capacity / 8 {
+        if capacity > MIN_SHRUNK_CAPACITY && len < capacity / SPARSE_RATIO {
             self.resize(shard, |sparse| sparse.shrink_to(2 * len, Entry::bucket_hash));
         }
     }
 
-    /// Changes the memory of a shard. Nothing else may do so.
+    /// Changes the capacity of a shard, and keeps `bytes` up to date. No other code may reallocate a shard.
     fn resize(&mut self, shard: usize, change: impl FnOnce(&mut HashTable<Entry>)) {
         self.bytes -= self.shards[shard].allocation_size();
         change(&mut self.shards[shard]);
         self.bytes += self.shards[shard].allocation_size();
     }
 
-    /// The number of places.
+    /// The number of keys.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// True if there are no places.
+    /// True if there are no keys.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// The size in memory, with what the shards have room for.
+    /// The size in memory, including the unused capacity of the shards.
     pub fn bytes(&self) -> usize {
         self.bytes
     }

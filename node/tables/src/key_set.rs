@@ -1,5 +1,5 @@
-//! Sets of keys in order, for everything that rules look up by something else than a record's key, such as
-//! a deadline.
+//! Secondary indexes: sorted sets of keys, by which rules find records by something other than their own key, such as a
+//! deadline.
 //!
 //! A node keeps these sets on disk. In memory are only the changes since the last image, and rules do not
 //! notice the difference. Without storage, a set is in memory as a whole.
@@ -17,10 +17,13 @@ use core::fmt;
 use core::iter::Peekable;
 use core::ops::{Bound, RangeBounds};
 
-/// Keys that are read at once at first, and later.
-const PAGE: (usize, usize) = (4, 1_024);
+/// The number of stored keys that a range reads at first. Most searches need only the first few.
+const FIRST_PAGE_LEN: usize = 4;
+/// The factor by which each further page of a range is longer.
+const PAGE_GROWTH: usize = 4;
+const MAX_PAGE_LEN: usize = 1_024;
 
-/// The smallest key behind this one.
+/// The smallest key after this one.
 fn successor(mut key: StoredKey) -> StoredKey {
     for byte in key.iter_mut().rev() {
         *byte = byte.wrapping_add(1);
@@ -40,7 +43,7 @@ pub struct KeyBuffer {
 impl KeyBuffer {
     /// The beginning of all keys of a set.
     pub(super) fn new(set: u8) -> KeyBuffer {
-        KeyBuffer { key: [0; 20], offset: 0 }.append(&[set])
+        KeyBuffer { key: StoredKey::default(), offset: 0 }.append(&[set])
     }
 
     /// Appends bytes.
@@ -100,17 +103,29 @@ pub struct KeySet<K> {
     changed: KeyChanges<K>,
     /// The changes that the last image has, until it is stored.
     imaged: KeyChanges<K>,
-    /// The last one of them that was taken.
+    /// The last of those changes that the checkpoint has taken.
     image_cursor: Option<K>,
-    /// All stored keys before this one were removed.
+    /// All stored keys before this one were removed, so a range need not read them.
     low_watermark: Option<K>,
-    /// The storage, and the number of this set there.
-    storage: Option<(Arc<dyn Storage>, u8)>,
-    /// For a forecast: the old changes of the keys that it has changed, and the old `low_watermark`.
+    storage: Option<SetStorage>,
+    /// Set during a forecast.
     undo_log: Option<UndoLog<K>>,
 }
 
-type UndoLog<K> = (Vec<(K, Option<bool>)>, Option<K>);
+/// The storage, and the number of a set there.
+#[derive(Clone)]
+struct SetStorage {
+    storage: Arc<dyn Storage>,
+    set: u8,
+}
+
+/// The old values of everything that a forecast has changed.
+#[derive(Clone)]
+struct UndoLog<K> {
+    /// The keys with their old values in `changed`, in the order of the changes.
+    entries: Vec<(K, Option<bool>)>,
+    low_watermark: Option<K>,
+}
 
 impl<K> Default for KeySet<K> {
     fn default() -> KeySet<K> {
@@ -122,8 +137,13 @@ impl<K> Default for KeySet<K> {
 
 impl<K: fmt::Debug> fmt::Debug for KeySet<K> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Keys").field(&self.changed).finish()
+        f.debug_tuple("KeySet").field(&self.changed).finish()
     }
+}
+
+/// Decodes a stored key, after the number of its set.
+fn decode_key<K: SortableKey>(key: StoredKey) -> K {
+    K::read(&mut KeyBuffer { key, offset: 1 })
 }
 
 /// A key of this set as it is stored.
@@ -148,12 +168,14 @@ impl<K: SortableKey> KeySet<K> {
     }
 
     fn change(&mut self, key: K, is_present: bool) {
-        let old = match is_present || self.storage.is_some() {
-            true => self.changed.insert(key, is_present),
-            false => self.changed.remove(&key),
+        // A tombstone is needed only if storage may have the key.
+        let old = if is_present || self.storage.is_some() {
+            self.changed.insert(key, is_present)
+        } else {
+            self.changed.remove(&key)
         };
-        if let Some((undo_entries, _)) = &mut self.undo_log {
-            undo_entries.push((key, old));
+        if let Some(undo_log) = &mut self.undo_log {
+            undo_log.entries.push((key, old));
         }
     }
 
@@ -164,37 +186,35 @@ impl<K: SortableKey> KeySet<K> {
 
     /// The keys in this range.
     pub fn range(&self, range: impl RangeBounds<K>) -> Range<'_, K> {
-        let disk = self.storage.as_ref().map(|(storage, set)| {
-            let stored = |key: &K| stored_key(*set, *key);
-            let from = match range.start_bound() {
-                Bound::Included(key) => stored(key),
-                Bound::Excluded(key) => successor(stored(key)),
-                Bound::Unbounded => KeyBuffer::new(*set).finish(),
-            };
-            let until = match range.end_bound() {
-                Bound::Included(key) => successor(stored(key)),
-                Bound::Excluded(key) => stored(key),
-                Bound::Unbounded => KeyBuffer::new(set + 1).finish(),
-            };
-            let from =
-                self.low_watermark.as_ref().map_or(from, |low_watermark| from.max(stored(low_watermark)));
-            StoredRange {
-                storage: &**storage,
-                from,
-                until,
-                page_len: PAGE.0,
-                page: Vec::new().into_iter(),
-                next: None,
-            }
-        });
-        let bounds = (range.start_bound(), range.end_bound());
-        let changed = self.changed.range((bounds.0.cloned(), bounds.1.cloned())).peekable();
-        let imaged = self.imaged.range((bounds.0.cloned(), bounds.1.cloned())).peekable();
-        Range { disk, changes: [imaged, changed] }
+        let bounds = (range.start_bound().cloned(), range.end_bound().cloned());
+        let imaged = self.imaged.range(bounds).peekable();
+        let changed = self.changed.range(bounds).peekable();
+        Range { disk: self.stored_range(&range), changes: [imaged, changed] }
     }
 
-    /// The first keys before `until`. Later searches pass over everything before them that is still stored, but
-    /// was removed.
+    /// The stored keys in this range, if there is a storage.
+    fn stored_range(&self, range: &impl RangeBounds<K>) -> Option<StoredRange<'_, K>> {
+        let SetStorage { storage, set } = self.storage.as_ref()?;
+        let stored = |key: &K| stored_key(*set, *key);
+        let mut from = match range.start_bound() {
+            Bound::Included(key) => stored(key),
+            Bound::Excluded(key) => successor(stored(key)),
+            Bound::Unbounded => KeyBuffer::new(*set).finish(),
+        };
+        if let Some(low_watermark) = &self.low_watermark {
+            from = from.max(stored(low_watermark));
+        }
+        let until = match range.end_bound() {
+            Bound::Included(key) => successor(stored(key)),
+            Bound::Excluded(key) => stored(key),
+            Bound::Unbounded => KeyBuffer::new(set + 1).finish(),
+        };
+        let page = Vec::new().into_iter();
+        Some(StoredRange { storage: &**storage, from, until, page_len: FIRST_PAGE_LEN, page, next: None })
+    }
+
+    /// The first keys before `until`, for a set that is used as a queue of deadlines. It raises the low watermark, so later
+    /// searches skip the removed keys that are still stored.
     pub fn due(&mut self, until: K, limit: usize) -> Vec<K> {
         let due: Vec<K> = self.range(..until).take(limit).collect();
         self.low_watermark = self.low_watermark.max(Some(due.first().copied().unwrap_or(until)));
@@ -202,7 +222,7 @@ impl<K: SortableKey> KeySet<K> {
     }
 }
 
-/// Keys in order.
+/// Merges the stored keys of a range with the changes in memory.
 pub struct Range<'a, K> {
     disk: Option<StoredRange<'a, K>>,
     /// Newer changes replace older ones.
@@ -218,7 +238,7 @@ impl<K: SortableKey> Iterator for Range<'_, K> {
             let changed = self.changes.iter_mut().filter_map(|changes| changes.peek().map(|(key, _)| **key));
             let key = changed.chain(stored).min()?;
             let mut is_present = stored == Some(key);
-            if let Some(disk) = self.disk.as_mut().filter(|_| is_present) {
+            if is_present && let Some(disk) = &mut self.disk {
                 disk.next = None;
             }
             for changes in &mut self.changes {
@@ -248,26 +268,30 @@ impl<K: SortableKey> StoredRange<'_, K> {
         if self.next.is_none() {
             if self.page.len() == 0 && self.from < self.until {
                 let page = self.storage.key_range(&self.from, &self.until, self.page_len);
-                let is_last = page.len() < self.page_len;
-                self.from = page.last().filter(|_| !is_last).map_or(self.until, |last| successor(*last));
-                self.page_len = PAGE.1.min(4 * self.page_len);
+                self.from = match page.last() {
+                    Some(last) if page.len() >= self.page_len => successor(*last),
+                    _ => self.until,
+                };
+                self.page_len = MAX_PAGE_LEN.min(PAGE_GROWTH * self.page_len);
                 self.page = page.into_iter();
             }
-            self.next = self.page.next().map(|key| K::read(&mut KeyBuffer { key, offset: 1 }));
+            self.next = self.page.next().map(decode_key);
         }
         self.next
     }
 }
 
 impl<K: SortableKey> Collection for KeySet<K> {
-    fn begin_entry(&mut self, keeps_old: bool) {
-        self.undo_log = keeps_old.then(|| (Vec::new(), self.low_watermark));
+    fn begin_entry(&mut self, keep_undo_log: bool) {
+        self.undo_log =
+            keep_undo_log.then(|| UndoLog { entries: Vec::new(), low_watermark: self.low_watermark });
     }
 
     fn undo(&mut self) {
-        let (undo_entries, low_watermark) = self.undo_log.take().expect("a forecast keeps what was before");
+        let UndoLog { entries, low_watermark } =
+            self.undo_log.take().expect("a forecast keeps what was before");
         self.low_watermark = low_watermark;
-        for (key, old) in undo_entries.into_iter().rev() {
+        for (key, old) in entries.into_iter().rev() {
             match old {
                 Some(change) => self.changed.insert(key, change),
                 None => self.changed.remove(&key),
@@ -276,18 +300,20 @@ impl<K: SortableKey> Collection for KeySet<K> {
     }
 
     fn attach_storage(&mut self, storage: &Arc<dyn Storage>, set: u8) {
-        self.storage = Some((storage.clone(), set));
+        self.storage = Some(SetStorage { storage: storage.clone(), set });
     }
 
     fn begin_key_image(&mut self) {
         if self.storage.is_some() {
             self.imaged.append(&mut self.changed);
             self.image_cursor = None;
-            // Keys that were added before `low_watermark` are about to be stored there.
-            let first = self.imaged.iter().find(|(_, is_added)| **is_added).map(|(key, _)| *key);
-            self.low_watermark = self
-                .low_watermark
-                .map(|low_watermark| first.map_or(low_watermark, |first| first.min(low_watermark)));
+            // An added key below the low watermark is about to be stored, and must not be skipped then.
+            let first_added = self.imaged.iter().find(|(_, is_added)| **is_added);
+            if let Some((first_added, _)) = first_added
+                && let Some(low_watermark) = &mut self.low_watermark
+            {
+                *low_watermark = (*low_watermark).min(*first_added);
+            }
         }
     }
 
@@ -313,7 +339,7 @@ impl<K: SortableKey> Collection for KeySet<K> {
 impl<K: SortableKey> SecondaryIndex for KeySet<K> {
     fn add_stored_keys(&mut self, set: u8, keys: &[StoredKey]) {
         for &key in keys.iter().filter(|key| key[0] == set) {
-            self.add(K::read(&mut KeyBuffer { key, offset: 1 }));
+            self.add(decode_key(key));
         }
     }
 

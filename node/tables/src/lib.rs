@@ -1,21 +1,24 @@
 //! Typed tables whose changes can be undone, hashed and stored: the storage engine below the ledger.
 //!
-//! A [`Table`] gives each record a number when it is added, and finds it by a hash of its key. A [`Map`] keeps its
-//! records in the order of their keys, and can remove them. A [`EvictableMap`] is a map whose records may leave memory.
-//! [`KeySet`] is a sorted set, for secondary indexes. The traits [`Collection`], [`Persistent`] and [`SecondaryIndex`] have what is
-//! done to all of them.
+//! * A [`Table`] gives each record a number when it is added, and finds it by a hash of its key.
+//! * A [`Map`] keeps its records in the order of their keys, and can remove them.
+//! * An [`EvictableMap`] is a map whose stored records may be evicted from memory.
+//! * A [`KeySet`] is a sorted set, for secondary indexes.
+//!
+//! The traits [`Collection`], [`Persistent`] and [`SecondaryIndex`] have the operations on whole collections: undo,
+//! hashing, images for checkpoints, loading and eviction.
 //!
 //! ```
 //! use tables::{Key, Table};
 //!
 //! #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
-//! struct Door(u16);
-//! impl Key for Door {}
+//! struct Ward(u16);
+//! impl Key for Ward {}
 //!
-//! let mut visits = Table::<Door, u64>::default();
-//! let number = visits.add(Door(7), 0);
+//! let mut visits = Table::<Ward, u64>::default();
+//! let number = visits.add(Ward(7), 0);
 //! visits[number] += 1;
-//! assert_eq!(visits.get(Door(7)), Some(&1));
+//! assert_eq!(visits.get(Ward(7)), Some(&1));
 //! ```
 //!
 //! The crate knows no rule and no record of the ledger. It is `no_std`, and reaches a disk only through a [`Storage`]

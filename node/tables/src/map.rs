@@ -1,4 +1,4 @@
-//! Records in the order of their keys. They can be removed.
+//! A sorted map whose records are always in memory. Unlike those of a table, they can be removed.
 
 use super::{ChangeHasher, Collection, Part, Persistent};
 use crate::codec::{self, DecodeError};
@@ -8,7 +8,7 @@ use core::ops::RangeBounds;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Changed keys for which memory is kept between entries. Loading a state needs far more, once.
+/// The capacity for changed keys that is kept between entries. Loading a state needs far more, once.
 const RETAINED_CHANGE_CAPACITY: usize = 4_096;
 
 /// Records in the order of their keys.
@@ -17,15 +17,25 @@ pub struct Map<K, R> {
     records: BTreeMap<K, R>,
     /// The keys that this entry has changed, possibly with duplicates.
     changed: Vec<K>,
-    /// The keys that have changed since the last image. Their values are true.
+    /// The keys that have changed since the last image. All values are true, so that an image can take this as it is.
     dirty: BTreeMap<K, bool>,
     /// The keys that the current image has not reached. True for those that have changed since
-    /// the image before.
+    /// the previous image.
     image_pending: BTreeMap<K, bool>,
     /// Old versions of records that changed before the current image reached them.
-    image_saved: Vec<(K, Option<R>, bool)>,
+    image_saved: Vec<SavedRecord<K, R>>,
     /// Old versions of the records that a forecast has changed, in the order of the changes.
     undo_log: Option<Vec<(K, Option<R>)>>,
+}
+
+/// A record as it was when the image began.
+#[derive(Clone, Debug)]
+struct SavedRecord<K, R> {
+    key: K,
+    /// None if it did not exist then.
+    record: Option<R>,
+    /// True if it had changed since the previous image.
+    has_changed: bool,
 }
 
 impl<K, R> Default for Map<K, R> {
@@ -42,11 +52,12 @@ impl<K, R> Default for Map<K, R> {
 }
 
 impl<K: Copy + Ord, R: Clone> Map<K, R> {
+    /// Must be called before a record changes. Saves its old version for an image or a forecast.
     fn mark_changed(&mut self, key: K) {
         if !self.image_pending.is_empty()
             && let Some(has_changed) = self.image_pending.remove(&key)
         {
-            self.image_saved.push((key, self.records.get(&key).cloned(), has_changed));
+            self.image_saved.push(SavedRecord { key, record: self.records.get(&key).cloned(), has_changed });
         }
         self.changed.push(key);
         if let Some(undo_log) = &mut self.undo_log {
@@ -91,12 +102,12 @@ impl<K: Copy + Ord, R: Clone> Map<K, R> {
         self.records.remove(&key);
     }
 
-    /// Brings back a stored record. This is no change.
+    /// Makes a stored record resident. This does not count as a change.
     pub(super) fn insert_stored(&mut self, key: K, record: R) {
         self.records.insert(key, record);
     }
 
-    /// Drops the records that are stored as they are. Returns the keys that have changed since.
+    /// Evicts all clean records. Returns the dirty keys.
     pub(super) fn evict_clean(&mut self) -> BTreeSet<K> {
         let dirty: BTreeSet<K> = self.dirty.keys().chain(&self.changed).copied().collect();
         self.records.retain(|key, _| dirty.contains(key));
@@ -164,13 +175,16 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + Serialize + Deseri
     fn begin_image(&mut self, _table: u8, include_resident: bool) {
         self.image_pending = core::mem::take(&mut self.dirty);
         if include_resident {
-            self.records.keys().for_each(|key| _ = self.image_pending.entry(*key).or_insert(false));
+            for key in self.records.keys() {
+                self.image_pending.entry(*key).or_insert(false);
+            }
         }
     }
 
     fn take_image(&mut self, table: u8, max_parts: usize, parts: &mut Vec<Part>) {
-        let image_saved = self.image_saved.drain(..);
-        parts.extend(image_saved.map(|(key, record, changed)| Part::record(table, key, record, changed)));
+        for saved in self.image_saved.drain(..) {
+            parts.push(Part::record(table, saved.key, saved.record, saved.has_changed));
+        }
         while parts.len() < max_parts
             && let Some((key, has_changed)) = self.image_pending.pop_first()
         {
@@ -188,6 +202,8 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + Serialize + Deseri
     }
 
     fn check(name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
-        codec::from_bytes::<K>(name).and(codec::decode::<R>(value)).map(drop)
+        codec::from_bytes::<K>(name)?;
+        codec::decode::<R>(value)?;
+        Ok(())
     }
 }

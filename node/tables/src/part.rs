@@ -1,4 +1,4 @@
-//! The parts in which a node stores the state.
+//! Parts: the units in which a node stores, transfers and repairs the state.
 
 use crate::codec;
 use alloc::sync::Arc;
@@ -30,7 +30,7 @@ enum Name {
 
 #[derive(Clone)]
 enum Content {
-    /// A chunk that is encoded when it is written, while entries go on.
+    /// A chunk that is encoded when it is written, outside of the ledger's lock.
     Chunk(Arc<dyn SharedChunk>),
     Bytes(Vec<u8>),
     Removed,
@@ -50,7 +50,7 @@ impl fmt::Debug for Part {
 impl Part {
     /// The name of a chunk's part.
     pub(super) fn chunk_name(table: u8, number: usize) -> PartName {
-        let [a, b, c, d] = (number as u32).to_be_bytes(); // a table has room for as many chunks
+        let [a, b, c, d] = (number as u32).to_be_bytes(); // a chunk's number fits into 32 bits
         [table, a, b, c, d]
     }
 

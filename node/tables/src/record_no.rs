@@ -9,7 +9,7 @@ use core::marker::PhantomData;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The records that a table has room for. The names of its parts have 32 bits for a chunk.
+/// The capacity of a table. The names of its parts have 32 bits for a chunk.
 pub(super) const MAX_RECORDS: usize = CHUNK_LEN << 32;
 
 /// The number of a record in its table. Records are numbered in the order in which they are added,
@@ -21,7 +21,7 @@ impl<R> RecordNo<R> {
         RecordNo(PackedRowId::new(row_id), PhantomData)
     }
 
-    /// The record's place in the table.
+    /// The record's position in its table.
     pub fn row_id(self) -> usize {
         self.0.get()
     }
@@ -32,7 +32,7 @@ impl<R> RecordNo<R> {
     pub const MAX: RecordNo<R> = RecordNo::new(MAX_RECORDS);
 }
 
-/// A number has 32 bits. A larger one follows as 64 bits behind the largest of 32.
+/// A number is encoded in 32 bits. A larger one is encoded as `u32::MAX`, followed by the number in 64 bits.
 impl<R> Serialize for RecordNo<R> {
     #[inline]
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -126,9 +126,9 @@ impl<R> fmt::Debug for RecordNo<R> {
     }
 }
 
-/// A place in a table, in five bytes that sort like the place.
+/// Encodes a row id in five bytes that have the same order.
 pub(super) fn row_id_to_bytes(row_id: usize) -> [u8; 5] {
-    let [_, _, _, a, b, c, d, e] = (row_id as u64).to_be_bytes(); // a table has room for fewer records
+    let [_, _, _, a, b, c, d, e] = (row_id as u64).to_be_bytes(); // a row id fits into five bytes
     [a, b, c, d, e]
 }
 

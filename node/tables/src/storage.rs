@@ -1,4 +1,4 @@
-//! The disk of a node, as the state sees it.
+//! The interface through which tables read evicted records and stored keys from a node's last checkpoint.
 
 use super::part::PartName;
 use alloc::vec::Vec;
@@ -9,8 +9,8 @@ pub type StoredKey = [u8; 20];
 /// A stored key, and true if it was added or false if it was removed.
 pub type KeyChange = (StoredKey, bool);
 
-/// The storage of a node. Several readers may use it at once, and it reads what one call asks for side by
-/// side. After a disk error, it must end the node instead of returning.
+/// The storage of a node. Several readers may use it at once, and it reads the items of one call in
+/// parallel. After a disk error, it must end the node instead of returning.
 pub trait Storage: Send + Sync {
     /// The bytes of parts as they were last stored.
     fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>>;
@@ -24,7 +24,7 @@ pub trait Storage: Send + Sync {
     fn keys_with_same_hash(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>>;
 }
 
-/// The number of a set with [`HASHED_SET_BIT`], and a hash.
+/// The length of the prefix of a hashed key: one byte for the number of its set, and eight for the hash.
 pub const HASH_PREFIX_LEN: usize = 9;
 
 /// The bit that marks the sets in which [`Storage::keys_with_same_hash`] searches.

@@ -1,4 +1,8 @@
 //! Tables: each record gets a number, and is found by its key.
+//!
+//! There are two ways to find a record. Most tables use a hash of the key: in a [`HashIndex`] for resident records, and
+//! among the stored keys for the others. If the keys are log positions, they ascend with the row ids. Then the table keeps
+//! only a *fence key* for each chunk, which is the chunk's last key, and uses binary search.
 
 mod prefetch;
 #[cfg(test)]
@@ -11,7 +15,7 @@ use super::hash_index::{HashIndex, Sharded};
 use super::key_set::KeyBuffer;
 use super::part::Part;
 use super::record_no::{MAX_RECORDS, RecordNo, row_id_from_bytes, row_id_to_bytes};
-use super::storage::{HASHED_SET_BIT, KeyChange, Storage, StoredKey};
+use super::storage::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Storage, StoredKey};
 use crate::codec::{self, DecodeError};
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
@@ -23,8 +27,8 @@ use serde::{Deserialize, Serialize};
 
 /// The key of a record.
 pub trait Key: Copy + Ord + Hash + Serialize {
-    /// The position of a key in the log, in bytes that sort like the key, if keys are such positions. Then they ascend in
-    /// the order in which records are added, and the table needs no hash index.
+    /// For keys that are log positions: encodes a key in bytes that have the same order. Such keys ascend in the order in
+    /// which records are added, so the table needs no hash index.
     const LOG_POSITION: Option<fn(Self) -> [u8; 10]> = None;
     /// True if keys ascend.
     const ASCENDS: bool = Self::LOG_POSITION.is_some();
@@ -46,8 +50,10 @@ impl<A: Key, B: Key, C: Key, D: Key, E: Key> Key for (A, B, C, D, E) {
 
 impl<K: Key> Sharded for K {}
 
-/// Last keys of chunks that stay in memory although they are stored.
+/// The number of the newest fence keys that stay in memory although they are stored.
 const MAX_RESIDENT_FENCE_KEYS: usize = 1 << 16;
+/// The length of the prefix of a stored fence key: the number of its table, and a log position. Its chunk follows.
+const FENCE_PREFIX_LEN: usize = 1 + 10;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Row<K, R> {
@@ -60,8 +66,7 @@ struct Row<K, R> {
 /// `table[no]` reads a record, and `&mut table[no]` changes it. The table notes each change.
 #[derive(Clone, Debug)]
 pub struct Table<K, R> {
-    /// The places by key, of all records that are new, and of others that are in memory. Empty if the keys
-    /// ascend.
+    /// The row ids of all records whose keys are not stored yet, and of other resident ones. Empty if the keys ascend.
     index: HashIndex,
     /// The last key of each full chunk, if the keys ascend.
     fence_keys: VecDeque<K>,
@@ -70,16 +75,21 @@ pub struct Table<K, R> {
     rows: Chunks<Row<K, R>>,
     /// The number of records whose keys are stored.
     stored_keys: usize,
-    /// The first record whose key the last image has not given yet, and the number of records in it.
-    key_image: (usize, usize),
-    /// Some ascending keys that the next transactions need, with their places.
+    /// The row ids whose keys are in the current image, and have not been taken yet.
+    key_image: ops::Range<usize>,
+    /// Some ascending keys that the next transactions need, with their probable row ids.
     hints: Vec<(K, usize)>,
-    /// For a forecast.
+    /// Set during a forecast.
     undo_log: Option<UndoLog<R>>,
 }
 
-/// The length of a table before a forecast, and old versions of the records that it has changed.
-type UndoLog<R> = (usize, Vec<(RecordNo<R>, R)>);
+/// The old values of everything that a forecast has changed.
+#[derive(Clone, Debug)]
+struct UndoLog<R> {
+    /// The number of records before the forecast.
+    len: usize,
+    old_records: Vec<(RecordNo<R>, R)>,
+}
 
 impl<K, R> Default for Table<K, R> {
     fn default() -> Table<K, R> {
@@ -92,7 +102,7 @@ impl<K, R> Default for Table<K, R> {
             first_fenced_chunk: 0,
             rows,
             stored_keys: 0,
-            key_image: (0, 0),
+            key_image: 0..0,
             hints: Vec::new(),
             undo_log: None,
         }
@@ -133,12 +143,12 @@ impl<K, R> Table<K, R> {
         low
     }
 
-    /// Reads the records with these numbers side by side, if they are not in memory.
+    /// Reads the records with these numbers in parallel, if they are not in memory.
     pub fn prefetch_numbers(&self, numbers: &[RecordNo<R>]) {
         self.rows.prefetch(numbers.iter().map(|number| number.row_id()));
     }
 
-    /// The records in these places, with their numbers and keys. They are read side by side.
+    /// The records with these row ids, with their numbers and keys. They are prefetched.
     pub fn within(&self, row_ids: ops::Range<usize>) -> impl Iterator<Item = (RecordNo<R>, &K, &R)> + Clone {
         self.rows.prefetch(row_ids.clone());
         row_ids.map(|row_id| {
@@ -147,7 +157,7 @@ impl<K, R> Table<K, R> {
         })
     }
 
-    /// The records behind the first `known` ones, in order.
+    /// The records from this row id on, in order.
     pub fn records_from(&self, start: usize) -> impl Iterator<Item = &R> {
         (start..self.len()).map(|row_id| &self.rows[row_id].record)
     }
@@ -165,13 +175,18 @@ impl<K: Key, R> Table<K, R> {
     /// The number of the first chunk that ends with this key or a later one. The keys must ascend.
     fn chunk_of(&self, key: K) -> usize {
         let earlier = self.fence_keys.partition_point(|last| *last < key);
-        let storage = self.rows.storage().filter(|_| earlier == 0 && self.first_fenced_chunk > 0);
-        let Some((storage, table)) = storage else { return self.first_fenced_chunk + earlier };
-        let found = storage.key_range(&fence_key(table, key, 0), &KeyBuffer::new(table + 1).finish(), 1);
-        found.first().map_or(self.first_fenced_chunk, chunk_of_fence_key)
+        // A key before all resident fence keys may lie in a chunk whose fence key is only in storage.
+        if earlier == 0
+            && self.first_fenced_chunk > 0
+            && let Some((storage, table)) = self.rows.storage()
+        {
+            let found = storage.key_range(&fence_key(table, key, 0), &KeyBuffer::new(table + 1).finish(), 1);
+            return found.first().map_or(self.first_fenced_chunk, chunk_of_fence_key);
+        }
+        self.first_fenced_chunk + earlier
     }
 
-    /// The place of the first record whose key is not smaller than this one. The keys must ascend.
+    /// The row id of the first record whose key is not smaller than this one. The keys must ascend.
     fn lower_bound(&self, key: K) -> usize {
         // The search looks into one chunk only.
         let chunk = self.chunk_of(key);
@@ -213,39 +228,55 @@ impl<K: Key, R> Table<K, R> {
         self.index.find(key, has_key).or_else(|| self.find_stored(key, has_key)).map(RecordNo::new)
     }
 
-    fn find_stored(&self, key: K, has_key: impl Fn(usize) -> bool) -> Option<usize> {
-        // The index may know all records, and so that there is none with this key.
-        let (storage, table) = self.rows.storage().filter(|_| self.index.len() < self.len())?;
-        storage.keys_with_same_hash(&[hashed_key(table, key, 0)])[0]
-            .iter()
-            .map(row_id_of)
-            .find(|row_id| has_key(*row_id))
+    /// The storage, unless the hash index has all records. Then a key that the index lacks does not exist.
+    fn storage_if_unindexed(&self) -> Option<(&dyn Storage, u8)> {
+        if self.index.len() < self.len() { self.rows.storage() } else { None }
     }
 
-    /// Reads the records with these keys side by side, and the index knows them from then on. Their numbers are
-    /// only for reading further ahead: rarely, one is that of another record with the same hash.
+    /// Looks up a key among the stored ones.
+    fn find_stored(&self, key: K, has_key: impl Fn(usize) -> bool) -> Option<usize> {
+        let (storage, table) = self.storage_if_unindexed()?;
+        let candidates = storage.keys_with_same_hash(&[hashed_key(table, key, 0)]);
+        candidates[0].iter().map(row_id_of).find(|row_id| has_key(*row_id))
+    }
+
+    /// Prefetches the records with these keys from storage, in parallel, and adds them to the hash index.
+    ///
+    /// The returned numbers serve only for further prefetching: rarely, one is that of another record with the same hash.
     pub fn prefetch(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
-        if K::ASCENDS {
-            if self.rows.is_fully_resident() {
-                return keys.map(|_| None).collect();
-            }
-            let keys: Vec<K> = keys.collect();
-            // The search in a chunk begins in its middle.
-            self.rows.prefetch(keys.iter().map(|key| self.chunk_of(*key) * CHUNK_LEN + CHUNK_LEN / 2));
-            return keys.into_iter().map(|key| self.find(key)).collect();
+        if K::ASCENDS { self.prefetch_ascending(keys) } else { self.prefetch_hashed(keys) }
+    }
+
+    fn prefetch_ascending(&self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
+        if self.rows.is_fully_resident() {
+            return keys.map(|_| None).collect();
         }
+        let keys: Vec<K> = keys.collect();
+        // The binary search in a chunk begins in its middle.
+        self.rows.prefetch(keys.iter().map(|key| self.chunk_of(*key) * CHUNK_LEN + CHUNK_LEN / 2));
+        keys.into_iter().map(|key| self.find(key)).collect()
+    }
+
+    fn prefetch_hashed(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
+        // First, look in the hash index.
         let mut found = Vec::new();
         let mut absent = Vec::new();
-        for key in keys {
-            // A record leaves memory before it leaves the index.
+        for (position, key) in keys.enumerate() {
+            // An evicted record may still be in the index. Its key is not compared, because that would read it now.
             let may_have_key = |row_id: usize| !self.rows.is_resident(row_id) || self.rows[row_id].key == key;
             let row_id = self.index.find(key, may_have_key);
-            absent.extend(row_id.is_none().then_some((found.len(), key)));
+            if row_id.is_none() {
+                absent.push((position, key));
+            }
             found.push(row_id.map(RecordNo::new));
         }
         self.rows.prefetch(found.iter().flatten().map(|number| number.row_id()));
-        let is_needed = !absent.is_empty() && self.index.len() < self.len();
-        let Some((storage, table)) = self.rows.storage().filter(|_| is_needed) else { return found };
+        if absent.is_empty() {
+            return found;
+        }
+
+        // Then look up the other keys in storage.
+        let Some((storage, table)) = self.storage_if_unindexed() else { return found };
         let hashes: Vec<StoredKey> = absent.iter().map(|(_, key)| hashed_key(table, *key, 0)).collect();
         let candidates = storage.keys_with_same_hash(&hashes);
         self.rows.prefetch(candidates.iter().flatten().map(row_id_of));
@@ -277,6 +308,7 @@ impl<K: Key, R> Table<K, R> {
         self.rows[number.row_id()].key
     }
 
+    /// Makes a new record findable by its key.
     fn index_key(&mut self, number: RecordNo<R>, key: K) {
         if !K::ASCENDS {
             self.index.insert(key, number.row_id());
@@ -292,10 +324,8 @@ impl<K: Key, R> Table<K, R> {
         self.index_key(number, key);
         number
     }
-}
 
-impl<K: Key, R> Table<K, R> {
-    /// The number of the record with this key. The index knows it from then on.
+    /// Like [`Table::find`], but a key that is found in storage is added to the hash index.
     pub fn find_and_index(&mut self, key: K) -> Option<RecordNo<R>> {
         let has_key = |row_id: usize| self.rows[row_id].key == key;
         if let Some(row_id) = self.index.find(key, has_key) {
@@ -327,14 +357,14 @@ impl<K: Clone, R: Clone> ops::IndexMut<RecordNo<R>> for Table<K, R> {
     fn index_mut(&mut self, number: RecordNo<R>) -> &mut R {
         let is_first = self.rows.mark_changed(number.row_id());
         let record = &mut self.rows.record_mut(number.row_id()).record;
-        if let Some((_, old_records)) = self.undo_log.as_mut().filter(|_| is_first) {
-            old_records.push((number, record.clone()));
+        if is_first && let Some(undo_log) = &mut self.undo_log {
+            undo_log.old_records.push((number, record.clone()));
         }
         record
     }
 }
 
-/// The stored key of a record that is found by a hash.
+/// The stored key of a record that is found by a hash: the number of the table, the hash of its key, and its row id.
 fn hashed_key(table: u8, key: impl Serialize, row_id: usize) -> StoredKey {
     let mut bytes = Vec::with_capacity(64);
     codec::append(&key, &mut bytes);
@@ -346,29 +376,32 @@ fn hashed_key(table: u8, key: impl Serialize, row_id: usize) -> StoredKey {
 }
 
 fn row_id_of(hashed: &StoredKey) -> usize {
-    row_id_from_bytes([hashed[9], hashed[10], hashed[11], hashed[12], hashed[13]])
+    row_id_from_bytes(*hashed[HASH_PREFIX_LEN..].first_chunk().expect("a stored key is long enough"))
 }
 
-/// The stored key of a full chunk that ends with this key.
+/// The stored fence key of a full chunk: the number of the table, the chunk's last key, and the chunk's number.
 fn fence_key<K: Key>(table: u8, key: K, chunk: usize) -> StoredKey {
     let position = K::LOG_POSITION.expect("the keys ascend")(key);
     KeyBuffer::new(table).append(&position).append(&Part::chunk_name(table, chunk)[1..]).finish()
 }
 
 fn chunk_of_fence_key(fence: &StoredKey) -> usize {
-    u32::from_be_bytes([fence[11], fence[12], fence[13], fence[14]]) as usize
+    u32::from_be_bytes(*fence[FENCE_PREFIX_LEN..].first_chunk().expect("a stored key is long enough"))
+        as usize
 }
 
 impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Table<K, R> {
     fn begin_entry(&mut self, keep_undo_log: bool) {
         self.rows.begin_entry();
-        self.undo_log = keep_undo_log.then(|| (self.len(), Vec::new()));
+        self.undo_log = keep_undo_log.then(|| UndoLog { len: self.len(), old_records: Vec::new() });
     }
 
     fn undo(&mut self) {
-        let (len, old_records) = self.undo_log.take().expect("a forecast keeps what was before");
-        for number in self.numbers().skip(len).filter(|_| !K::ASCENDS) {
-            self.index.remove(self.key(number), number.row_id());
+        let UndoLog { len, old_records } = self.undo_log.take().expect("a forecast keeps what was before");
+        if !K::ASCENDS {
+            for number in self.numbers().skip(len) {
+                self.index.remove(self.key(number), number.row_id());
+            }
         }
         if len < self.len() {
             self.rows.truncate(len);
@@ -385,7 +418,8 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
 
     fn open_lazily(&mut self, last_name: &[u8], records: &[u8]) -> Result<(), DecodeError> {
         self.rows.open(last_name, records)?;
-        (self.stored_keys, self.first_fenced_chunk) = (self.len(), self.len() / CHUNK_LEN);
+        self.stored_keys = self.len();
+        self.first_fenced_chunk = self.len() / CHUNK_LEN;
         Ok(())
     }
 
@@ -395,14 +429,13 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
 
     fn evict(&mut self) {
         self.rows.evict();
+
+        // Keys may be dropped from memory only once they are stored.
         let rows = &self.rows;
         let stored_keys = self.stored_keys;
         self.index.retain(|row_id| row_id >= stored_keys || rows.is_resident(row_id));
-        let surplus = self
-            .fence_keys
-            .len()
-            .saturating_sub(MAX_RESIDENT_FENCE_KEYS)
-            .min(stored_keys / CHUNK_LEN - self.first_fenced_chunk);
+        let stored_fence_keys = stored_keys / CHUNK_LEN - self.first_fenced_chunk;
+        let surplus = self.fence_keys.len().saturating_sub(MAX_RESIDENT_FENCE_KEYS).min(stored_fence_keys);
         self.fence_keys.drain(..surplus);
         self.first_fenced_chunk += surplus;
     }
@@ -426,21 +459,20 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
     }
 
     fn begin_key_image(&mut self) {
-        self.key_image = (self.stored_keys, self.len());
+        self.key_image = self.stored_keys..self.len();
     }
 
     fn take_key_changes(&mut self, table: u8, limit: usize, out: &mut Vec<KeyChange>) {
-        let (mut row_id, end) = self.key_image;
-        while row_id < end && out.len() < limit {
+        while out.len() < limit
+            && let Some(row_id) = self.key_image.next()
+        {
             if !K::ASCENDS {
                 out.push((hashed_key(table, self.rows[row_id].key, row_id), true));
             } else if (row_id + 1).is_multiple_of(CHUNK_LEN) {
                 let chunk = row_id / CHUNK_LEN;
                 out.push((fence_key(table, self.fence_keys[chunk - self.first_fenced_chunk], chunk), true));
             }
-            row_id += 1;
         }
-        self.key_image.0 = row_id;
     }
 
     fn keys_added_since(
@@ -450,21 +482,27 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
         chunk: usize,
         out: &mut Vec<KeyChange>,
     ) -> Option<()> {
-        for row_id in chunk * CHUNK_LEN..self.len().max(older.len()).min((chunk + 1) * CHUNK_LEN) {
-            let key = (row_id < self.len()).then(|| self.rows[row_id].key)?;
+        // Records are never removed, and never change their keys.
+        if self.len() < older.len() {
+            return None;
+        }
+        for row_id in chunk * CHUNK_LEN..self.len().min((chunk + 1) * CHUNK_LEN) {
+            let key = self.rows[row_id].key;
             if row_id < older.len() {
-                (older.rows[row_id].key == key).then_some(())?;
+                if older.rows[row_id].key != key {
+                    return None;
+                }
             } else if !K::ASCENDS {
                 out.push((hashed_key(table, key, row_id), true));
             } else if (row_id + 1).is_multiple_of(CHUNK_LEN) {
                 out.push((fence_key(table, key, chunk), true));
             }
         }
-        (older.len() <= self.len()).then_some(())
+        Some(())
     }
 
     fn mark_image_stored(&mut self) {
-        self.stored_keys = self.key_image.1;
+        self.stored_keys = self.key_image.end;
     }
 }
 

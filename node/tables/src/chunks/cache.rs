@@ -1,7 +1,7 @@
-//! Records leave memory once they are stored, and are read again when somebody needs them.
+//! The record cache: evicts clean records with the CLOCK algorithm, and fetches them from storage on a miss.
 //!
-//! A reader fetches a whole chunk. Before the next entry, [`Chunks::trim_fetched`] keeps the records that were used, and drops
-//! the others. An eviction goes round all chunks, and removes the records that were not used since its last visit.
+//! A miss fetches a whole chunk. Later, [`Chunks::trim_fetched`] keeps the records of it that were used, and drops the
+//! others. The hand of the eviction goes round all chunks, and evicts the records that were not used since its last visit.
 
 use super::group::{CHUNKS_PER_GROUP, FetchedChunk, UsedBits};
 use super::{ALL_RECORDS, CHUNK_LEN, Chunks, RecordMask, Records};
@@ -29,7 +29,7 @@ impl<T> Clone for ChunkReader<T> {
 
 impl<T> fmt::Debug for ChunkReader<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Stored({})", self.table)
+        write!(f, "ChunkReader({})", self.table)
     }
 }
 
@@ -49,9 +49,9 @@ impl<T> ChunkReader<T> {
 }
 
 impl<T> Chunks<T> {
-    /// The storage, if records may leave memory, and the number of the table there.
+    /// The storage, if records may be evicted, and the number of the table there.
     pub(crate) fn storage(&self) -> Option<(&dyn Storage, u8)> {
-        self.storage.as_ref().map(|stored| (&*stored.storage, stored.table))
+        self.storage.as_ref().map(|reader| (&*reader.storage, reader.table))
     }
 
     /// True if a record is in memory.
@@ -66,11 +66,12 @@ impl<T> Chunks<T> {
         self.resident_records == self.full_chunks * CHUNK_LEN
     }
 
+    /// A chunk that was fetched, and is not trimmed yet.
     fn fetched(&self, number: usize) -> Option<&FetchedChunk<T>> {
         self.groups[number / CHUNKS_PER_GROUP].fetched.get()?[number % CHUNKS_PER_GROUP].get()
     }
 
-    /// A full chunk as it is stored. `read_parts` gives its records, unless it was fetched already.
+    /// A full chunk as it is stored. `read` gives its records, unless it was fetched already.
     fn fetch_with(&self, number: usize, read: impl FnOnce(&ChunkReader<T>) -> Vec<T>) -> &FetchedChunk<T> {
         let slots = self.groups[number / CHUNKS_PER_GROUP].fetched.get_or_init(Box::default);
         slots[number % CHUNKS_PER_GROUP].get_or_init(|| {
@@ -80,15 +81,18 @@ impl<T> Chunks<T> {
         })
     }
 
-    /// A full chunk as it is stored.
+    /// Handles a cache miss: returns a full chunk as it is stored.
     #[cold]
     pub(super) fn fetch(&self, number: usize) -> &FetchedChunk<T> {
         self.fetch_with(number, |reader| reader.read(number))
     }
 
-    /// Reads the chunks of these records that are not in memory, side by side.
+    /// Fetches the chunks of those of these records that are not resident, in parallel.
     pub fn prefetch(&self, row_ids: impl Iterator<Item = usize>) {
-        let Some(reader) = self.storage.as_ref().filter(|_| !self.is_fully_resident()) else { return };
+        let Some(reader) = &self.storage else { return };
+        if self.is_fully_resident() {
+            return;
+        }
         let is_absent =
             |row_id: &usize| !self.is_resident(*row_id) && self.fetched(row_id / CHUNK_LEN).is_none();
         let mut absent: Vec<usize> = row_ids.filter(is_absent).map(|row_id| row_id / CHUNK_LEN).collect();
@@ -105,7 +109,7 @@ impl<T> Chunks<T> {
         self.fetched.len()
     }
 
-    /// Says if there is room for whole chunks.
+    /// Decides if the unused records of a fetched chunk stay resident, too.
     pub fn keep_whole_chunks(&mut self, enabled: bool) {
         self.keeps_whole_chunks = enabled;
     }
@@ -118,6 +122,7 @@ impl<T: Clone> Chunks<T> {
         if wanted == resident {
             return;
         }
+        // Each call takes the record of the lowest remaining bit, from memory or else from storage.
         let mut remaining = wanted;
         let record = |_| {
             let offset = remaining.trailing_zeros() as usize;
@@ -142,14 +147,14 @@ impl<T: Clone> Chunks<T> {
         self.set_resident(number, wanted);
     }
 
-    /// Keeps the records that were used of the chunks that were fetched, and drops the others.
+    /// Drops the fetched chunks. Their used records become resident, or all their records if there is enough memory.
     pub fn trim_fetched(&mut self) {
         let mut numbers = Vec::new();
         while self.fetched.len() > 0
             && let Some(number) = self.fetched.first_from(numbers.last().map_or(0, |last| last + 1))
         {
             self.fetched.remove(number);
-            // A copy of the table has not fetched anything.
+            // A clone of the table has the numbers of the fetched chunks, but not their records.
             if self.fetched(number).is_some() {
                 self.make_resident(number, if self.keeps_whole_chunks { ALL_RECORDS } else { 0 });
             }
@@ -160,21 +165,19 @@ impl<T: Clone> Chunks<T> {
         }
     }
 
-    /// Removes records from memory that were not used since the last visit. Looks at the next
-    /// [`EVICTION_STEPS`]th of all chunks. The last image must be stored, and records that have
-    /// changed since then stay.
+    /// Advances the CLOCK hand by one of [`EVICTION_STEPS`] steps, and evicts the clean records that were not used since its
+    /// last visit. The last image must be stored.
     pub fn evict(&mut self) {
         self.keeps_whole_chunks = false;
-        // A fetched chunk may be older than the records that are about to leave.
+        // A fetched chunk may be older than the records that are about to be evicted.
         self.trim_fetched();
         for _ in 0..self.groups.len().div_ceil(EVICTION_STEPS) {
             self.clock_hand = (self.clock_hand + 1) % self.groups.len();
             if self.groups[self.clock_hand].chunks.is_none() {
                 continue;
             }
-            for number in self.clock_hand * CHUNKS_PER_GROUP
-                ..self.full_chunks.min((self.clock_hand + 1) * CHUNKS_PER_GROUP)
-            {
+            let first = self.clock_hand * CHUNKS_PER_GROUP;
+            for number in first..self.full_chunks.min(first + CHUNKS_PER_GROUP) {
                 let chunk = self.chunk_mut(number);
                 let used = core::mem::take(chunk.used.0.get_mut());
                 let wanted = used | chunk.marks.dirty;
@@ -199,12 +202,12 @@ impl<T: DeserializeOwned> Chunks<T> {
         if records.is_empty() { Err(DecodeError::Layout) } else { Ok(records) }
     }
 
-    /// Allows records to leave memory. The storage must have the last image.
+    /// Allows records to be evicted. The storage must have the last image.
     pub fn attach_storage(&mut self, storage: Arc<dyn Storage>, table: u8) {
         self.storage = Some(ChunkReader { storage, table, decode: Self::decode });
     }
 
-    /// Takes over stored chunks without reading them. The last one is given.
+    /// Opens a stored table lazily: loads only its last chunk, whose name gives the number of the others.
     pub(crate) fn open(&mut self, tail_name: &[u8], records: &[u8]) -> Result<(), DecodeError> {
         let number = u32::from_be_bytes(tail_name.try_into().map_err(|_| DecodeError::Layout)?) as usize;
         self.grow(number);
@@ -214,7 +217,7 @@ impl<T: DeserializeOwned> Chunks<T> {
 
     /// Loads the next stored chunk.
     pub fn load(&mut self, number: &[u8], records: &[u8]) -> Result<usize, DecodeError> {
-        let next = self.full_chunks as u32; // a table has room for as many chunks
+        let next = self.full_chunks as u32; // a chunk's number fits into 32 bits
         let records = Self::decode(records)?;
         let loaded = records.len();
         if !self.tail.is_empty() || number != next.to_be_bytes() {

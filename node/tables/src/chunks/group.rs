@@ -1,4 +1,4 @@
-//! The full chunks of a table that have something in memory.
+//! The bookkeeping of full chunks: which records are resident, dirty and used.
 //!
 //! Most chunks of a large table are history, and nobody reads them. So chunks come in groups, and a group without a
 //! record in memory takes sixteen bytes.
@@ -33,7 +33,7 @@ impl ChangeMarks {
     }
 }
 
-/// The records that were used since the last eviction. Several readers may note them at once.
+/// The reference bits of CLOCK: the records that were used since the last eviction. Several readers may set them at once.
 #[derive(Default)]
 pub(super) struct UsedBits(pub(super) AtomicU64);
 
@@ -84,7 +84,11 @@ impl<T> Chunk<T> {
             return Some(offset);
         }
         let bit = 1 << offset;
-        (self.resident & bit != 0).then(|| (self.resident & (bit - 1)).count_ones() as usize)
+        if self.resident & bit == 0 {
+            return None;
+        }
+        let resident_before = self.resident & (bit - 1);
+        Some(resident_before.count_ones() as usize)
     }
 
     /// A record, if it is in memory.
@@ -99,10 +103,11 @@ pub(super) struct FetchedChunk<T> {
     pub(super) used: UsedBits,
 }
 
-/// Chunks that follow one another.
+/// Consecutive chunks.
 pub(super) struct Group<T> {
+    /// None while no chunk has a resident record or a mark.
     pub(super) chunks: Option<Box<[Chunk<T>; CHUNKS_PER_GROUP]>>,
-    /// Readers share the state, so what they fetch has a place of its own.
+    /// Readers have only a shared reference, so they cannot change `chunks`. They put the chunks that they fetch here.
     pub(super) fetched: OnceBox<[OnceBox<FetchedChunk<T>>; CHUNKS_PER_GROUP]>,
 }
 

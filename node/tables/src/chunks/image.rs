@@ -1,4 +1,4 @@
-//! Images of a table: its chunks as they were at one moment, while the table goes on to change.
+//! Copy-on-write images of a table, for checkpoints: its chunks as they were at one moment, while it keeps changing.
 //!
 //! [`Chunks::begin_image`] only notes the chunks to collect. [`Chunks::take_image`] then collects them, a
 //! few at a time. If a chunk is to change before that, [`Chunks::save_for_image`] collects it first.
@@ -18,7 +18,7 @@ pub(super) struct ChunkImage<T> {
     records: Records<T>,
     number: usize,
     storage: Option<ChunkReader<T>>,
-    /// True if the chunk has changed since the image before.
+    /// True if the chunk has changed since the previous image.
     has_changed: bool,
 }
 
@@ -60,31 +60,37 @@ impl<T: Serialize + Send + Sync> SharedChunk for ChunkImage<T> {
 }
 
 impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
-    /// Begins an image of the chunks that have changed since the last one, or of all with records in memory.
+    /// Begins an image of the dirty chunks. With `include_resident`, it also has the clean ones with resident records.
     pub fn begin_image(&mut self, table: u8, include_resident: bool) {
-        // A walk over all chunks would keep entries waiting.
+        // The sets are swapped, because a scan of all chunks would keep entries waiting.
         core::mem::swap(&mut self.dirty, &mut self.image_pending);
         if include_resident {
             for (first, group) in (0..).step_by(CHUNKS_PER_GROUP).zip(&self.groups) {
-                let chunks = (first..).zip(group.chunks.iter().flat_map(|chunks| chunks.iter()));
-                chunks
-                    .filter(|(_, chunk)| chunk.resident != 0)
-                    .for_each(|(number, _)| self.image_pending.insert(number));
+                let Some(chunks) = &group.chunks else { continue };
+                for (number, chunk) in (first..).zip(chunks.iter()) {
+                    if chunk.resident != 0 {
+                        self.image_pending.insert(number);
+                    }
+                }
             }
         }
         self.image_cursor = 0;
+
+        // The tail cannot be shared, so it is encoded at once.
         let full_chunks = self.full_chunks;
         let has_changed = core::mem::take(&mut self.tail_marks.dirty) != 0;
         if !self.tail.is_empty() && (include_resident || has_changed) {
             self.image_parts.push(Part::tail_chunk(table, full_chunks, &self.tail, has_changed));
         }
+        // Chunks that were truncated since the last image must be removed from storage.
         let chunks = self.len().div_ceil(CHUNK_LEN);
-        self.image_parts
-            .extend((chunks..self.imaged_chunks).map(|number| Part::removed_chunk(table, number)));
+        for number in chunks..self.imaged_chunks {
+            self.image_parts.push(Part::removed_chunk(table, number));
+        }
         self.imaged_chunks = chunks;
     }
 
-    /// Appends parts of the image until there are so many.
+    /// Appends parts of the image until `parts` has about `max_parts`.
     pub fn take_image(&mut self, table: u8, max_parts: usize, parts: &mut Vec<Part>) {
         while parts.len() + self.image_saved.len() < max_parts
             && let Some(number) = self.image_pending.first_from(self.image_cursor)
@@ -99,10 +105,10 @@ impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
     /// Appends copies of all chunks.
     pub fn parts(&self, table: u8, parts: &mut Vec<Part>) {
         // A chunk that is not in memory has no records here. Its image reads them from storage.
-        let copy = |number| self.chunk(number).map(|chunk| chunk.records.clone()).unwrap_or_default();
-        parts.extend(
-            (0..self.full_chunks).map(|number| self.image(number, copy(number), true).into_part(table)),
-        );
+        for number in 0..self.full_chunks {
+            let records = self.chunk(number).map(|chunk| chunk.records.clone()).unwrap_or_default();
+            parts.push(self.image(number, records, true).into_part(table));
+        }
         if !self.tail.is_empty() {
             parts.push(Part::tail_chunk(table, self.full_chunks, &self.tail, true));
         }

@@ -1,4 +1,4 @@
-//! Sets of chunks, with one bit for each chunk.
+//! A bitmap of chunk numbers.
 
 use alloc::vec::Vec;
 use core::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
@@ -23,14 +23,14 @@ fn word_and_bit(number: usize) -> (usize, u64) {
 }
 
 impl ChunkSet {
-    /// Makes room for this chunk.
+    /// Grows the bitmap, so that it has a bit for this chunk.
     pub(super) fn reserve(&mut self, number: usize) {
         if self.words.len() <= number / 64 {
             self.words.resize_with(number / 64 + 1, AtomicU64::default);
         }
     }
 
-    /// Adds a chunk for which there is room. Several readers may do so at once.
+    /// Adds a chunk whose bit was reserved. Several readers may do so at once.
     pub(super) fn insert(&self, number: usize) {
         let (word, bit) = word_and_bit(number);
         let word = &self.words[word];
@@ -59,9 +59,11 @@ impl ChunkSet {
     /// The first chunk from this one on.
     pub(super) fn first_from(&mut self, from: usize) -> Option<usize> {
         let (first, bit) = word_and_bit(from);
+        // In the first word, the bits before `from` do not count.
         let mut mask = !(bit - 1);
         for (word, word_index) in self.words.iter_mut().skip(first).zip(first..) {
-            let found = *word.get_mut() & core::mem::replace(&mut mask, u64::MAX);
+            let found = *word.get_mut() & mask;
+            mask = u64::MAX;
             if found != 0 {
                 return Some(word_index * 64 + found.trailing_zeros() as usize);
             }

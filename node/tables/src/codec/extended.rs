@@ -1,4 +1,4 @@
-//! The form of values that have later fields ([`super::later`]).
+//! The extended encoding, for values that have later fields ([`super::later`]).
 //!
 //! It differs from bincode in one thing: a struct begins with the number of its fields. Fields at its end are
 //! left out if they are one byte of zero, as an absent value is. So a program reads the structs of older

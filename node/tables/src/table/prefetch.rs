@@ -1,4 +1,5 @@
-//! Looks at several records at once, so that the processor fetches them side by side. Nothing is read from storage.
+//! Prefetches records into the processor's cache, several at a time, so that their cache misses overlap.
+//! Nothing is read from storage.
 
 use super::super::chunks::CHUNK_LEN;
 use super::super::hash_index::PrefetchVec;
@@ -13,7 +14,7 @@ impl<K: Key, R> Table<K, R> {
         }
         let chunk = |key: K| self.first_fenced_chunk + self.fence_keys.partition_point(|last| *last < key);
         let mut searches: PrefetchVec<(K, usize)> = keys.map(|key| (key, chunk(key) * CHUNK_LEN)).collect();
-        // All searches take each step together.
+        // The binary searches run in lockstep, and without branches.
         for step in (0..CHUNK_LEN.ilog2()).rev().map(|power| 1 << power) {
             for (key, row_id) in &mut searches {
                 let is_before = self.rows.peek(*row_id + step - 1).is_some_and(|row| row.key < *key);
@@ -23,7 +24,7 @@ impl<K: Key, R> Table<K, R> {
         searches.into_iter().map(|(_, row_id)| (row_id < self.len()).then(|| RecordNo::new(row_id))).collect()
     }
 
-    /// Notes the keys of these records, so that rules need not search for them again. The keys must ascend.
+    /// Remembers the keys of these records, so that rules need not search for them again. The keys must ascend.
     pub fn set_hints(&mut self, numbers: &[Option<RecordNo<R>>]) {
         let row_ids = numbers.iter().flatten().map(|number| number.row_id());
         self.hints.clear();
@@ -35,7 +36,7 @@ impl<K: Key, R> Table<K, R> {
         self.rows.peek(number.row_id()).map(|row| &row.record)
     }
 
-    /// Reads the key and some fields of these records, if they are in memory.
+    /// Touches the key and some fields of these records, if they are in memory.
     pub fn prefetch_into_cpu_cache<T>(
         &self,
         numbers: impl Iterator<Item = RecordNo<R>>,

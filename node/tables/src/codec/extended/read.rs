@@ -1,4 +1,4 @@
-//! Reads values of the form with later fields.
+//! The decoder of the extended encoding.
 
 use super::LATER_TYPE_NAME;
 use crate::codec::DecodeError::{self, Layout};
@@ -36,7 +36,7 @@ impl<'de> Input<'de> {
         Ok(first)
     }
 
-    /// Reads a struct whose type has so many fields.
+    /// Reads a struct whose type has `field_count` fields.
     fn read_struct<V: Visitor<'de>>(
         &mut self,
         field_count: usize,
@@ -71,7 +71,7 @@ impl<'de> de::SeqAccess<'de> for Items<'_, 'de> {
             let before = self.input.bytes;
             let item = seed.deserialize(Decoder(self.input))?;
             let read_len = before.len() - self.input.bytes.len();
-            // The last field would have been left out.
+            // The encoder leaves out a last field of zero, so these bytes are not canonical.
             if self.are_fields && self.remaining == 0 && before[..read_len] == [0] {
                 return Err(Layout);
             }

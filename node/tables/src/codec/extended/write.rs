@@ -1,4 +1,4 @@
-//! Writes values of the form with later fields.
+//! The encoder of the extended encoding.
 #![allow(clippy::disallowed_types)] // the trait of serde names floats, which are refused here
 
 use crate::codec::DecodeError::{self, Layout};
@@ -20,8 +20,8 @@ impl<'a> Encoder<'a> {
         Ok(())
     }
 
-    fn put_length(self, put_length: usize) -> Result<Encoder<'a>, DecodeError> {
-        self.0.extend_from_slice(&(put_length as u64).to_le_bytes());
+    fn put_length(self, length: usize) -> Result<Encoder<'a>, DecodeError> {
+        self.0.extend_from_slice(&(length as u64).to_le_bytes());
         Ok(self)
     }
 
@@ -33,18 +33,27 @@ impl<'a> Encoder<'a> {
     fn begin_struct(self) -> Result<StructEncoder<'a>, DecodeError> {
         let count_offset = self.0.len();
         self.0.push(0);
-        Ok(StructEncoder { count_offset, field_count: 0, kept: (0, count_offset + 1), out: self.0 })
+        Ok(StructEncoder {
+            count_offset,
+            field_count: 0,
+            kept_fields: 0,
+            kept_end: count_offset + 1,
+            out: self.0,
+        })
     }
 }
 
 /// A struct that is being written.
 struct StructEncoder<'a> {
     out: &'a mut Vec<u8>,
-    /// The place of the number of fields.
+    /// The offset of the byte with the number of fields.
     count_offset: usize,
+    /// The number of fields that were encoded so far.
     field_count: u8,
-    /// The number of fields up to the last one that is kept, and the place behind it.
-    kept: (u8, usize),
+    /// The number of fields up to the last one that is not a single zero byte. The fields after it are left out.
+    kept_fields: u8,
+    /// The offset after that field.
+    kept_end: usize,
 }
 
 macro_rules! numbers {
@@ -207,14 +216,15 @@ macro_rules! fields {
                 value.serialize(Encoder(self.out))?;
                 self.field_count += 1;
                 if self.out[start..] != [0] {
-                    self.kept = (self.field_count, self.out.len());
+                    self.kept_fields = self.field_count;
+                    self.kept_end = self.out.len();
                 }
                 Ok(())
             }
 
             fn end(self) -> EncodeResult {
-                self.out.truncate(self.kept.1);
-                self.out[self.count_offset] = self.kept.0;
+                self.out.truncate(self.kept_end);
+                self.out[self.count_offset] = self.kept_fields;
                 Ok(())
             }
         }
