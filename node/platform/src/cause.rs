@@ -1,15 +1,15 @@
-//! Causes of trouble that an operator can mend: for each, what to do, and the exit code of a process that ends for it.
+//! The causes of errors that an operator can fix. Each has a hint, and the exit code of a process that ends because of it.
 //!
-//! Faults, warnings and the program take these from here, so that the same cause always has the same next step.
+//! Faults, warnings and the program take these from here, so that the same cause always has the same hint.
 
 use rustix::io::Errno;
 use std::io;
 use std::path::Path;
 
-/// A cause of trouble.
+/// The cause of an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cause {
-    /// The next step. `{place}` stands for the file or folder, and `{parent}` for the folder that it is in.
+    /// The next step for the operator. `{place}` stands for the file or folder, and `{parent}` for the folder that it is in.
     pub hint: &'static str,
     /// The exit code.
     pub exit_code: u8,
@@ -30,7 +30,7 @@ causes! {
     NO_INODES = 10 "df -i {place}: no more files fit on this disk; delete some, then start the node again"
     /// The file system is mounted read-only. Linux does this after an error of the disk.
     READ_ONLY = 10 "the disk can only be read, as after an error: dmesg | tail; mount it for writing, then start the node again"
-    /// The node's user may not do this.
+    /// The node's user lacks the permission.
     PERMISSION_DENIED = 10 "ls -ld {place}; give the node's user the right to write there"
     /// The process or the machine has too many open files.
     TOO_MANY_FILES = 10 "raise the limit of open files (LimitNOFILE= of systemd, ulimit -Hn), then start the node again"
@@ -66,7 +66,7 @@ impl Cause {
         let errno = error.raw_os_error().map(Errno::from_raw_os_error);
         match (errno, error.kind()) {
             (Some(Errno::MFILE | Errno::NFILE), _) => TOO_MANY_FILES,
-            // Threads are the only thing that the node asks for and may get later.
+            // Starting a thread is the only call of the node that can fail with EAGAIN.
             (Some(Errno::AGAIN), _) => TOO_MANY_THREADS,
             (Some(Errno::NOSPC), _) if free_inodes(path) == Some(0.0) => NO_INODES,
             (_, io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => DISK_FULL,
@@ -81,14 +81,14 @@ impl Cause {
         }
     }
 
-    /// The next step for a file or folder.
+    /// The hint for a file or folder.
     pub fn hint_for(&self, path: &Path) -> String {
         let parent = path.parent().unwrap_or(path).display().to_string();
         self.hint.replace("{place}", &path.display().to_string()).replace("{parent}", &parent)
     }
 }
 
-/// The part of a disk's inodes that is free. None if its file system has no fixed number, or does not tell.
+/// The fraction of a disk's inodes that is free. None if its file system has no fixed number, or does not report it.
 pub fn free_inodes(path: &Path) -> Option<f64> {
     // The file itself may not exist.
     let disk = path.ancestors().find_map(|path| rustix::fs::statvfs(path).ok())?;
@@ -99,8 +99,7 @@ pub fn free_inodes(path: &Path) -> Option<f64> {
 mod tests {
     use super::*;
 
-    /// The causes that a process can meet without other rights or another machine are made. The others have the
-    /// numbers of the system.
+    /// Errors are provoked where that needs no privileges and no other machine. The others are built from their numbers.
     #[test]
     fn the_system_gives_the_causes_that_are_listed() {
         let folder = tempfile::tempdir().expect("a folder");

@@ -62,7 +62,7 @@ pub fn request_id(at: Stamp) -> RequestId {
     RequestId(uuid::Builder::from_unix_timestamp_millis(at.0, &random_bytes).into_uuid().into_bytes())
 }
 
-/// A transaction of the cluster itself, which nobody signs.
+/// Creates a transaction of the cluster itself, which nobody signs.
 pub fn unsigned_transaction(at: Stamp, caller: Caller, call: Call) -> Transaction {
     Transaction { request: request_id(at), caller, not_after: None, signature: Vec::new(), call }
 }

@@ -15,11 +15,11 @@ impl FatalSignal {
     /// Reports a fault, which stops the node.
     pub fn report(&self, fault: Fault) {
         let is_first = self.fault.send_if_modified(|known| {
-            let is_first = known.is_none();
-            if is_first {
-                *known = Some(fault.clone());
+            if known.is_some() {
+                return false;
             }
-            is_first
+            *known = Some(fault.clone());
+            true
         });
         // Logged after the signal, so that the node stops even if it cannot write its log.
         if is_first {

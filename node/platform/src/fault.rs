@@ -147,12 +147,12 @@ impl Fault {
         Fault::corrupt(place, error.to_string(), "start the binary that wrote it, or a newer one")
     }
 
-    /// True for damage that was noted for the next start, which mends it.
+    /// True for damage that has been marked on disk, so that the next start repairs it.
     pub fn is_repaired_by_restart(&self) -> bool {
         matches!(self, Fault::Corrupt { hint, .. } if hint.starts_with("start the node again"))
     }
 
-    /// The text without the next command, for damage that the node mends by itself.
+    /// The message without the hint, for damage that the node repairs by itself.
     pub fn without_hint(&self) -> String {
         let text = self.to_string();
         text.strip_suffix(&format!("; next: {}", self.hint())).unwrap_or(&text).into()
