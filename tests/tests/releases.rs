@@ -1,8 +1,7 @@
 //! Every program opens the data directories of all releases before it.
 //!
-//! `releases/` has a stopped node of each release, with the digest of its state. A version between two releases has its
-//! commit in the name. Of the version with data format 2, there is an export of the journal. The ignored test at the end
-//! adds the data of a new release.
+//! `releases/` has a stopped node of each release, with the digest of its state. Of the version with data format 2, there
+//! is an export of the journal. The ignored test at the end adds the data of a new release.
 
 use client::Caller;
 use serde_json::Value;

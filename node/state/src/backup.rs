@@ -1,6 +1,6 @@
 //! Backup files: a whole state, the parts that have changed since one, or the log entries after one.
 //!
-//! All are containers (`blocks.rs`). Their heads are JSON, so that every later version can read
+//! All are containers (`files/container.rs`). Their heads are JSON, so that every later version can read
 //! them. Restoring an archive decides its log entries again. Only the same version of the program
 //! is sure to decide them in the same way, so the head names it.
 //!
@@ -10,10 +10,12 @@
 //! archive  "GJLOGS01" | head | index, 8 bytes big-endian -> entry's bytes   log entries from one index to another
 //! ```
 
-use crate::blocks::{BlockReader, BlockWriter, FOOTER_BYTES, encode_footer, encode_header};
-use crate::parts::END_NAME;
-use crate::recover::{build_generation, make_current};
-use crate::source::PartSource;
+use crate::files::container::{
+    BlockReader, BlockWriter, FOOTER_BYTES, HEAD_OFFSET, Layout, encode_footer, encode_header,
+};
+use crate::recovery::{build_generation, create_folders, make_current};
+use crate::snapshot::source::PartSource;
+use crate::store::parts::END_NAME;
 use crate::{Applied, LogId, Snapshot, StateSettings, files, snapshot};
 use ledger::Stamp;
 use ledger::digest::Digest;
@@ -78,7 +80,7 @@ impl BackupHead {
     pub fn from_file_start(beginning: &[u8]) -> Option<BackupHead> {
         let rest = beginning.strip_prefix(BACKUP_MAGIC).or_else(|| beginning.strip_prefix(CHANGES_MAGIC))?;
         let length = u32::from_le_bytes(rest.first_chunk().copied()?);
-        serde_json::from_slice(beginning.get(16..)?.get(..length as usize)?).ok()
+        serde_json::from_slice(beginning.get(HEAD_OFFSET as usize..)?.get(..length as usize)?).ok()
     }
 }
 
@@ -101,18 +103,25 @@ pub struct ArchiveHead {
 pub struct BackupStream {
     path: PathBuf,
     file: File,
+    /// None once it has been sent.
     header: Option<Vec<u8>>,
+    /// The bytes of the blocks that have not been sent yet.
     remaining_bytes: u64,
+    /// The number of records, for the footer.
     records: u64,
+    /// The hash of everything that has been sent, for the footer.
     hasher: blake3::Hasher,
+    /// The length of the whole backup.
     bytes: u64,
+    /// True once the footer has been sent.
     is_finished: bool,
 }
 
 impl BackupStream {
-    /// Opens a snapshot as a backup, after writing it into one file. With the index of an earlier backup, it has only the
-    /// parts that have changed since, if the snapshot knows them. `cluster` is a UUID. Fails if the snapshot cannot be read, or
-    /// the file cannot be written.
+    /// Opens a snapshot as a backup, after writing it into a temporary file. `cluster` is a UUID.
+    ///
+    /// `since` is the index of an earlier backup. With it, the backup is differential: it has only the parts that have
+    /// changed since then, if the snapshot knows them. Fails if the snapshot cannot be read, or the file cannot be written.
     pub fn open(
         snapshot: &Snapshot,
         since: Option<u64>,
@@ -120,7 +129,7 @@ impl BackupStream {
         node: u64,
         now: Stamp,
     ) -> Result<BackupStream, Fault> {
-        let mut head = BackupHead {
+        let head = BackupHead {
             cluster,
             index: snapshot.applied.index(),
             term: snapshot.applied.log.map_or(0, |log| log.term),
@@ -135,29 +144,43 @@ impl BackupStream {
             return BackupStream::with_header(&snapshot.path, encode_header(BACKUP_MAGIC, &to_json(&head)));
         }
         let path = snapshot.path.with_extension(format!("{:x}.tmp", platform::random()));
-        let mut write = || {
-            let Some(index) = base_index(snapshot, since) else {
-                snapshot.write_single_file(&path)?;
-                return BackupStream::with_header(&path, encode_header(BACKUP_MAGIC, &to_json(&head)));
-            };
-            let (_, parts) = snapshot.open_parts()?;
-            head.base = Some(Base { index, parts: hex(&parts.digest().bytes()) });
-            let mut writer = BlockWriter::create(&path, snapshot::MAGIC, &[], true)?;
-            parts.scan(&[], END_NAME, |name, row| {
-                let bytes =
-                    parts.has_changed(&row, index).then(|| parts.read(name, row.location)).transpose()?;
-                writer.append(name, bytes.as_deref())
-            })?;
-            writer.finish()?;
-            BackupStream::with_header(&path, encode_header(CHANGES_MAGIC, &to_json(&head)))
+        let opened = match base_index(snapshot, since) {
+            None => BackupStream::write_full(snapshot, &head, &path),
+            Some(base) => BackupStream::write_changes(snapshot, base, head, &path),
         };
-        let opened = write();
-        // Without a name, the file takes space only until the backup has been sent.
+        // An unlinked file takes space only until the backup has been sent.
         files::remove(&path)?;
         opened
     }
 
-    /// About the size of the file that [`BackupStream::open`] writes. Fails if the snapshot cannot be read.
+    /// Writes all parts of a snapshot into a file, and opens it.
+    fn write_full(snapshot: &Snapshot, head: &BackupHead, path: &Path) -> Result<BackupStream, Fault> {
+        snapshot.write_single_file(path)?;
+        BackupStream::with_header(path, encode_header(BACKUP_MAGIC, &to_json(head)))
+    }
+
+    /// Writes the names of all parts into a file, with the bytes of those that have changed after a log index. Opens it.
+    fn write_changes(
+        snapshot: &Snapshot,
+        base: u64,
+        mut head: BackupHead,
+        path: &Path,
+    ) -> Result<BackupStream, Fault> {
+        let (_, parts) = snapshot.open_parts()?;
+        head.base = Some(Base { index: base, parts: hex(&parts.digest().bytes()) });
+        let mut writer = BlockWriter::create(path, snapshot::MAGIC, &[], Layout::Archival)?;
+        parts.scan(&[], END_NAME, |name, row| {
+            if parts.has_changed(&row, base) {
+                writer.append(name, Some(&parts.read(name, row.location)?))
+            } else {
+                writer.append(name, None)
+            }
+        })?;
+        writer.finish()?;
+        BackupStream::with_header(path, encode_header(CHANGES_MAGIC, &to_json(&head)))
+    }
+
+    /// Estimates the size of the file that [`BackupStream::open`] writes. Fails if the snapshot cannot be read.
     pub fn disk_bytes_needed(snapshot: &Snapshot, since: Option<u64>) -> Result<u64, Fault> {
         let Some(index) = base_index(snapshot, since) else { return Ok(snapshot.bytes) };
         let (_, parts) = snapshot.open_parts()?;
@@ -170,7 +193,7 @@ impl BackupStream {
         Ok(bytes)
     }
 
-    /// Opens the blocks of a file, to send them behind another head.
+    /// Opens the blocks of a file, to send them after another header.
     fn with_header(path: &Path, header: Vec<u8>) -> Result<BackupStream, Fault> {
         let blocks_start = open(path, snapshot::MAGIC)?.offset;
         let mut hasher = blake3::Hasher::new();
@@ -180,6 +203,7 @@ impl BackupStream {
         let mut records = [0; 8];
         let bytes = file.metadata().map_err(io_fault)?.len();
         let blocks_end = bytes - FOOTER_BYTES;
+        // The number of records follows the tag of the footer.
         file.seek(SeekFrom::Start(blocks_end + 1))
             .and_then(|_| file.read_exact(&mut records))
             .map_err(io_fault)?;
@@ -201,15 +225,18 @@ impl BackupStream {
         self.bytes
     }
 
-    /// The next bytes of the file, or none at its end. The first piece is the whole head. Fails if the
+    /// The next bytes of the file, or none at its end. The first chunk is the whole header. Fails if the
     /// snapshot cannot be read.
     pub fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Fault> {
         if let Some(header) = self.header.take() {
             return Ok(Some(header));
         }
+        if self.is_finished {
+            return Ok(None);
+        }
         if self.remaining_bytes == 0 {
-            let footer = encode_footer(self.records, *self.hasher.finalize().as_bytes());
-            return Ok((!std::mem::replace(&mut self.is_finished, true)).then_some(footer));
+            self.is_finished = true;
+            return Ok(Some(encode_footer(self.records, *self.hasher.finalize().as_bytes())));
         }
         let mut chunk =
             vec![0; usize::try_from(self.remaining_bytes.min(READ_BYTES)).expect("a piece fits into memory")];
@@ -231,7 +258,7 @@ pub struct ArchiveWriter(BlockWriter);
 impl ArchiveWriter {
     /// Creates a file, or overwrites it. Fails if it cannot be written.
     pub fn create(path: &Path, head: &ArchiveHead) -> Result<ArchiveWriter, Fault> {
-        BlockWriter::create(path, ARCHIVE_MAGIC, &to_json(head), true).map(ArchiveWriter)
+        BlockWriter::create(path, ARCHIVE_MAGIC, &to_json(head), Layout::Archival).map(ArchiveWriter)
     }
 
     /// Appends an entry. Indexes must ascend. Fails if it cannot be written.
@@ -241,7 +268,7 @@ impl ArchiveWriter {
 
     /// Makes the file durable. Fails if it cannot be written.
     pub fn finish(self) -> Result<(), Fault> {
-        self.0.finish().map(drop)
+        self.0.finish()
     }
 }
 
@@ -261,25 +288,44 @@ fn open_backup(path: &Path) -> Result<BlockReader, Fault> {
 
 /// The digest with these hexadecimal digits.
 fn parse_digest(digits: &str, reader: &BlockReader) -> Result<[u8; 32], Fault> {
-    let digest =
-        blake3::Hash::from_hex(digits).map_err(|_| reader.damaged(16, "its head names no digest"))?;
+    let digest = blake3::Hash::from_hex(digits)
+        .map_err(|_| reader.damaged(HEAD_OFFSET, "its head names no digest"))?;
     Ok(*digest.as_bytes())
 }
 
-/// The head of a backup, the digest of its state, and its parts. Changes need their backup in the same folder.
-fn open_parts(path: &Path) -> Result<(BackupHead, [u8; 32], PartSource), Fault> {
+/// A backup whose parts can be read.
+struct OpenedBackup {
+    head: BackupHead,
+    /// The digest of its state, as the head names it.
+    digest: [u8; 32],
+    source: PartSource,
+}
+
+/// Opens the parts of a backup. A file of changes needs its base in the same folder.
+fn open_parts(path: &Path) -> Result<OpenedBackup, Fault> {
     let reader = open_backup(path)?;
     let head: BackupHead = read_head(&reader)?;
-    let root = parse_digest(&head.digest, &reader)?;
-    let Some(Base { parts, .. }) = &head.base else { return Ok((head, root, PartSource::File(reader))) };
-    let digest = Digest::from_bytes(&parse_digest(parts, &reader)?);
-    let folder = path.parent().filter(|folder| folder.is_dir()).unwrap_or(Path::new("."));
-    let is_base = |path: &PathBuf| backup_head(path).is_ok_and(|other| other.is_base_of(&head));
-    let mut backups =
-        files::list(folder)?.into_iter().filter(|(name, _)| name.ends_with(".backup")).map(|(_, path)| path);
-    let base = backups.find(is_base).ok_or_else(|| missing_base_fault(path, &head))?;
-    let base = Box::new(PartSource::File(open(&base, BACKUP_MAGIC)?));
-    Ok((head, root, PartSource::Changes { changes: reader, base, digest }))
+    let digest = parse_digest(&head.digest, &reader)?;
+    let source = match &head.base {
+        None => PartSource::File(reader),
+        Some(base) => {
+            let parts_digest = Digest::from_bytes(&parse_digest(&base.parts, &reader)?);
+            let base = PartSource::File(open(&find_base(path, &head)?, BACKUP_MAGIC)?);
+            PartSource::Changes { changes: reader, base: Box::new(base), digest: parts_digest }
+        }
+    };
+    Ok(OpenedBackup { head, digest, source })
+}
+
+/// Finds the backup that a file of changes continues, in the folder of that file.
+fn find_base(changes: &Path, head: &BackupHead) -> Result<PathBuf, Fault> {
+    let folder = changes.parent().filter(|folder| folder.is_dir()).unwrap_or(Path::new("."));
+    for (name, path) in files::list(folder)? {
+        if name.ends_with(".backup") && backup_head(&path).is_ok_and(|other| other.is_base_of(head)) {
+            return Ok(path);
+        }
+    }
+    Err(missing_base_fault(changes, head))
 }
 
 /// The fault for changes whose backup is not there.
@@ -293,7 +339,7 @@ pub fn missing_base_fault(path: &Path, head: &BackupHead) -> Fault {
 /// Reads a whole backup, and verifies its checksums, its parts and its digest. Keeps none of them in memory. Fails if it is
 /// damaged, or cannot be read.
 pub fn verify_backup(path: &Path) -> Result<BackupHead, Fault> {
-    let (head, root, mut source) = open_parts(path)?;
+    let OpenedBackup { head, digest, mut source } = open_parts(path)?;
     let mut ledger = ledger::State::new();
     let mut damage = None;
     source.for_each(&mut |name, bytes| {
@@ -308,7 +354,7 @@ pub fn verify_backup(path: &Path) -> Result<BackupHead, Fault> {
     let damaged = |what: String| Err(Fault::corrupt(path.display(), what, other_backup_hint(path)));
     match damage {
         Some(what) => damaged(format!("a part of its state: {what}")),
-        None if ledger.digest != root => {
+        None if ledger.digest != digest => {
             damaged("its state does not have the digest that its head names".into())
         }
         None => Ok(head),
@@ -318,15 +364,15 @@ pub fn verify_backup(path: &Path) -> Result<BackupHead, Fault> {
 /// Creates a state from a backup in a new data directory. It has no membership yet. Fails if the backup is
 /// damaged, or a file cannot be read or written.
 pub fn restore_backup(path: &Path, dir: &Path) -> Result<BackupHead, Fault> {
-    let (head, digest, source) = open_parts(path)?;
+    let OpenedBackup { head, digest, source } = open_parts(path)?;
     let log = Some(LogId { term: head.term, node: head.node, index: head.index });
     let time = Stamp(head.ledger_time);
     create_state(dir, Applied { log, membership: Vec::new(), digest, time }, source)?;
     Ok(head)
 }
 
-/// Passes the index and the bytes of each entry in an archive to `take`, in order. Fails if the archive is
-/// damaged or cannot be read, or `take` fails.
+/// Passes the index and the bytes of each entry in an archive to `visit`, in order. Fails if the archive is
+/// damaged or cannot be read, or `visit` fails.
 pub fn read_archive(
     path: &Path,
     mut visit: impl FnMut(u64, &[u8]) -> Result<(), Fault>,
@@ -334,7 +380,7 @@ pub fn read_archive(
     let mut reader = open(path, ARCHIVE_MAGIC)?;
     let head: ArchiveHead = read_head(&reader)?;
     let mut last = head.from.saturating_sub(1);
-    let mut at = reader.offset;
+    let mut block_offset = reader.offset;
     while let Some(block) = reader.next_block()? {
         for (key, value) in block.records() {
             let index = <[u8; 8]>::try_from(key).map(u64::from_be_bytes);
@@ -343,22 +389,20 @@ pub fn read_archive(
                     visit(index, value)?;
                     last = index;
                 }
-                _ => return Err(reader.damaged(at, "an entry that does not belong there")),
+                _ => return Err(reader.damaged(block_offset, "an entry that does not belong there")),
             }
         }
-        at = reader.offset;
+        block_offset = reader.offset;
     }
     Ok(())
 }
 
 /// Creates a state from these parts in a new data directory.
 pub(crate) fn create_state(dir: &Path, applied: Applied, source: PartSource) -> Result<(), Fault> {
-    for folder in ["snap", "sm", "quarantine"] {
-        files::make_dir(&dir.join(folder))?;
-    }
-    let stored =
+    create_folders(dir)?;
+    let generation =
         build_generation(dir, Some((applied, source)), None, &StateSettings::offline(), &Arc::default())?;
-    make_current(dir, stored.store.number)
+    make_current(dir, generation.store.number)
 }
 
 /// The next step if a file is damaged.
@@ -369,18 +413,18 @@ fn other_backup_hint(path: &Path) -> String {
 fn open(path: &Path, magic: &[u8; 8]) -> Result<BlockReader, Fault> {
     let hint = other_backup_hint(path);
     if magic == BACKUP_MAGIC
-        && let Ok(reader) = BlockReader::open(path, BACKUP_V1_MAGIC, true, hint.clone())
+        && let Ok(reader) = BlockReader::open(path, BACKUP_V1_MAGIC, Layout::Archival, hint.clone())
     {
         let head: BackupHead = read_head(&reader)?;
         let what = format!("{} is in the layout of gongji {}", path.display(), head.program);
         let hint = "restore it with that version, and take another backup with this one";
         return Err(Fault::config(what, hint));
     }
-    BlockReader::open(path, magic, true, hint)
+    BlockReader::open(path, magic, Layout::Archival, hint)
 }
 
 fn read_head<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
-    serde_json::from_slice(&reader.head).map_err(|e| reader.damaged(16, &format!("its head: {e}")))
+    serde_json::from_slice(&reader.head).map_err(|e| reader.damaged(HEAD_OFFSET, &format!("its head: {e}")))
 }
 
 fn to_json(head: &impl Serialize) -> Vec<u8> {

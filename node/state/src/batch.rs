@@ -22,15 +22,16 @@ pub struct Batch(Arc<BatchInner>);
 struct BatchInner {
     bytes: Bytes,
     decoded: OnceLock<(Stamp, SealedTransactions)>,
-    /// The batch of which this is a lean copy.
+    /// The batch from which [`Batch::without_decoded`] has made this one.
     original: Weak<BatchInner>,
 }
 
 impl Batch {
     /// Creates a batch with the leader's timestamp.
     pub fn new(stamp: Stamp, transactions: impl Into<SealedTransactions>) -> Batch {
-        let content = (stamp, transactions.into());
-        let mut bytes = Vec::with_capacity((1 + content.1.transactions.len()) * TRANSACTION_BYTES);
+        let sealed = transactions.into();
+        let mut bytes = Vec::with_capacity((1 + sealed.transactions.len()) * TRANSACTION_BYTES);
+        let content = (stamp, sealed);
         codec::encode_into(&content, &mut bytes);
         Batch(Arc::new(BatchInner {
             bytes: bytes.into(),
@@ -52,9 +53,12 @@ impl Batch {
         Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new(), original }))
     }
 
-    /// The original of a lean copy if somebody still has it, or else a batch with the same bytes.
+    /// Undoes [`Batch::without_decoded`]: returns the original if it is still alive, or else a batch with the same bytes.
     pub fn upgrade(&self) -> Batch {
-        self.0.original.upgrade().map_or_else(|| Batch::from_bytes(self.0.bytes.clone()), Batch)
+        match self.0.original.upgrade() {
+            Some(original) => Batch(original),
+            None => Batch::from_bytes(self.0.bytes.clone()),
+        }
     }
 
     /// The bytes that are stored and sent.
@@ -64,6 +68,7 @@ impl Batch {
 
     /// The leader's timestamp, read without decoding the batch. None if the batch is too short.
     pub fn stamp(&self) -> Option<Stamp> {
+        // The timestamp follows the version byte.
         let bytes = self.0.bytes.get(1..)?.first_chunk()?;
         Some(Stamp(u64::from_le_bytes(*bytes)))
     }

@@ -1,4 +1,6 @@
-//! File operations whose faults name the step and the path.
+//! Durable file operations and checksums. Their faults name the step and the path.
+
+pub(crate) mod container;
 
 use platform::fault::Fault;
 use std::fs::{self, File};
@@ -22,12 +24,12 @@ pub fn make_dir(dir: &Path) -> Result<(), Fault> {
     }
 }
 
-/// Replaces a small file. After a crash, there is either the whole old one or the whole new one.
+/// Replaces a small file atomically. After a crash, there is either the whole old one or the whole new one.
 pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     replace_with(path, |_| Ok(bytes))
 }
 
-/// The same for a text that depends on the new file.
+/// Like [`replace`], for a text that depends on the new file.
 pub fn replace_with<T: AsRef<[u8]>>(
     path: &Path,
     text: impl FnOnce(&File) -> io::Result<T>,
@@ -62,14 +64,14 @@ pub fn rename(from: &Path, to: &Path) -> Result<(), Fault> {
     }
 }
 
-/// Gives a file that never changes a second name. Fails if that name exists.
-pub fn hard_link(file: &Path, hard_link: &Path) -> Result<(), Fault> {
-    let result = match fs::hard_link(file, hard_link) {
-        // Some file systems have no links. But a copy onto another name of the same file would empty it.
-        Err(e) if e.kind() != io::ErrorKind::AlreadyExists => fs::copy(file, hard_link).map(drop),
+/// Creates a hard link to an immutable file, or a copy if the file system has no hard links. Fails if `link` exists.
+pub fn hard_link(file: &Path, link: &Path) -> Result<(), Fault> {
+    let result = match fs::hard_link(file, link) {
+        // An existing name may be a link to the same file, and a copy onto it would empty the file.
+        Err(e) if e.kind() != io::ErrorKind::AlreadyExists => fs::copy(file, link).map(drop),
         result => result,
     };
-    result.map_err(|e| Fault::io("link file", hard_link, e))
+    result.map_err(|e| Fault::io("link file", link, e))
 }
 
 /// The content of a file, or none if it does not exist.
@@ -109,13 +111,15 @@ pub fn list(dir: &Path) -> Result<Vec<(String, PathBuf)>, Fault> {
 /// Syncs all files and folders below a folder.
 pub fn sync_tree(dir: &Path) -> Result<(), Fault> {
     for (_, path) in list(dir)? {
-        let sync = || match fs::symlink_metadata(&path)?.is_dir() {
-            true => Ok(true),
-            false => platform::sync_data(&File::open(&path)?, &path).map(|()| false),
-        };
-        match sync() {
-            Ok(true) => sync_tree(&path)?,
-            Ok(false) => {}
+        let synced = fs::symlink_metadata(&path).and_then(|metadata| {
+            if !metadata.is_dir() {
+                platform::sync_data(&File::open(&path)?, &path)?;
+            }
+            Ok(metadata)
+        });
+        match synced {
+            Ok(metadata) if metadata.is_dir() => sync_tree(&path)?,
+            Ok(_) => {}
             // The owner of a file may remove it meanwhile. Then there is nothing to sync.
             Err(e) if e.kind() == io::ErrorKind::NotFound => {}
             Err(e) => return Err(Fault::io("sync file", &path, e)),
@@ -134,10 +138,12 @@ pub fn tree_bytes(dir: &Path) -> u64 {
     list(dir).unwrap_or_default().iter().map(bytes).sum()
 }
 
-/// The CRC-32 of some bytes, as files have it.
+/// The CRC-32 of the concatenated slices, in little-endian order.
 pub fn crc_of(slices: &[&[u8]]) -> [u8; 4] {
     let mut hasher = crc32fast::Hasher::new();
-    slices.iter().for_each(|slice| hasher.update(slice));
+    for slice in slices {
+        hasher.update(slice);
+    }
     hasher.finalize().to_le_bytes()
 }
 
@@ -153,7 +159,7 @@ pub fn strip_checksum(bytes: &[u8]) -> Result<&[u8], &'static str> {
     if crc_of(&[body]) == *crc { Ok(body) } else { Err("its checksum does not match") }
 }
 
-/// Passes on a result. If it is damage, `note` tells the next start.
+/// Passes on a result. If it reports corruption, `record` is called to leave a mark for the next start.
 pub(crate) fn on_corruption<T>(
     result: Result<T, Fault>,
     record: impl FnOnce() -> Result<(), Fault>,

@@ -2,40 +2,51 @@
 //!
 //! ```text
 //! segment  journal/<first index, 20 digits>.seg: head, then records in the order of their indexes
-//! head     "GJJOURN1" | first index u64 | first index and length of the segment before, u64 | crc32
+//! head     "GJJOURN1" | first index u64 | first index and length of the previous segment, u64 | crc32
 //! record   length of what follows crc u32 | crc32 | index u64 | stamp u64 | raw length u32 | body
 //! body     zstd if shorter than the raw length; raw = batch length u32 | batch | answers
 //! MARK     the synced position, the last index covered, and the gaps
 //! ```
 //!
-//! [`Journal::append`] only puts the entry into a queue. A thread compresses and writes it. The
-//! journal is not synced for each entry, because the log has them all. A checkpoint syncs the
-//! journal and writes MARK before it is valid itself. So everything before MARK must be complete.
-//! Anything behind it may be torn, and is written again when the log is replayed.
+//! [`Journal::append`] only puts the entry into a queue. A thread compresses and writes it (`journal/writer.rs`). The
+//! journal is not synced for each entry, because the Raft log has them all. A checkpoint syncs the
+//! journal and writes MARK before it is valid itself. Everything before MARK must therefore be complete.
+//! Anything after it may be a torn write, and is written again when the log is replayed.
+
+pub(crate) mod segment;
+mod writer;
 
 use crate::batch::{Answers, Batch};
 use crate::files;
-use crate::mending::{Repairs, ScrubTarget};
 use crate::poison::{Poison, catch_panic};
-use crate::segment::{self, JournalFiles, RawRecord};
-use crate::segment_writer::SegmentWriter;
+use crate::repair::{Repairs, ScrubTarget};
 use crate::{StateSettings, Steps};
 use bytes::Bytes;
 use ledger::{Answer, codec};
 use parking_lot::{Mutex, RwLock};
 use platform::Worker;
 use platform::fault::Fault;
+use segment::{Gap, JournalFiles, RawRecord};
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Sender, channel};
+use writer::SegmentWriter;
 
-/// Entries that may wait for the writer. If there are more, `append` waits.
+/// The number of entries that may wait for the writer. If there are more, [`Journal::append`] blocks.
 const QUEUE_CAPACITY: usize = 64;
 
 /// The size of an encoded answer, roughly.
 const ANSWER_BYTES: usize = 100;
+
+/// The size of the batch's length at the start of a body.
+const BATCH_LENGTH_BYTES: usize = size_of::<u32>();
+
+/// The last index that the journal in a folder covers. The folder is not changed.
+pub fn journal_covered_index(dir: &Path) -> Result<u64, Fault> {
+    Ok(segment::read_mark(dir)?.covered)
+}
 
 /// An entry of the journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,11 +81,12 @@ pub struct JournalPage {
     pub covered: u64,
 }
 
+/// A command for the journal's thread.
 enum Command {
     Append(JournalRecord),
     /// Writes all entries to the file.
     Flush,
-    /// Also syncs it, and notes this covered index in MARK.
+    /// Also syncs the file, and records this covered index in MARK.
     Sync(u64),
     /// Marks all entries up to this index as missing, because a snapshot was installed.
     Gap(u64),
@@ -83,6 +95,7 @@ enum Command {
 /// The sender for the result, if somebody waits for it.
 type Reply = Option<Sender<Result<(), Fault>>>;
 
+/// The newest records, from which watchers that keep up are served without a read from disk.
 #[derive(Default)]
 struct RecentCache {
     records: VecDeque<JournalRecord>,
@@ -92,12 +105,14 @@ struct RecentCache {
 /// The open journal.
 pub(crate) struct Journal {
     files: Arc<JournalFiles>,
+    /// The capacity of `recent`.
     recent_bytes: usize,
     recent: Mutex<RecentCache>,
     writer: Worker<(Command, Reply)>,
     poison: Arc<Poison>,
 }
 
+/// The data of the journal's thread.
 struct JournalWriter {
     writer: SegmentWriter,
     poison: Arc<Poison>,
@@ -106,7 +121,7 @@ struct JournalWriter {
 }
 
 impl Journal {
-    /// Opens the journal of a state that was applied up to `applied`. Removes a torn end behind MARK, and
+    /// Opens the journal of a state that was applied up to `applied`. Truncates a torn write after MARK, and
     /// refuses missing bytes before it. If the journal ends before the state, the rest becomes a gap.
     pub(crate) fn open(
         dir: &Path,
@@ -118,8 +133,12 @@ impl Journal {
         files::make_dir(dir)?;
         let mut torn_ends = Vec::new();
         let opened = segment::open_all(dir, &mut torn_ends, notes)?;
-        // This is normal after a process was killed.
-        torn_ends.iter().for_each(|end| tracing::info!("{end}"));
+        // Torn writes are normal after a process was killed.
+        for message in torn_ends {
+            tracing::info!("{message}");
+        }
+
+        // The state may be ahead of the journal, for example after a restore.
         let mut gaps = opened.mark.gaps;
         let mut covered = opened.covered;
         let lags_state = applied > covered;
@@ -131,6 +150,8 @@ impl Journal {
             segment::add_gap(&mut gaps, covered + 1, applied);
             covered = applied;
         }
+
+        // Start the writer.
         let files = Arc::new(JournalFiles {
             dir: dir.to_path_buf(),
             segments: RwLock::new(opened.segments.into_iter().map(Arc::new).collect()),
@@ -140,7 +161,7 @@ impl Journal {
         });
         let mut writer = SegmentWriter::new(files.clone(), settings.journal_segment_bytes)?;
         if lags_state {
-            // MARK must have the gap before entries behind it are written. Otherwise a crash would hide it.
+            // MARK must have the gap before later entries are written. Otherwise a crash would hide it.
             writer.sync(covered)?;
         }
         let steps = settings.steps.clone();
@@ -181,12 +202,12 @@ impl Journal {
         Ok(())
     }
 
-    /// Makes everything up to `covered` durable, and notes this in MARK.
+    /// Makes everything up to `covered` durable, and records this in MARK.
     pub(crate) fn sync(&self, covered: u64) -> Result<(), Fault> {
         self.request(Command::Sync(covered))
     }
 
-    /// Marks all entries between the covered ones and `upto` as missing.
+    /// Marks all entries after the covered ones, up to and including `last`, as a gap.
     pub(crate) fn mark_missing(&self, last: u64) -> Result<(), Fault> {
         if last <= self.covered() {
             return Ok(());
@@ -202,23 +223,18 @@ impl Journal {
         let covered = self.covered();
         let from = from.max(1);
         let gaps = self.files.gaps.read().clone();
-        let missing = gaps.iter().find(|(gap_from, gap_to)| (*gap_from..=*gap_to).contains(&from));
-        let missing = missing.map(|(_, gap_to)| (from, *gap_to));
-        let start = missing.map_or(from, |(_, gap_to)| gap_to + 1);
-        // A page ends before the next gap, because it can describe only one.
-        let next_gap = gaps.iter().find(|(gap_from, _)| *gap_from >= start);
-        let stop = next_gap.map_or(covered, |(gap_from, _)| covered.min(gap_from - 1));
+
+        // A page can describe only one gap. So it begins after the gap that contains `from`, and ends before the next one.
+        let missing = gaps.iter().find(|gap| gap.contains(from)).map(|gap| Gap { first: from, ..*gap });
+        let start = missing.map_or(from, |gap| gap.last + 1);
+        let next_gap = gaps.iter().find(|gap| gap.first >= start);
+        let stop = next_gap.map_or(covered, |gap| covered.min(gap.first - 1));
+        let missing = missing.map(|gap| (gap.first, gap.last));
+
         let recent = self.recent.lock().read(start, stop, max_bytes);
         let (entries, bytes) = match recent {
             Some(found) => found,
-            None => {
-                self.flush()?;
-                let suspect = |first| _ = repairs.suspects.lock().insert(ScrubTarget::Journal(first));
-                let raw_records = segment::read(&self.files, (start, stop), max_bytes, &suspect)?;
-                let bytes = raw_records.iter().map(|record| record.raw.len()).sum();
-                let records = raw_records.into_iter().map(|record| decode_record(&self.files.dir, record));
-                (records.collect::<Result<_, _>>()?, bytes)
-            }
+            None => self.read_from_disk(start, stop, max_bytes, repairs)?,
         };
         let next = match entries.last() {
             Some(last) if bytes >= max_bytes => last.index + 1,
@@ -227,11 +243,33 @@ impl Journal {
         Ok(JournalPage { entries, missing, next, covered })
     }
 
+    /// Reads entries from the segments, and counts their bytes. A damaged segment becomes suspect.
+    fn read_from_disk(
+        &self,
+        start: u64,
+        stop: u64,
+        max_bytes: usize,
+        repairs: &Repairs,
+    ) -> Result<(Vec<JournalRecord>, usize), Fault> {
+        self.flush()?;
+        let suspect = |first| {
+            repairs.suspects.lock().insert(ScrubTarget::Journal(first));
+        };
+        let mut entries = Vec::new();
+        let mut bytes = 0;
+        for record in segment::read(&self.files, start, stop, max_bytes, &suspect)? {
+            bytes += record.raw.len();
+            entries.push(decode_record(&self.files.dir, record)?);
+        }
+        Ok((entries, bytes))
+    }
+
     /// The size on disk.
     pub(crate) fn bytes(&self) -> u64 {
         self.files.segments.read().iter().map(|segment| segment.length()).sum()
     }
 
+    /// Sends a command to the journal's thread, and waits for its result.
     fn request(&self, command: Command) -> Result<(), Fault> {
         let (reply, result) = channel();
         self.send(command, Some(reply))?;
@@ -242,7 +280,7 @@ impl Journal {
         if self.writer.send((command, reply)) { Ok(()) } else { Err(self.writer_fault()) }
     }
 
-    /// The fault after the writer has ended. It stores the reason before it ends.
+    /// The fault for a writer that has ended. It poisons the state with the reason before it ends.
     fn writer_fault(&self) -> Fault {
         self.poison.check().err().unwrap_or_else(|| {
             let ended = std::io::Error::other("the journal's thread has ended");
@@ -254,7 +292,7 @@ impl Journal {
 impl Drop for Journal {
     /// Writes all waiting entries. They are not synced, because the log has them.
     fn drop(&mut self) {
-        // A fault is logged where it is stored.
+        // A fault has been logged when it poisoned the state.
         self.request(Command::Flush).ok();
     }
 }
@@ -272,7 +310,8 @@ impl RecentCache {
     /// Copies entries from memory, and counts their bytes. None if the first ones are no longer there.
     fn read(&self, start: u64, stop: u64, max_bytes: usize) -> Option<(Vec<JournalRecord>, usize)> {
         if self.records.front().is_none_or(|first| first.index > start) {
-            return (start > stop).then(Default::default);
+            let is_empty_range = start > stop;
+            return if is_empty_range { Some((Vec::new(), 0)) } else { None };
         }
         let mut found = Vec::new();
         let mut bytes = 0;
@@ -289,7 +328,7 @@ impl RecentCache {
 }
 
 impl JournalWriter {
-    /// Carries out an order. Returns false if it failed, and then nothing more is written.
+    /// Executes a command. Returns false if it failed, and then nothing more is written.
     fn execute(&mut self, command: Command, reply: Reply) -> bool {
         let JournalWriter { writer, poison, steps, dir } = self;
         let result = catch_panic("write journal", dir, || {
@@ -303,19 +342,20 @@ impl JournalWriter {
                 Command::Gap(last) => writer.mark_missing(last),
             }
         });
-        // The fault must be stored first, because callers look for it when they get no reply.
+        // The state must be poisoned first, because callers look for the fault when they get no reply.
         let result = poison.set_on_error(result);
         let is_ok = result.is_ok();
         if let Some(reply) = reply {
-            // The caller may have given up. A fault is stored anyway.
+            // The caller may have given up. A fault has poisoned the state anyway.
             let _ = reply.send(result);
         }
         is_ok
     }
 }
 
+/// Encodes the body of a record, before compression.
 pub(crate) fn encode_body(batch: &[u8], answers: &[Answer]) -> Vec<u8> {
-    let mut raw = Vec::with_capacity(4 + batch.len() + answers.len() * ANSWER_BYTES);
+    let mut raw = Vec::with_capacity(BATCH_LENGTH_BYTES + batch.len() + answers.len() * ANSWER_BYTES);
     raw.extend_from_slice(&u32::try_from(batch.len()).expect("a log entry is far below 4 GiB").to_le_bytes());
     codec::copy_into(batch, &mut raw);
     codec::encode_into(&answers, &mut raw);
@@ -326,10 +366,11 @@ pub(crate) fn decode_record(dir: &Path, record: RawRecord) -> Result<JournalReco
     let corrupt =
         |what: String| segment::corrupt(format!("{}, entry {}", dir.display(), record.index), what, dir);
     let cut_short = || corrupt("a record cut short".into());
-    let (length, rest) = record.raw.split_first_chunk::<4>().ok_or_else(cut_short)?;
+    let (length, rest) = record.raw.split_first_chunk::<BATCH_LENGTH_BYTES>().ok_or_else(cut_short)?;
     let length = u32::from_le_bytes(*length) as usize;
     let (_, answers) = rest.split_at_checked(length).ok_or_else(cut_short)?;
     let answers: Vec<Answer> = codec::decode(answers).map_err(|e| corrupt(e.to_string()))?;
-    let batch = Batch::from_bytes(Bytes::from(record.raw).slice(4..4 + length));
+    let batch =
+        Batch::from_bytes(Bytes::from(record.raw).slice(BATCH_LENGTH_BYTES..BATCH_LENGTH_BYTES + length));
     Ok(JournalRecord { index: record.index, stamp: record.stamp, batch, answers: answers.into() })
 }

@@ -1,4 +1,4 @@
-//! The end of a state: it keeps its first fault, turns panics into faults, and detects writes that hang.
+//! Poisons a state with its first fault, turns panics into faults, and detects a checkpoint that has stalled.
 
 use parking_lot::Mutex;
 use platform::TaskError;
@@ -18,9 +18,12 @@ pub(crate) struct Poison {
 }
 
 impl Poison {
-    /// The fault that poisoned the state.
+    /// Fails with the first fault, if the state is poisoned.
     pub(crate) fn check(&self) -> Result<(), Fault> {
-        self.first.get().cloned().map_or(Ok(()), Err)
+        match self.first.get() {
+            Some(fault) => Err(fault.clone()),
+            None => Ok(()),
+        }
     }
 
     /// Stores the fault if it is the first, and notifies the watchers.
@@ -31,7 +34,7 @@ impl Poison {
         }
     }
 
-    /// Stores the fault of a failed result.
+    /// Poisons the state if the result is an error, and passes the result on.
     pub(crate) fn set_on_error<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
         if let Err(fault) = &result {
             self.set(fault.clone());
@@ -39,8 +42,8 @@ impl Poison {
         result
     }
 
-    /// Does some work, and stores its fault. A panic is a fault, too. If there was a fault before, that one is
-    /// returned.
+    /// Runs some work, and poisons the state if it fails or panics. The error is then the state's first fault, which may
+    /// be an earlier one.
     pub(crate) fn run<T>(
         &self,
         step: &'static str,
@@ -53,11 +56,11 @@ impl Poison {
 
     /// Watches for the fault. The watch reports an existing one at once.
     pub(crate) fn watch(&self) -> watch::Receiver<Option<Fault>> {
-        let mut watchers = self.watchers.subscribe();
-        if watchers.borrow().is_some() {
-            watchers.mark_changed();
+        let mut receiver = self.watchers.subscribe();
+        if receiver.borrow().is_some() {
+            receiver.mark_changed();
         }
-        watchers
+        receiver
     }
 }
 
@@ -72,14 +75,27 @@ pub(crate) fn catch_panic<T>(
         .unwrap_or_else(|panic| Err(Fault::io(step, path, TaskError::panicked(&*panic).into())))
 }
 
-/// The last step of the thread that writes to disk.
+/// The progress of the thread that writes to disk.
 #[derive(Default)]
-pub(crate) struct Progress(Mutex<(u64, &'static str)>);
+pub(crate) struct Progress(Mutex<LastStep>);
+
+#[derive(Clone, Copy, Default)]
+struct LastStep {
+    /// The number of steps so far.
+    count: u64,
+    /// Empty before the first step.
+    name: &'static str,
+}
 
 impl Progress {
     pub(crate) fn record(&self, step: &'static str) {
         let mut last = self.0.lock();
-        *last = (last.0 + 1, step);
+        last.count += 1;
+        last.name = step;
+    }
+
+    fn last_step(&self) -> LastStep {
+        *self.0.lock()
     }
 }
 
@@ -92,12 +108,12 @@ pub(crate) struct StallDetector {
 
 impl StallDetector {
     pub(crate) fn new(progress: &Progress, timeout: Duration, now: Instant) -> StallDetector {
-        StallDetector { seen_steps: progress.0.lock().0, since: now, timeout }
+        StallDetector { seen_steps: progress.last_step().count, since: now, timeout }
     }
 
     /// Fails if there was no progress for too long.
     pub(crate) fn check(&mut self, progress: &Progress, dir: &Path, now: Instant) -> Result<(), Fault> {
-        let (count, step) = *progress.0.lock();
+        let LastStep { count, name: step } = progress.last_step();
         if count != self.seen_steps {
             self.seen_steps = count;
             self.since = now;

@@ -1,4 +1,4 @@
-//! The settings of a state.
+//! The settings of a state, and the eviction of records that exceed its memory budget.
 
 use crate::poison::Progress;
 use ledger::state::EVICTION_STEPS;
@@ -13,11 +13,11 @@ pub struct StateSettings {
     /// The cluster, if it is known. Snapshots of another one are refused.
     pub cluster: Option<[u8; 16]>,
     /// The number of transactions after which a checkpoint is written. After a crash, those
-    /// behind the last one are applied again.
+    /// since the last one are replayed.
     pub checkpoint_transactions: u64,
     /// The cache of sled, in bytes.
     pub store_cache_bytes: u64,
-    /// The memory of the process, in bytes. Unused records leave memory until the rest takes half of it.
+    /// The memory of the process, in bytes. Unused records are evicted until the rest takes half of it.
     /// None keeps all.
     pub memory_bytes: Option<usize>,
     /// The size at which a journal segment is closed.
@@ -29,9 +29,9 @@ pub struct StateSettings {
     pub journal_recent_bytes: usize,
     /// The number of snapshots to keep. With two, one can be sent while the next is built.
     pub snapshots_kept: usize,
-    /// Time without progress after which opening a checkpoint is given up, for each GiB of it.
+    /// The time without progress after which a start gives up opening a checkpoint, for each GiB of sled's files.
     pub open_timeout: Duration,
-    /// Time without progress after which a checkpoint ends the state with a fault.
+    /// The time without progress after which a checkpoint counts as stalled, and poisons the state.
     pub checkpoint_timeout: Duration,
     /// The time in which all files of the node are read once, to find damage.
     pub scrub_interval: Duration,
@@ -63,13 +63,18 @@ const OFFLINE_MEMORY_BYTES: usize = 2 << 30;
 /// The memory for the records of an audit on a node without a limit.
 const AUDIT_MEMORY_BYTES: usize = 1 << 30;
 
-/// The room that the records leave in memory.
+/// The number of eviction steps in two rounds of the CLOCK hand. The first round only clears the used bit of a record,
+/// and the second one evicts it.
+pub(crate) const EVICTION_ATTEMPTS: usize = 2 * EVICTION_STEPS;
+
+/// The size of the resident records, compared with their budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum MemoryPressure {
+    /// They fit into the budget.
     Low,
-    /// They take more than their share.
+    /// They exceed the budget.
     High,
-    /// They take what everything else needs.
+    /// They exceed it by more than an eighth, and take memory that the rest of the node needs.
     Critical,
 }
 
@@ -85,13 +90,13 @@ impl StateSettings {
         StateSettings { memory_bytes, ..self.clone() }
     }
 
-    /// Removes some unused records from memory if there are too many.
+    /// Does one step of eviction if the records exceed their budget. Returns the pressure before that step.
     pub(crate) fn evict(&self, ledger: &mut ledger::State) -> MemoryPressure {
         let Some(memory) = self.memory_bytes else { return MemoryPressure::Low };
         let bytes = ledger.resident_bytes();
         let budget = memory / 2;
         if bytes <= budget {
-            // Whole chunks would soon push out the records that are used.
+            // Near the budget, caching whole chunks would soon evict the records that are used.
             ledger.keep_whole_chunks(bytes <= budget / 2);
             return MemoryPressure::Low;
         }
@@ -100,24 +105,27 @@ impl StateSettings {
         if bytes <= budget + budget / 8 { MemoryPressure::High } else { MemoryPressure::Critical }
     }
 
-    /// Removes unused records from memory until the rest fits, or all were looked at.
+    /// Evicts unused records until the rest fits into the budget, or no more can be evicted.
     pub(crate) fn evict_until_fit(&self, ledger: &mut ledger::State) {
-        // The first visit only notes that a record is unused. The second one removes it.
-        (0..2 * EVICTION_STEPS).find(|_| self.evict(ledger) == MemoryPressure::Low);
+        for _ in 0..EVICTION_ATTEMPTS {
+            if self.evict(ledger) == MemoryPressure::Low {
+                break;
+            }
+        }
     }
 }
 
-/// A callback that gets the name of each step before it begins.
+/// A hook that is called with the name of each step of writing. It shows progress, and lets tests inject crashes.
 #[derive(Clone, Default)]
 pub struct Steps(Option<Arc<dyn Fn(&'static str) + Send + Sync>>);
 
 impl Steps {
-    /// Tells this function.
+    /// Creates a hook that calls this function.
     pub fn new(callback: impl Fn(&'static str) + Send + Sync + 'static) -> Steps {
         Steps(Some(Arc::new(callback)))
     }
 
-    /// Also notes each step in `progress`.
+    /// Returns a hook that also records each step in `progress`.
     pub(crate) fn recorded_in(self, progress: Arc<Progress>) -> Steps {
         Steps::new(move |step| {
             progress.record(step);
@@ -125,6 +133,7 @@ impl Steps {
         })
     }
 
+    /// Reports that the writer has reached a step.
     pub(crate) fn at(&self, step: &'static str) {
         if let Some(callback) = &self.0 {
             callback(step);

@@ -1,26 +1,33 @@
 //! Snapshots: whole states, for other nodes, for backups, and for a node whose checkpoint is damaged.
 //!
-//! A node takes a snapshot after so many log entries. It does not copy the state: the snapshot is a folder with links
-//! to the files that the checkpoint has, and a list of its pages. Other nodes get that list, and ask for the parts that
-//! they lack (`incoming.rs`). Only for a backup or a node with an older program, the parts are written into one file.
+//! A node takes a snapshot after a set number of log entries (`snapshot/build.rs`). It does not copy the state: the snapshot
+//! is a folder with hard links to the files of the checkpoint, and a list of its pages. Other nodes get that list, ask for
+//! the parts that they lack (`snapshot/incoming.rs`, `snapshot/serve.rs`), and install the result (`snapshot/install.rs`).
+//! Only for a backup or a node with an older program are the parts written into a single file.
+//!
+//! This file has the formats:
 //!
 //! ```text
-//! snap/<id>.pages/LIST            "GJLIST01" | head | the place of each page
-//! snap/<id>.pages/parts/, pages/  links to the files (`parts.rs`)
+//! snap/<id>.pages/LIST            "GJLIST01" | head | the location of each page
+//! snap/<id>.pages/parts/, pages/  hard links to the files (`store/parts.rs`)
 //! snap/<id>.snap                  "GJSNAP02" | head | the name of each part -> its bytes
-//! snap/<id>.links/                a snapshot of an earlier program (`linked.rs`)
 //! ```
 //!
 //! All heads have the cluster, the log position, the membership and the digest. A file gets its name only after it was
 //! synced, and a folder gets its list last. A snapshot is verified whenever it is used. A damaged one is replaced, and
 //! that is reported.
 
-use crate::blocks::{BlockReader, BlockWriter};
+mod build;
+pub(crate) mod incoming;
+mod install;
+mod serve;
+pub(crate) mod source;
+
 use crate::files;
-use crate::linked::Linked;
-use crate::parts::{Page, Parts, Summary};
-use crate::source::PartSource;
-use crate::{Applied, Steps};
+use crate::files::container::{BlockReader, BlockWriter, HEAD_OFFSET, Layout};
+use crate::snapshot::source::PartSource;
+use crate::store::parts::{Page, Parts, Summary};
+use crate::{Applied, LogId, Steps};
 use ledger::codec;
 use parking_lot::Mutex;
 use platform::fault::{Fault, hex};
@@ -31,8 +38,9 @@ use std::sync::Arc;
 
 pub(crate) const MAGIC: &[u8; 8] = b"GJSNAP02";
 const LIST_MAGIC: &[u8; 8] = b"GJLIST01";
-const LINKS_MAGIC: &[u8; 8] = b"GJLINK01";
 const LIST_FILE: &str = "LIST";
+/// The cluster id of a node that has not joined a cluster yet.
+const UNKNOWN_CLUSTER: [u8; 16] = [0; 16];
 /// The next step if a snapshot is damaged. The state may need the same file.
 pub const DAMAGED_SNAPSHOT_HINT: &str =
     "other running nodes can mend this; without them: gongji recover or gongji restore (see docs/backup.md)";
@@ -44,7 +52,7 @@ pub struct Snapshot {
     pub id: String,
     /// The position, the membership and the digest of the state.
     pub applied: Applied,
-    /// Its file, or the folder with its links.
+    /// Its file, or the folder with its hard links.
     pub path: PathBuf,
     /// The size of that file, or of all parts.
     pub bytes: u64,
@@ -71,10 +79,10 @@ impl Snapshot {
 
     /// Writes all parts into a file.
     pub(crate) fn write_single_file(&self, path: &Path) -> Result<(), Fault> {
-        let (head, mut source, _) = open(&self.path, None)?;
-        let mut writer = BlockWriter::create(path, MAGIC, &codec::encode(&head), true)?;
+        let OpenedSnapshot { head, mut source, .. } = open(&self.path, None)?;
+        let mut writer = BlockWriter::create(path, MAGIC, &codec::encode(&head), Layout::Archival)?;
         source.for_each(&mut |name, bytes| writer.append(name, Some(bytes)))?;
-        writer.finish().map(drop)
+        writer.finish()
     }
 
     /// True if it has a list of pages.
@@ -82,24 +90,25 @@ impl Snapshot {
         self.path.extension().is_some_and(|extension| extension == "pages")
     }
 
-    /// The file with its list of pages, and its parts. They can be read even after the snapshot was removed.
+    /// Returns the path of its list of pages, and its parts. They can be read even after the snapshot was removed.
     pub fn open_parts(&self) -> Result<(PathBuf, Arc<Parts>), Fault> {
-        Ok((self.path.join(LIST_FILE), Arc::new(open_folder(&self.path, DAMAGED_SNAPSHOT_HINT)?.1)))
+        let (_, parts) = open_folder(&self.path, DAMAGED_SNAPSHOT_HINT)?;
+        Ok((self.path.join(LIST_FILE), Arc::new(parts)))
     }
 
     /// True if a file begins like a list of pages.
     pub fn is_list(path: &Path) -> bool {
-        BlockReader::open(path, LIST_MAGIC, true, String::new()).is_ok()
+        BlockReader::open(path, LIST_MAGIC, Layout::Archival, String::new()).is_ok()
     }
 
-    /// Removes the snapshot in all its forms.
+    /// Removes the snapshot in both its forms.
     pub(crate) fn remove(&self) -> Result<(), Fault> {
         files::remove(&self.path.with_extension("snap"))?;
-        remove_folder(&self.path.with_extension("links"))?;
         remove_folder(&self.path.with_extension("pages"))
     }
 }
 
+/// The description of a snapshot, at the start of its file or its list.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SnapshotHead {
     /// The cluster's id, or zeros if it was not known yet.
@@ -107,9 +116,30 @@ pub(crate) struct SnapshotHead {
     pub(crate) applied: Applied,
 }
 
+impl SnapshotHead {
+    fn into_snapshot(self, path: &Path, bytes: u64) -> Snapshot {
+        Snapshot { id: id(&self.applied), applied: self.applied, path: path.to_path_buf(), bytes }
+    }
+}
+
+/// The content of the file `LIST`.
+pub(crate) struct PageList {
+    pub(crate) head: SnapshotHead,
+    pub(crate) summary: Summary,
+    pub(crate) pages: Vec<Page>,
+}
+
+/// A snapshot whose parts can be read.
+pub(crate) struct OpenedSnapshot {
+    pub(crate) head: SnapshotHead,
+    pub(crate) source: PartSource,
+    /// The size of its file, or of all its parts.
+    bytes: u64,
+}
+
 /// The id for a snapshot of this state.
 pub(crate) fn id(applied: &Applied) -> String {
-    let (index, term, node) = applied.log.map_or((0, 0, 0), |log| (log.index, log.term, log.node));
+    let LogId { index, term, node } = applied.log.unwrap_or(LogId { index: 0, term: 0, node: 0 });
     format!("{index:020}-{term}-{node}-{}", hex(&applied.digest[..4]))
 }
 
@@ -138,8 +168,12 @@ pub(crate) fn write_list(
     steps: &Steps,
 ) -> Result<(), Fault> {
     let temporary = folder.join("LIST.tmp");
-    let mut writer =
-        BlockWriter::create(&temporary, LIST_MAGIC, &codec::encode(&(head, parts.summary())), true)?;
+    let mut writer = BlockWriter::create(
+        &temporary,
+        LIST_MAGIC,
+        &codec::encode(&(head, parts.summary())),
+        Layout::Archival,
+    )?;
     for page in parts.pages() {
         steps.at("snapshot part");
         writer.append(&[], Some(&codec::encode(page)))?;
@@ -152,43 +186,41 @@ pub(crate) fn write_list(
 }
 
 /// Reads a list of pages of this cluster.
-pub(crate) fn read_list(
-    path: &Path,
-    cluster: Option<[u8; 16]>,
-) -> Result<(SnapshotHead, Summary, Vec<Page>), Fault> {
+pub(crate) fn read_list(path: &Path, cluster: Option<[u8; 16]>) -> Result<PageList, Fault> {
     let snapshot = path.parent().filter(|_| path.ends_with(LIST_FILE)).unwrap_or(path);
-    let mut reader = BlockReader::open(path, LIST_MAGIC, true, DAMAGED_SNAPSHOT_HINT.into())?;
+    let mut reader = open_container(path, LIST_MAGIC)?;
     let (head, summary): (SnapshotHead, Summary) = decode_head(&reader)?;
-    let mut pages = Vec::new();
     check_cluster(snapshot, &head, cluster)?;
+
+    let mut pages = Vec::new();
     while let Some(block) = reader.next_block()? {
         for (_, page) in block.records() {
             let page = codec::decode(page.unwrap_or_default());
             pages.push(page.map_err(|e| reader.damaged(reader.offset, &format!("a page: {e}")))?);
         }
     }
-    Ok((head, summary, pages))
+    Ok(PageList { head, summary, pages })
 }
 
 /// Opens the parts in a folder with a list of pages.
 pub(crate) fn open_folder(folder: &Path, hint: &'static str) -> Result<(SnapshotHead, Parts), Fault> {
-    let (head, summary, pages) = read_list(&folder.join(LIST_FILE), None)?;
+    let PageList { head, summary, pages } = read_list(&folder.join(LIST_FILE), None)?;
     Ok((head, Parts::open(folder, pages, &summary, hint)?))
 }
 
 /// Reads a whole snapshot, and verifies its checksums and its cluster.
 pub(crate) fn verify(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapshot, Fault> {
-    let (head, mut source, bytes) = open(path, cluster)?;
-    source.for_each(&mut |_, _| Ok(()))?;
-    Ok(Snapshot { id: id(&head.applied), applied: head.applied, path: path.to_path_buf(), bytes })
+    let mut opened = open(path, cluster)?;
+    opened.source.verify()?;
+    Ok(opened.head.into_snapshot(path, opened.bytes))
 }
 
 pub(crate) fn is_snapshot_name(name: &str) -> bool {
-    [".snap", ".links", ".pages"].iter().any(|extension| name.ends_with(extension))
+    name.ends_with(".snap") || name.ends_with(".pages")
 }
 
 /// Returns all snapshots, the newest first. Reads only their heads. Removes unfinished ones, because after a power
-/// failure they may have the right length and wrong content. Sets those with a damaged head aside.
+/// failure they may have the right length and wrong content. Quarantines those with a damaged head.
 pub(crate) fn list(
     dir: &Path,
     cluster: Option<[u8; 16]>,
@@ -210,11 +242,11 @@ pub(crate) fn list(
                 }
                 described => described?,
             };
-            match found.last().is_some_and(|linked| linked.id == snapshot.id) {
-                true if path.is_dir() => *found.last_mut().expect("it was found") = snapshot,
-                // It was written for another node or a backup.
-                true => files::remove(&path)?,
-                false => found.push(snapshot),
+            // `<id>.snap` follows `<id>.pages` in the listing. Such a copy was written for another node or a backup.
+            match found.last_mut() {
+                Some(previous) if previous.id == snapshot.id && path.is_dir() => *previous = snapshot,
+                Some(previous) if previous.id == snapshot.id => files::remove(&path)?,
+                _ => found.push(snapshot),
             }
         } else if name.ends_with(".tmp") || name.ends_with(".part") {
             tracing::debug!(path = %path.display(), "removing an unfinished snapshot");
@@ -227,53 +259,45 @@ pub(crate) fn list(
 
 /// Describes a snapshot of this cluster by its head.
 pub(crate) fn describe(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapshot, Fault> {
-    let (head, bytes) = match has_pages(path) {
-        true => {
-            let (head, summary): (SnapshotHead, Summary) = decode_head(&BlockReader::open(
-                &path.join(LIST_FILE),
-                LIST_MAGIC,
-                true,
-                DAMAGED_SNAPSHOT_HINT.into(),
-            )?)?;
-            check_cluster(path, &head, cluster)?;
-            (head, summary.bytes())
-        }
-        false => open(path, cluster).map(|(head, _, bytes)| (head, bytes))?,
-    };
-    Ok(Snapshot { id: id(&head.applied), applied: head.applied, path: path.to_path_buf(), bytes })
-}
-
-fn has_pages(path: &Path) -> bool {
-    path.is_dir() && path.extension().is_none_or(|extension| extension != "links")
-}
-
-/// Opens a snapshot of this cluster. Also returns [`Snapshot::bytes`].
-pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<(SnapshotHead, PartSource, u64), Fault> {
-    let (head, source, bytes) = if has_pages(path) {
-        let (head, parts) = open_folder(path, DAMAGED_SNAPSHOT_HINT)?;
-        let bytes = parts.bytes();
-        (head, PartSource::Pages(parts), bytes)
-    } else if path.is_dir() {
-        let reader =
-            BlockReader::open(&path.join(LIST_FILE), LINKS_MAGIC, true, DAMAGED_SNAPSHOT_HINT.into())?;
-        let (head, bytes) = decode_head(&reader)?;
-        (head, PartSource::Links(reader, Linked::open(path)?), bytes)
-    } else {
-        let reader = BlockReader::open(path, MAGIC, true, DAMAGED_SNAPSHOT_HINT.into())?;
-        (decode_head(&reader)?, PartSource::File(reader), file_length(path)?)
-    };
+    if !path.is_dir() {
+        let opened = open(path, cluster)?;
+        return Ok(opened.head.into_snapshot(path, opened.bytes));
+    }
+    let reader = open_container(&path.join(LIST_FILE), LIST_MAGIC)?;
+    let (head, summary): (SnapshotHead, Summary) = decode_head(&reader)?;
     check_cluster(path, &head, cluster)?;
-    Ok((head, source, bytes))
+    Ok(head.into_snapshot(path, summary.bytes()))
+}
+
+/// Opens a snapshot of this cluster, in either form.
+pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<OpenedSnapshot, Fault> {
+    let opened = if path.is_dir() {
+        let (head, parts) = open_folder(path, DAMAGED_SNAPSHOT_HINT)?;
+        OpenedSnapshot { head, bytes: parts.bytes(), source: PartSource::Pages(parts) }
+    } else {
+        let reader = open_container(path, MAGIC)?;
+        OpenedSnapshot {
+            head: decode_head(&reader)?,
+            source: PartSource::File(reader),
+            bytes: file_length(path)?,
+        }
+    };
+    check_cluster(path, &opened.head, cluster)?;
+    Ok(opened)
+}
+
+fn open_container(path: &Path, magic: &[u8; 8]) -> Result<BlockReader, Fault> {
+    BlockReader::open(path, magic, Layout::Archival, DAMAGED_SNAPSHOT_HINT.into())
 }
 
 fn decode_head<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
-    codec::decode(&reader.head).map_err(|e| reader.damaged(16, &format!("its head: {e}")))
+    codec::decode(&reader.head).map_err(|e| reader.damaged(HEAD_OFFSET, &format!("its head: {e}")))
 }
 
+/// Fails if a snapshot belongs to another cluster. An unknown cluster matches any other.
 fn check_cluster(path: &Path, head: &SnapshotHead, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
-    if let Some(ours) =
-        cluster.filter(|ours| *ours != head.cluster && *ours != [0; 16] && head.cluster != [0; 16])
-    {
+    let ours = cluster.unwrap_or(UNKNOWN_CLUSTER);
+    if ours != head.cluster && ours != UNKNOWN_CLUSTER && head.cluster != UNKNOWN_CLUSTER {
         let theirs = hex(&head.cluster);
         let ours = hex(&ours);
         let what = format!("it is a snapshot of cluster {theirs}, this node is of {ours}");
@@ -287,6 +311,7 @@ fn file_length(path: &Path) -> Result<u64, Fault> {
     Ok(std::fs::metadata(path).map_err(|e| Fault::io("look at file", path, e))?.len())
 }
 
+/// Removes a folder with its content, if it exists.
 pub(crate) fn remove_folder(path: &Path) -> Result<(), Fault> {
     match std::fs::remove_dir_all(path) {
         Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(Fault::io("remove folder", path, e)),

@@ -1,25 +1,35 @@
 //! Stores the parts of the ledger as of the last checkpoint. No other file uses sled.
 //!
-//! A checkpoint writes the parts that have changed into a new file, and their places into pages (`parts.rs`). When both
-//! are durable, it enters the pages into sled. If a crash comes in between, the next start enters them.
+//! A checkpoint (`store/writer.rs`) writes the changed parts into a new file, and their locations into pages. When both are
+//! durable, it enters the pages into sled. If a crash comes in between, the next start replays that step. The ledger
+//! reads evicted records through `store/reader.rs`.
 //!
 //! ```text
-//! gen-N/parts/, pages/   the parts and their places (`parts.rs`)
-//! gen-N/index/           sled: first name of a page -> its place; the head; rows for older programs (`older.rs`)
-//! gen-N/keys/            the keys of the ledger's indexes (`keys.rs`)
+//! gen-N/parts/, pages/   the parts and their locations (`store/parts.rs`)
+//! gen-N/index/           sled: first name of a page -> its location; the head; legacy rows (`store/legacy.rs`)
+//! gen-N/keys/            the keys of the ledger's indexes (`store/keys.rs`)
 //! ```
 //!
 //! The head is the store's summary: the log position of the parts, and the sum of their digests.
 //! sled may hang, panic, lose keys or return old data. Each of these shows when a generation is
 //! opened, because the digests do not add up to the head's. Then the generation is rebuilt
-//! (`recover.rs`). `flush()` of sled does not sync its files, so this module does.
+//! (`recovery.rs`). `flush()` of sled does not sync its files, so this module does.
 
-use crate::blocks::BlockReader;
+pub(crate) mod keys;
+mod legacy;
+pub(crate) mod manifest;
+pub(crate) mod parts;
+pub(crate) mod reader;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+use crate::files::container::{BlockReader, Layout};
 use crate::files::{self, on_corruption, strip_checksum, with_checksum};
-use crate::keys::KeyStore;
-use crate::manifest::Manifest;
-use crate::mending::Repairs;
-use crate::parts::{END_NAME, PAGES_MAGIC, Page, Parts, Summary, file_name};
+use crate::repair::Repairs;
+use crate::store::keys::KeyStore;
+use crate::store::manifest::Manifest;
+use crate::store::parts::{END_NAME, PAGES_MAGIC, Page, Parts, Summary, file_name};
 use crate::{Applied, Steps};
 use ledger::codec;
 use ledger::state::LEDGER_TABLE;
@@ -32,19 +42,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-mod checkpoint;
-mod legacy;
-#[cfg(test)]
-mod tests;
-
-/// The keys of the pages begin with the first of these, and end before the second. Older programs look at no key behind
-/// [`END_NAME`].
-const PAGES: ([u8; 2], [u8; 2]) = ([0xff, 1], [0xff, 2]);
+/// The prefix of the keys of pages in sled. Older programs look at no key after [`END_NAME`].
+const PAGE_KEYS_START: &[u8] = &[0xff, 1];
+/// The first key after those of the pages.
+const PAGE_KEYS_END: &[u8] = &[0xff, 2];
 /// The key of the head.
 const HEAD_KEY: &[u8] = &[0xff, 2];
-/// Rows that are written to sled at once.
+/// The number of rows that are written to sled at once.
 const ROWS_PER_BATCH: usize = 4_096;
-/// This file says that a part was found damaged.
+/// The file that tells the next start to rebuild the generation, because a part or page was found damaged.
 const DAMAGED_MARKER: &str = "DAMAGED";
 const REBUILD_HINT: &str =
     "start the node again: it sets this folder aside and rebuilds it from snapshot and log";
@@ -70,12 +76,12 @@ impl StoreHead {
 }
 
 fn page_row(page: &Page) -> KvChange {
-    ([&PAGES.0, &page.first_name[..]].concat(), Some(with_checksum(codec::encode(page))))
+    ([PAGE_KEYS_START, &page.first_name].concat(), Some(with_checksum(codec::encode(page))))
 }
 
 /// An open generation of checkpoints.
 pub(crate) struct Store {
-    /// The places of the pages, and the head.
+    /// The locations of the pages, and the head.
     index: Box<dyn KvStore>,
     /// The generation's folder.
     pub(crate) dir: PathBuf,
@@ -83,6 +89,7 @@ pub(crate) struct Store {
     pub(crate) number: u64,
     /// The keys of the ledger's indexes.
     pub(crate) keys: KeyStore,
+    /// The parts of the last checkpoint.
     parts: RwLock<Arc<Parts>>,
     /// True if no older program can open the store.
     is_pages_only: AtomicBool,
@@ -120,15 +127,16 @@ impl Store {
         self.parts.read().clone()
     }
 
-    /// Lets the readers of this and all later checkpoints wait for damaged parts. None must be under way.
+    /// Lets the readers of this and all later checkpoints fetch damaged parts from peers. No checkpoint may be under way.
     pub(crate) fn enable_peer_repair(&self, repairs: &Arc<Repairs>) {
         let mut parts = self.parts.write();
         *parts = Arc::new(Parts::clone(&parts).with_repairs(repairs));
     }
 
-    /// Finds the last checkpoint, and verifies the sum of its digests. Complete files that a crash has prevented from being
-    /// entered are entered first. Files after a gap are removed, because sled has forgotten them and their numbers will be
-    /// used again.
+    /// Finds the last checkpoint, and verifies the sum of its digests.
+    ///
+    /// A crash may have come between the publishing of a file and its entry into sled. Such files are replayed first. Files
+    /// after a missing number are removed, because sled has forgotten them, and their numbers will be used again.
     pub(crate) fn recover(&self, steps: &Steps) -> Result<Manifest, Fault> {
         loop {
             let head: Option<StoreHead> = self.read_checked_row(HEAD_KEY, "head")?;
@@ -139,14 +147,20 @@ impl Store {
             };
             let next = manifest.file + 1;
             if self.path("parts", next).exists() {
-                if is_pages_only { self.replay_pages(next, steps) } else { self.replay_rows(next, steps) }?;
+                if is_pages_only {
+                    self.replay_pages(next, steps)?;
+                } else {
+                    self.replay_rows(next, steps)?;
+                }
                 continue;
             }
-            let parts = match head
-                .filter(|head| head.manifest == manifest)
-                .map(|head| self.parts_from_index(&head))
-            {
-                Some(listed) if is_pages_only || listed.is_ok() => listed?,
+
+            // As long as there are legacy rows, they can replace pages that are outdated or damaged.
+            let parts = match head {
+                Some(head) if head.manifest == manifest => match self.parts_from_index(&head) {
+                    Err(_) if !is_pages_only => self.pages_from_rows(&manifest, steps)?,
+                    result => result?,
+                },
                 _ => self.pages_from_rows(&manifest, steps)?,
             };
             self.set_current_parts(Arc::new(parts), is_pages_only)?;
@@ -154,7 +168,8 @@ impl Store {
         }
     }
 
-    /// Takes over the parts of a state by links, if no older program will need their rows. The store must be empty.
+    /// Fills an empty store with hard links to the parts of a snapshot. Returns none, and does nothing, if the store would
+    /// still need legacy rows.
     pub(crate) fn adopt(
         &self,
         parts: &Parts,
@@ -168,11 +183,8 @@ impl Store {
         let manifest =
             Manifest { applied: applied.clone(), digest: parts.digest(), file: parts.newest_file() };
         let head = StoreHead { manifest, summary: parts.summary(), is_pages_only: true };
-        let rows = parts
-            .pages()
-            .iter()
-            .map(page_row)
-            .chain([legacy::row(&[LEDGER_TABLE], parts.locate(&[LEDGER_TABLE])?)]);
+        let ledger_row = legacy::row(&[LEDGER_TABLE], parts.locate(&[LEDGER_TABLE])?);
+        let rows = parts.pages().iter().map(page_row).chain([ledger_row]);
         self.commit(rows, head.rows(), steps)?;
         self.set_current_parts(Arc::new(parts), true)?;
         Ok(Some(head.manifest))
@@ -181,37 +193,41 @@ impl Store {
     /// The parts whose pages are in sled.
     fn parts_from_index(&self, head: &StoreHead) -> Result<Parts, Fault> {
         let mut pages = Vec::new();
-        self.index.scan(&PAGES.0, &PAGES.1, &mut |_, row| {
+        self.index.scan(PAGE_KEYS_START, PAGE_KEYS_END, &mut |_, row| {
             pages.push(self.decode_checked(row, "a row of its index")?);
             Ok(())
         })?;
         Parts::open(&self.dir, pages, &head.summary, REBUILD_HINT)
     }
 
-    /// Enters the pages of a file, and then its head.
+    /// Enters the pages of a published checkpoint into sled, and then its head.
     fn replay_pages(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
-        let mut reader =
-            BlockReader::open(&self.path("pages", number), PAGES_MAGIC, false, REBUILD_HINT.into())?;
+        let mut reader = BlockReader::open(
+            &self.path("pages", number),
+            PAGES_MAGIC,
+            Layout::Seekable,
+            REBUILD_HINT.into(),
+        )?;
         let mut rows = Vec::new();
         let mut head = None;
         while let Some(block) = reader.next_block()? {
-            for (first, bytes) in
-                block.records().into_iter().filter_map(|(first, bytes)| Some((first, bytes?)))
-            {
-                match first {
-                    END_NAME => head = Some(self.decode_checked::<StoreHead>(bytes, "the end of its pages")?),
-                    _ => rows.push(page_row(&Page::describe(first, bytes, number, block.offset_of(bytes)))),
+            for (first_name, bytes) in block.records() {
+                let Some(bytes) = bytes else { continue };
+                if first_name == END_NAME {
+                    head = Some(self.decode_checked::<StoreHead>(bytes, "the end of its pages")?);
+                } else {
+                    rows.push(page_row(&Page::describe(first_name, bytes, number, block.offset_of(bytes))));
                 }
             }
         }
         let head = head.filter(|head| head.manifest.file == number && head.is_pages_only);
         let head = head.ok_or_else(|| reader.damaged(reader.offset, "it does not end with its head"))?;
         self.index.write_batch(rows)?;
-        let own = self.parts_from_index(&head)?.locate(&[LEDGER_TABLE])?;
-        self.commit([legacy::row(&[LEDGER_TABLE], own)].into_iter(), head.rows(), steps)
+        let ledger_part = self.parts_from_index(&head)?.locate(&[LEDGER_TABLE])?;
+        self.commit([legacy::row(&[LEDGER_TABLE], ledger_part)].into_iter(), head.rows(), steps)
     }
 
-    /// Enters rows into the index. When they are durable, enters the last ones, which make them count.
+    /// Writes rows to sled. When they are durable, writes the `last` rows, which commit them.
     fn commit(
         &self,
         rows: impl Iterator<Item = KvChange>,
@@ -260,7 +276,7 @@ impl Store {
         codec::decode(bytes).map_err(|e| self.corrupt(format!("{what}: {e}")))
     }
 
-    /// Passes on a result of reading parts or pages. If one is damaged, the next start sets this generation aside.
+    /// Passes on a result of reading parts or pages. If it reports corruption, the next start rebuilds this generation.
     pub(crate) fn mark_on_corruption<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
         on_corruption(result, || files::replace(&self.dir.join(DAMAGED_MARKER), b""))
     }
@@ -276,6 +292,7 @@ impl Store {
     }
 }
 
+/// The key-value store of a real machine.
 struct SledStore {
     db: sled::Db,
     dir: PathBuf,

@@ -1,4 +1,4 @@
-//! Tests of the state as a whole: a random log, a plain ledger that decides the same, and ways to be hurt.
+//! Tests of the state as a whole: a random log, a model ledger that decides the same, crashes, faults and corruption.
 
 mod books;
 mod copies;
@@ -13,13 +13,16 @@ mod model;
 mod repair;
 
 use super::*;
-use ledger::codec;
+use crate::journal::segment;
+use ledger::{At, Outcome, Transaction, codec};
 use log::{EntryBuilder, Shape, TestLog};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
-/// Settings that make much happen soon, and checkpoints only when they are asked for.
+/// Settings with tiny limits, so that evictions and new segments come soon. Checkpoints are only written on request.
 fn small_settings() -> StateSettings {
     StateSettings {
         cluster: Some([9; 16]),
@@ -80,7 +83,7 @@ fn replayed(log: &TestLog, upto: u64) -> (tempfile::TempDir, State) {
     (root, state)
 }
 
-/// The next life of the process begins with a copy of the directory, and must reach the end of its log.
+/// Simulates a restart with a copy of the directory. The state must then replay the log to its end.
 fn assert_recovers_after_restart(log: &TestLog, dir: &Path, what: &str) {
     let next = temp_dir();
     copy_dir(dir, next.path());

@@ -8,11 +8,11 @@ use std::fmt;
 /// The signature over a message, as the log keeps it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seal {
-    /// The place of the message's first transaction in the log entry.
+    /// The position of the message's first transaction in the log entry.
     pub first: u32,
     /// The number of transactions that the log entry has from the message.
     pub count: u32,
-    /// The other transactions of the message, which were malformed: their places there, and their hashes.
+    /// The other transactions of the message, which were malformed: their positions in it, and their hashes.
     pub malformed: Vec<(u32, [u8; 32])>,
     /// The encoded message `Seal` of the API.
     pub seal: Vec<u8>,
@@ -28,10 +28,11 @@ pub struct SealedTransactions {
     pub seals: Vec<Seal>,
 }
 
-/// The most transactions for which room is made before they are decoded: a full batch of the API.
+/// The number of transactions for which memory may be allocated before they are decoded: a full batch of the API.
 const MAX_PREALLOCATED_TRANSACTIONS: usize = 8 << 10;
 
-/// Decodes the transactions of an entry. serde has room for a megabyte at first, so it would copy those of a full one.
+/// Decodes the transactions of an entry. serde preallocates only a megabyte, so it would have to copy those of a full
+/// entry.
 fn deserialize_transactions<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Vec<Transaction>, D::Error> {
@@ -67,14 +68,23 @@ impl SealedTransactions {
     /// Adds the transactions of further messages.
     pub fn append(&mut self, mut more: SealedTransactions) {
         let first = self.transactions.len() as u32;
-        more.seals.iter_mut().for_each(|seal| seal.first += first);
+        for seal in &mut more.seals {
+            seal.first += first;
+        }
         self.transactions.append(&mut more.transactions);
         self.seals.append(&mut more.seals);
     }
 
     /// The size of the seals in a log entry, roughly.
     pub fn seal_bytes(&self) -> usize {
-        self.seals.iter().map(|seal| 16 + 36 * seal.malformed.len() + seal.seal.len()).sum()
+        /// The numbers and lengths in a seal.
+        const FIXED_BYTES: usize = 16;
+        /// The position and the hash of a malformed transaction.
+        const MALFORMED_BYTES: usize = 36;
+        self.seals
+            .iter()
+            .map(|seal| FIXED_BYTES + MALFORMED_BYTES * seal.malformed.len() + seal.seal.len())
+            .sum()
     }
 }
 

@@ -1,14 +1,17 @@
-//! The rows that older programs need.
+//! The legacy rows in sled, with which a node can be downgraded to an older program.
 //!
-//! They know no pages: sled has the place of every part for them, and no part is compressed. Until the rules have level
-//! 4, a node may go back to such a program. So the store writes these rows, too, and makes its pages from them if an older
-//! program has written a checkpoint. From level 4 on, only the row of the ledger's own record stays. It tells an older
-//! program that it is too old.
+//! Such a program knows no pages: it expects the location of every part in sled, and no part may be compressed. Until the
+//! rules have level 4, a node may go back to it. So the store writes these rows, too, and builds its pages from them if an
+//! older program has written a checkpoint. From level 4 on, only the row of the ledger's own record stays. It tells an
+//! older program that it is too old.
 
-use super::{HEAD_KEY, Manifest, PAGES, REBUILD_HINT, ROWS_PER_BATCH, Store, StoreHead, page_row};
+use super::{
+    HEAD_KEY, Manifest, PAGE_KEYS_END, PAGE_KEYS_START, REBUILD_HINT, ROWS_PER_BATCH, Store, StoreHead,
+    page_row,
+};
 use crate::Steps;
-use crate::blocks::BlockReader;
-use crate::parts::{self, END_NAME, PartLocation, Parts, Row, RowChange, decompress_part};
+use crate::files::container::{BlockReader, Layout};
+use crate::store::parts::{self, END_NAME, PartLocation, Parts, Row, RowChange, decompress_part};
 use ledger::codec;
 use ledger::digest::Digest;
 use ledger::state::LEDGER_TABLE;
@@ -19,12 +22,12 @@ use platform::fault::Fault;
 const PAGES_ONLY_LEVEL: u16 = 4;
 
 /// True if the ledger's own record says that no older program can open the store.
-pub(super) fn is_pages_only(own: &[u8]) -> bool {
+pub(super) fn is_pages_only(ledger_part: &[u8]) -> bool {
     let mut ledger = ledger::State::new();
-    ledger.load_part(&[LEDGER_TABLE], own).is_ok() && ledger.rule_level() >= PAGES_ONLY_LEVEL
+    ledger.load_part(&[LEDGER_TABLE], ledger_part).is_ok() && ledger.rule_level() >= PAGES_ONLY_LEVEL
 }
 
-/// The row of a part.
+/// The legacy row of a part. Without a location, the row is removed.
 pub(super) fn row(name: &[u8], location: Option<PartLocation>) -> KvChange {
     (name.to_vec(), location.map(|location| codec::encode(&location)))
 }
@@ -35,10 +38,14 @@ impl Store {
         self.read_checked_row(END_NAME, "manifest")?.ok_or_else(|| self.corrupt("it has no manifest".into()))
     }
 
-    /// Enters the rows of a file of parts, and then its manifest.
+    /// Enters the legacy rows of a published checkpoint into sled, and then its manifest.
     pub(super) fn replay_rows(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
-        let mut reader =
-            BlockReader::open(&self.path("parts", number), parts::PARTS_MAGIC, false, REBUILD_HINT.into())?;
+        let mut reader = BlockReader::open(
+            &self.path("parts", number),
+            parts::PARTS_MAGIC,
+            Layout::Seekable,
+            REBUILD_HINT.into(),
+        )?;
         let mut rows = Vec::new();
         let mut manifest = None;
         while let Some(block) = reader.next_block()? {
@@ -60,7 +67,7 @@ impl Store {
         self.commit(rows.into_iter(), vec![(END_NAME.to_vec(), manifest)], steps)
     }
 
-    /// Makes the pages from the rows.
+    /// Builds the pages from the legacy rows, and enters them into sled.
     pub(super) fn pages_from_rows(&self, manifest: &Manifest, steps: &Steps) -> Result<Parts, Fault> {
         let mut rows: Vec<RowChange> = Vec::new();
         let mut sum = Digest::default();
@@ -79,7 +86,7 @@ impl Store {
         // Without a head, the old pages do not count, whatever a crash leaves of them.
         self.index.write_batch(vec![(HEAD_KEY.to_vec(), None)])?;
         self.index.sync()?;
-        self.remove_rows(&PAGES.0, &PAGES.1)?;
+        self.remove_rows(PAGE_KEYS_START, PAGE_KEYS_END)?;
         let parts = Parts::empty(&self.dir, REBUILD_HINT).with_rows(manifest.file, &rows, steps)?;
         let head = StoreHead { manifest: manifest.clone(), summary: parts.summary(), is_pages_only: false };
         self.commit(parts.pages().iter().map(page_row), vec![head.row()], steps)?;
@@ -95,11 +102,10 @@ impl Store {
         let mut removals = Vec::new();
         self.index.scan(from, until, &mut |name, _| {
             removals.push((name.to_vec(), None));
-            if removals.len() < ROWS_PER_BATCH {
-                Ok(())
-            } else {
-                self.index.write_batch(std::mem::take(&mut removals))
+            if removals.len() >= ROWS_PER_BATCH {
+                self.index.write_batch(std::mem::take(&mut removals))?;
             }
+            Ok(())
         })?;
         if removals.is_empty() { Ok(()) } else { self.index.write_batch(removals) }
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::LogId;
-use crate::parts::MAX_SMALL_FILES;
+use crate::store::parts::MAX_SMALL_FILES;
 use crate::tests::{copy_dir, memory_dir};
 use ledger::digest::Digest;
 use rand::rngs::SmallRng;
@@ -81,8 +81,8 @@ fn what_was_written_last_is_held_and_files_without_it_are_removed() {
             assert!(stored_parts(&store).expect("whole") == rows, "round {round}");
         }
         let known = store.parts().summary().live;
-        assert!(known.iter().map(|(number, _)| *number).eq(files(dir.path())), "round {round}: other files");
-        let live: u64 = known.iter().map(|(_, live)| live).sum();
+        assert!(known.iter().map(|live| live.file).eq(files(dir.path())), "round {round}: other files");
+        let live: u64 = known.iter().map(|live| live.bytes).sum();
         assert_eq!(live, rows.values().map(|bytes| bytes.len() as u64).sum::<u64>(), "round {round}");
     }
     assert!((MAX_SMALL_FILES / 2..=MAX_SMALL_FILES + 1).contains(&max_files), "{max_files} files");
@@ -99,7 +99,7 @@ fn a_lost_row_and_a_claim_that_lies_are_found() {
     let put =
         |name: &[u8], row: Option<Vec<u8>>| store.index.write_batch(vec![(name.to_vec(), row)]).expect("put");
     let refused = || stored_parts(&store).expect_err("it is not whole").to_string();
-    put(&PAGES.0, None);
+    put(PAGE_KEYS_START, None);
     put(&[1], None);
     assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
     put(&[1], row);
@@ -208,7 +208,7 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
         (rows.len() / 128..rows.len() / 40).contains(&pages) && bytes < rows.len() * 500,
         "{pages} pages, {bytes} bytes"
     );
-    store.index.write_batch(vec![(PAGES.0.to_vec(), None)]).expect("lost");
+    store.index.write_batch(vec![(PAGE_KEYS_START.to_vec(), None)]).expect("lost");
     assert!(stored_parts(&store).expect_err("a page is lost").to_string().contains("do not have its digest"));
 }
 
@@ -273,7 +273,7 @@ fn damage_in_a_part_that_nobody_needs_does_no_harm() {
     let stale = store.parts().locate(&[1]).expect("read").expect("it is there");
     write(&store, &mut rows, &[(1, Some(vec![3; 100]))]);
     let file = File::options().write(true).open(store.path("parts", stale.file)).expect("a file");
-    file.write_all_at(&[0; 100], stale.offset).expect("hurt");
+    file.write_all_at(&[0; 100], stale.offset).expect("corrupted");
     for name in 3..3 + MAX_SMALL_FILES as u8 {
         write(&store, &mut rows, &[(name, Some(vec![name]))]);
     }

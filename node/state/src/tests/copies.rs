@@ -3,12 +3,12 @@
 use super::crash::CrashRecorder;
 use super::*;
 use crate::backup::{self, BackupStream};
-use crate::parts::END_NAME;
+use crate::store::parts::END_NAME;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 const SHAPE: Shape = Shape { entries: 120, persons: 100, steps: 6 };
 
-/// A log with some pages of parts that never change, and with older rules until this entry.
+/// A log with some pages of parts that never change, and with older rules in its first half.
 pub(super) fn log(seed: u64) -> TestLog {
     let mut log = TestLog::random(seed, SHAPE);
     log.register_areas(321_000..322_000);
@@ -18,7 +18,7 @@ pub(super) fn log(seed: u64) -> TestLog {
     log
 }
 
-/// Collects the parts of a snapshot that a state lacks, from these nodes in turn, up to so many. Returns the number that
+/// Collects the parts of a snapshot that a state lacks, from these nodes in turn, up to a limit. Returns the number that
 /// each has sent, and the snapshot if it is complete.
 fn collect(
     to: &State,
@@ -76,7 +76,7 @@ fn count_of(snapshot: &Snapshot) -> usize {
 #[test]
 fn a_node_gets_only_the_parts_that_it_lacks_and_others_spare_the_leader() {
     let log = log(61);
-    // Before the level that leaves older programs behind, over it, and behind it.
+    // Before the rule level that ends the legacy rows, across it, and after it.
     for (own_index, sent) in [(10, 40), (40, 100), (100, 125)] {
         let (_leader, leader) = replayed(&log, sent);
         let (root, state) = replayed(&log, own_index);
@@ -139,7 +139,7 @@ fn indexes_are_built_if_the_old_state_is_damaged_or_of_another_history() {
             .iter()
             .flat_map(|damaged_folder| files_named(&root.path().join("sm/gen-1").join(damaged_folder), ""))
         {
-            std::fs::write(&file, b"damaged").expect("hurt");
+            std::fs::write(&file, b"damaged").expect("corrupted");
         }
         // Collected parts would share the damaged files.
         let whole = root.path().join("whole");
@@ -191,7 +191,7 @@ fn a_small_gap_is_filled_without_reading_the_parts_that_the_node_has() {
     state.checkpoint().expect("checkpoint");
     for (_, path) in files_named(&root.path().join("sm/gen-1/parts"), "") {
         let length = std::fs::read(&path).expect("a file").len();
-        std::fs::write(&path, vec![0; length]).expect("hurt");
+        std::fs::write(&path, vec![0; length]).expect("corrupted");
     }
     let (counts, collected) =
         collect(&state, &sent, &[&leader], usize::MAX).expect("none of its parts is read");
@@ -304,7 +304,7 @@ fn no_copy_of_the_ledger_stays_on_the_node() {
     let snapshot = state.build_snapshot().expect("snapshot");
     for (_, path) in files_named(&snapshot.path.join("parts"), "") {
         let length = std::fs::read(&path).expect("a file").len();
-        std::fs::write(&path, vec![0; length]).expect("hurt");
+        std::fs::write(&path, vec![0; length]).expect("corrupted");
     }
     assert!(BackupStream::open(&snapshot, None, "cluster".into(), 1, Stamp(0)).is_err());
     assert!(snapshot.as_single_file().is_err());

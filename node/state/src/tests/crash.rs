@@ -1,10 +1,10 @@
-//! Crashes: at every step of writing, the directory as it is then must open, stand where the log was once, and lead to
-//! its end.
+//! Crashes at every step of writing. The directory of that moment must open, be at a position that the log once had, and
+//! replay the log to its end.
 
 use super::*;
 use std::sync::atomic::AtomicBool;
 
-/// Copies the directory at the steps it is told of, at most so many times per name.
+/// Copies the directory at each step, as a crash would leave it. The number of copies for each step is limited.
 pub(super) struct CrashRecorder {
     dir: PathBuf,
     images_dir: tempfile::TempDir,
@@ -23,14 +23,14 @@ impl CrashRecorder {
         Arc::new(CrashRecorder { dir, images_dir: memory_dir(), counts, max_per_step, from, is_recording })
     }
 
-    /// Settings under which it is told.
+    /// Settings with a hook that calls this recorder.
     pub(super) fn settings(self: &Arc<Self>) -> StateSettings {
         let this = self.clone();
         StateSettings { steps: Steps::new(move |step| this.record(step)), ..small_settings() }
     }
 
     fn record(&self, step: &'static str) {
-        // The journal's thread is at work while others write: a copy then is of no one moment.
+        // The journal's thread runs while others write, so a copy at its steps would not show one moment.
         if step == "journal order" || !(self.is_recording.load(Ordering::Relaxed) || step == self.from) {
             return;
         }
@@ -43,7 +43,7 @@ impl CrashRecorder {
         }
     }
 
-    /// All copies, which must be of these steps at least.
+    /// Returns all copies, and asserts that there are some of each of these steps.
     pub(super) fn images(&self, steps: &[&str]) -> Vec<(String, PathBuf)> {
         let counts = self.counts.lock();
         let missing: Vec<&&str> = steps.iter().filter(|step| !counts.contains_key(**step)).collect();

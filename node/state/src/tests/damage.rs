@@ -1,4 +1,4 @@
-//! Damage at rest: whatever becomes of a file is reported or harmless, and never a wrong record; lost folders are
+//! Corruption of a stopped node's files: it is reported or harmless, and never gives a wrong record. Lost folders are
 //! rebuilt.
 
 use super::*;
@@ -41,7 +41,7 @@ pub(super) fn all_files(dir: &Path) -> Vec<PathBuf> {
     found.flat_map(|(_, path)| if path.is_dir() { all_files(&path) } else { vec![path] }).collect()
 }
 
-/// Opens a hurt directory. Whatever is served must be right. Returns true if something was rebuilt.
+/// Opens a damaged directory. Whatever is served must be right. Returns true if something was rebuilt.
 fn check_damaged_dir(log: &TestLog, dir: &Path, what: &str) -> bool {
     let state = match State::open(dir, small_settings()) {
         Ok(state) => state,
@@ -101,7 +101,7 @@ fn damage_that_a_checkpoint_meets_is_rebuilt_at_the_next_start() {
     state.checkpoint().expect("checkpoint");
     log.replay(&state, 40).expect("apply");
     for (_, path) in files_named(&root.path().join("sm/gen-1/pages"), "") {
-        std::fs::write(path, b"damaged").expect("hurt");
+        std::fs::write(path, b"damaged").expect("corrupted");
     }
     assert!(matches!(state.checkpoint(), Err(Fault::Corrupt { .. })));
     assert!(state.inner.store.read().is_marked_damaged());
@@ -161,7 +161,7 @@ fn a_node_whose_snapshot_shares_the_damage_does_not_open_alone() {
     let mut bytes = std::fs::read(&path).expect("read");
     let half = bytes.len() / 2;
     bytes[half..].fill(0);
-    std::fs::write(&path, bytes).expect("hurt");
+    std::fs::write(&path, bytes).expect("corrupted");
     assert!(state.check_disk(&|_| true).is_err());
     copy_dir(root.path(), next.path());
     for _ in 0..2 {

@@ -1,4 +1,4 @@
-//! Trouble: what panics, hangs or cannot be read ends the state, tells whoever watches, and loses nothing.
+//! Faults: a panic, a stall or a failed read poisons the state, notifies the watchers, and loses nothing.
 
 use super::*;
 use ledger::rules::{ActivateRules, Tick};
@@ -18,19 +18,19 @@ fn panicking(at: &'static str) -> (Arc<AtomicBool>, Steps) {
     (armed, steps)
 }
 
-/// Waits until the watcher is told.
+/// Waits until the watcher gets a fault.
 fn wait_for_fault(watcher: &watch::Receiver<Option<Fault>>) -> Fault {
     wait_until("a fault is told", || watcher.borrow().is_some());
     watcher.borrow().clone().expect("just seen")
 }
 
-/// An entry of the log without transactions, behind the last one.
+/// Applies one more entry, without transactions.
 fn apply_blank(state: &State) -> Result<(), Fault> {
     let log = LogId { term: 9, node: 11_000_001, index: state.applied().index() + 1 };
     state.apply(Entry { log, membership: None, batch: None }).map(drop)
 }
 
-/// After a fault every way in gives it, the directory opens, and the log's end is reached.
+/// Asserts that every call returns the fault, and that a restart recovers.
 fn assert_poisoned(log: &TestLog, state: &State, dir: &Path, fault: &Fault, what: &str) {
     let tick = unsigned_transaction(Stamp(0), Caller::Node, Call::Tick(Tick));
     for again in [
@@ -141,12 +141,12 @@ fn a_checkpoint_that_is_no_longer_due_is_not_taken_for_one_that_is_stuck() {
     let inner = &state.inner;
     // The thread for checkpoints gets its turn only when none is due any more.
     let writing = inner.writing.lock();
-    inner.pending.store(checkpoint_transactions, Ordering::Relaxed);
+    inner.pending_transactions.store(checkpoint_transactions, Ordering::Relaxed);
     log.replay(&state, 1).expect("apply");
-    assert!(inner.stall.lock().is_some());
-    inner.pending.store(1, Ordering::Relaxed);
+    assert!(inner.stall_detector.lock().is_some());
+    inner.pending_transactions.store(1, Ordering::Relaxed);
     drop(writing);
-    wait_until("nobody waits for progress", || inner.stall.lock().is_none());
+    wait_until("nobody waits for progress", || inner.stall_detector.lock().is_none());
     assert_eq!(state.sizes().checkpoint_index, 0);
 }
 
@@ -184,7 +184,7 @@ fn whoever_reads_damage_from_the_disk_ends_the_state() {
         copy_dir(root.path(), copy.path());
         for (_, path) in files_named(&root.path().join("sm/gen-1/parts"), "") {
             let length = std::fs::metadata(&path).expect("a file").len() as usize;
-            std::fs::write(&path, vec![0; length]).expect("hurt");
+            std::fs::write(&path, vec![0; length]).expect("corrupted");
         }
         let watcher = state.fault();
         let unsent = snapshot.as_single_file().expect_err("a part is gone").to_string();
@@ -209,7 +209,7 @@ fn an_audit_finds_a_state_in_memory_that_is_not_the_one_on_disk() {
         let ledger = &mut state.inner.memory.write().ledger;
         let person = ledger.persons.numbers().next().expect("a person");
         ledger.persons[person].retired = true;
-        // No checkpoint is told of it, as of a bit that flips in memory.
+        // The change is hidden from the next checkpoint, like a bit that flips in memory.
         ledger.begin_image(false);
         ledger.take_image(usize::MAX);
     }

@@ -1,8 +1,9 @@
 //! Mutated bytes for everything that the state reads from disk. What lies in a file is written to one first.
 
 use super::*;
-use crate::manifest::Manifest;
-use crate::{blocks, journal};
+use crate::files::container::{self, Layout};
+use crate::journal;
+use crate::store::manifest::Manifest;
 use ::fuzz::{Decoded, Format, INPUTS};
 
 fn format<'a>(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'a> {
@@ -133,8 +134,9 @@ fn fuzz_lists_of_pages() {
 
 /// Reads a file of parts, and writes another one of them.
 fn rewrite(path: &Path, copy: &Path) -> Result<Vec<u8>, Fault> {
-    let mut reader = blocks::BlockReader::open(path, b"GJPART01", false, String::new())?;
-    let mut writer = blocks::BlockWriter::create(copy, b"GJPART01", &reader.head, false).expect("made");
+    let mut reader = container::BlockReader::open(path, b"GJPART01", Layout::Seekable, String::new())?;
+    let mut writer =
+        container::BlockWriter::create(copy, b"GJPART01", &reader.head, Layout::Seekable).expect("made");
     while let Some(block) = reader.next_block()? {
         block.records().iter().for_each(|(name, value)| writer.append(name, *value).expect("written"));
     }
@@ -160,11 +162,11 @@ fn fuzz_marks() {
     let current = format("current", test, currents.clone());
     ::fuzz::run(&current, |bytes| {
         std::fs::write(dir.path().join("sm").join("CURRENT"), bytes).expect("written");
-        match recover::read_current(dir.path()).expect("it can be read") {
-            recover::Current::Generation(1) => Decoded::Canonical(currents[0].clone()),
-            recover::Current::Generation(number) => panic!("generation {number} is not there"),
-            recover::Current::Damaged(what) => Decoded::Refused(what.into()),
-            recover::Current::None => panic!("it is there"),
+        match recovery::read_current(dir.path()).expect("it can be read") {
+            recovery::Current::Generation(1) => Decoded::Canonical(currents[0].clone()),
+            recovery::Current::Generation(number) => panic!("generation {number} is not there"),
+            recovery::Current::Damaged(what) => Decoded::Refused(what.into()),
+            recovery::Current::None => panic!("it is there"),
         }
     });
 }
@@ -222,7 +224,7 @@ fn fuzz_journals() {
         if length > ::fuzz::MAX_ALLOCATED_BYTES as usize || body.len() > length {
             return Decoded::Refused("length".into());
         }
-        match blocks::decompress_block(body.to_vec(), length) {
+        match container::decompress_block(body.to_vec(), length) {
             Some(raw) => Decoded::Equivalent([&(raw.len() as u32).to_le_bytes()[..], &raw].concat()),
             None => Decoded::Refused("it does not decompress".into()),
         }

@@ -1,4 +1,4 @@
-//! The journal by itself: order, gaps, pruning, torn ends.
+//! The journal of a state: order, gaps, pruning and torn writes.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The journal alone, through the crashes that once left it with a hole or an entry too many.
+//! The journal without a state: crashes must not leave it with an unnamed gap or a duplicate entry.
 
 use super::*;
 use crate::batch::Answers;
@@ -6,7 +6,7 @@ use crate::journal::{Journal, JournalPage};
 use crate::poison::Poison;
 use bytes::Bytes;
 
-/// The journal of a state that stands there.
+/// Opens the journal of a state at this index.
 fn open(dir: &Path, applied: u64) -> Journal {
     Journal::open(dir, applied, &small_settings(), Arc::new(Poison::default()), &mut Vec::new())
         .expect("open")

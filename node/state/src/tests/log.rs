@@ -1,4 +1,4 @@
-//! A random log of real transactions, and what must come of each entry.
+//! A random log of real transactions, and the expected result of each entry.
 
 use super::*;
 use country::{Family, Kind, Mix, Plan, Traffic, TrafficProfile};
@@ -25,7 +25,7 @@ const MIX: [(Kind, u32); 8] = [
     (Kind::Hold, 1),
 ];
 
-/// A log entry, and what must come of it.
+/// A log entry, and its expected result.
 pub(super) struct TestEntry {
     log: LogId,
     membership: Option<Vec<u8>>,
@@ -46,7 +46,7 @@ impl TestEntry {
         Ok(())
     }
 
-    /// Tells the people what it has created.
+    /// Reports its successful transactions to the traffic generator.
     fn report_created(&self, traffic: &mut Traffic) {
         let transactions = self.content.iter().flat_map(|(_, transactions)| transactions);
         let answers = self.record.iter().flat_map(|record| &record.answers);
@@ -186,7 +186,7 @@ impl TestLog {
         self.entries[from..upto as usize].iter().try_for_each(|entry| entry.apply(state))
     }
 
-    /// The state, wherever it stands, must be one that the log leads to; and after the rest of the log, the last one.
+    /// Asserts that the state is consistent at its index, replays the rest of the log, and asserts that again.
     pub(super) fn assert_replays_to_end(&self, state: &State, what: &str) {
         self.assert_consistent(state, what);
         self.replay(state, self.entries.len() as u64).unwrap_or_else(|fault| panic!("{what}: {fault}"));
@@ -265,7 +265,7 @@ impl EntryBuilder {
         self.entry.push(Transaction { request, caller, not_after, signature, call: call.into() });
     }
 
-    /// Adds a request of the people.
+    /// Adds a request of the traffic generator.
     pub(super) fn add(&mut self, ask: country::Request) {
         let transaction = wire::transaction_from_proto(&country::transaction(ask)).expect("well-formed");
         self.push(transaction.caller, transaction.call);

@@ -1,9 +1,9 @@
-//! Damage is found by scrubbing, and mended with the bytes of another state.
+//! Damage is found by scrubbing, and repaired with the bytes of another state.
 
 use super::copies::{collect_into, log};
 use super::damage::all_files;
 use super::*;
-use crate::salvage::{self, SalvagedSnapshot};
+use crate::recovery::salvage::{self, SalvagedSnapshot};
 
 const END: u64 = 131;
 
@@ -18,7 +18,7 @@ fn state_with_history(log: &TestLog) -> (tempfile::TempDir, State) {
     (root, state)
 }
 
-/// Scrubs all pieces as a node does. Returns the damage that stays.
+/// Scrubs all targets as a node does. Returns the damage that was not repaired.
 fn scrub(state: &State, other: &State) -> Vec<(ScrubTarget, Fault)> {
     let mut unrepaired = Vec::new();
     for (target, _) in state.scrub_targets() {
@@ -57,13 +57,13 @@ fn flip(path: &Path, at: usize, bytes: usize) {
 
 /// Flips a bit in the nth part of a state.
 fn flip_part(dir: &Path, parts: &Parts, nth: usize) {
-    let (name, _) = parts.names(&[], crate::parts::END_NAME, usize::MAX).expect("names").remove(nth);
+    let (name, _) = parts.names(&[], crate::store::parts::END_NAME, usize::MAX).expect("names").remove(nth);
     let place = parts.locate(&name).expect("read").expect("a part");
-    flip(&dir.join("parts").join(crate::parts::file_name(place.file)), place.offset as usize, 1);
+    flip(&dir.join("parts").join(crate::store::parts::file_name(place.file)), place.offset as usize, 1);
 }
 
 #[test]
-fn damage_in_any_file_of_a_running_state_is_mended_or_left_to_a_new_start() {
+fn damage_in_any_file_of_a_running_state_is_repaired_or_left_to_a_restart() {
     let log = log(71);
     let mut rng = SmallRng::seed_from_u64(71);
     let (root, state) = state_with_history(&log);
@@ -107,7 +107,7 @@ fn damage_in_any_file_of_a_running_state_is_mended_or_left_to_a_new_start() {
 }
 
 #[test]
-fn a_reader_waits_for_a_damaged_part_and_mends_all_its_names() {
+fn a_reader_waits_for_a_damaged_part_and_repairs_all_its_hard_links() {
     let log = log(72);
     let (root, state) = state_with_history(&log);
     let (_other, other) = state_with_history(&log);
@@ -131,7 +131,7 @@ fn a_state_that_cannot_be_opened_gets_only_its_damaged_parts_and_pages() {
     let (_, parts) = own.open_parts().expect("parts");
     flip_part(&own.path, &parts, 1);
     let page = &parts.pages()[4];
-    let pages = own.path.join("pages").join(crate::parts::file_name(page.file));
+    let pages = own.path.join("pages").join(crate::store::parts::file_name(page.file));
     let at = std::fs::read(&pages)
         .expect("read")
         .windows(page.first_name.len())

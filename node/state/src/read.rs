@@ -1,0 +1,85 @@
+//! Reads the ledger.
+//!
+//! A short query locks the ledger in memory, with a [`Reader`]. A long query (`read/view.rs`) and an audit
+//! (`read/audit.rs`) read a checkpoint instead, so that entries are applied meanwhile.
+
+pub(crate) mod audit;
+mod sheet;
+pub(crate) mod view;
+
+use crate::inner::Memory;
+use crate::{Applied, State};
+use ledger::{At, Outcome, Stamp, Transaction};
+use parking_lot::{RwLockReadGuard, RwLockWriteGuard};
+use platform::fault::Fault;
+use std::ops::Deref;
+
+/// A read lock on the ledger at the applied index.
+///
+/// No entry is applied while a reader exists, so use one for a short query only. A thread that holds a reader must not
+/// take a second one, ask for a forecast, or write a checkpoint or snapshot, because that may deadlock.
+pub struct Reader<'a>(RwLockReadGuard<'a, Memory>);
+
+impl Reader<'_> {
+    /// The position of the ledger that is read.
+    pub fn applied(&self) -> &Applied {
+        &self.0.applied
+    }
+}
+
+impl Deref for Reader<'_> {
+    type Target = ledger::State;
+
+    fn deref(&self) -> &ledger::State {
+        &self.0.ledger
+    }
+}
+
+impl State {
+    /// Locks the ledger for reading. Fails if the state is poisoned.
+    pub fn reader(&self) -> Result<Reader<'_>, Fault> {
+        let mut memory = self.inner.memory.read();
+
+        // Usually, the next entry trims the chunks that readers have fetched. But there may be no entry for a long time.
+        if memory.ledger.needs_trim() {
+            drop(memory);
+            let mut exclusive = self.inner.memory.write();
+            self.inner.poison.check()?;
+            self.inner.settings.evict(&mut exclusive.ledger);
+            exclusive.ledger.trim_fetched();
+            memory = RwLockWriteGuard::downgrade(exclusive);
+        }
+
+        // This check must be made under the lock, because a panic may have left half an entry.
+        self.inner.poison.check()?;
+        Ok(Reader(memory))
+    }
+
+    /// Returns the outcome that a transaction would have as the next entry. Nothing changes. Fails if the state is
+    /// poisoned.
+    pub fn forecast(&self, stamp: Stamp, transaction: &Transaction) -> Result<Outcome, Fault> {
+        let inner = &*self.inner;
+        let mut memory = inner.memory.write();
+        inner.poison.check()?;
+        let at = At { index: memory.applied.index() + 1, stamp };
+        inner.poison.run("forecast", &inner.dir, || Ok(ledger::forecast(&mut memory.ledger, at, transaction)))
+    }
+
+    /// Runs a query on the ledger as it would be at this time. Returns the last applied index with the result. Fails if
+    /// the state is poisoned.
+    pub fn preview<T>(
+        &self,
+        stamp: Stamp,
+        query: impl FnOnce(&ledger::State) -> T,
+    ) -> Result<(u64, T), Fault> {
+        let inner = &*self.inner;
+        let mut memory = inner.memory.write();
+        inner.poison.check()?;
+        let index = memory.applied.index();
+        let at = At { index: index + 1, stamp };
+        let result = inner
+            .poison
+            .run("forecast", &inner.dir, || Ok(ledger::preview(&mut memory.ledger, at, query)))?;
+        Ok((index, result))
+    }
+}

@@ -1,0 +1,122 @@
+//! Audits: reads the state back from the disk, compares it with memory, and checks the ledger's invariants. Entries are
+//! applied meanwhile.
+
+use crate::poison::catch_panic;
+use crate::read::sheet::ScratchSheet;
+use crate::recovery::load;
+use crate::store::parts::END_NAME;
+use crate::store::reader::CheckpointReader;
+use crate::{Applied, State, StateSettings};
+use ledger::audit::{Audit, StateSource};
+use ledger::digest::Digest;
+use platform::fault::Fault;
+use std::collections::HashMap;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The state as it is on the disk, and its comparison with the one in memory.
+pub struct DiskCheck {
+    /// Its position.
+    pub applied: Applied,
+    /// Its ledger. It reads its records when they are needed.
+    pub ledger: Box<ledger::State>,
+    /// The number of parts that have the same records in memory, or are not resident.
+    pub same: u64,
+    /// The number of parts that differ, or that only memory has.
+    pub different: u64,
+}
+
+/// A short hash of the content of a part.
+fn content_hash(name: &[u8], bytes: &[u8]) -> u64 {
+    xxh3_64(&Digest::of(name, bytes).bytes())
+}
+
+impl State {
+    /// Writes a checkpoint, verifies all its parts, and compares them with the records in memory.
+    ///
+    /// `should_continue` is called after each part. If it returns false, the check ends without a result. Fails if the
+    /// disk cannot be read or written, or its content is damaged.
+    pub fn check_disk(&self, should_continue: &dyn Fn(usize) -> bool) -> Result<Option<DiskCheck>, Fault> {
+        let inner = &self.inner;
+        let mut writing = inner.writing.lock();
+        if !should_continue(0) {
+            return Ok(None);
+        }
+        // The content of each resident part, by its name. Short hashes of both save memory.
+        let mut in_memory = HashMap::new();
+        let mut inspect = |name: &[u8], bytes: &[u8]| {
+            in_memory.insert(xxh3_64(name), content_hash(name, bytes));
+            Ok(())
+        };
+        let applied = inner.checkpoint(&mut writing, Some(&mut inspect))?;
+        let disk = Arc::new(CheckpointReader::pinned(writing.store.clone(), inner.poison.clone()));
+        drop(writing);
+        // Read every part back, and compare it.
+        inner.poison.run("read state", &inner.dir, || {
+            let parts = disk.parts();
+            let mut same = 0;
+            let mut different = 0;
+            let mut is_cancelled = false;
+            let scanned = parts.scan_while(&[], END_NAME, &mut |name, row| {
+                let on_disk = content_hash(name, &parts.read(name, row.location)?);
+                match in_memory.remove(&xxh3_64(name)) {
+                    Some(resident) if resident != on_disk => different += 1,
+                    _ => same += 1,
+                }
+                is_cancelled = !should_continue(1);
+                Ok(if is_cancelled { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+            });
+            disk.store.mark_on_corruption(scanned)?;
+            if is_cancelled {
+                return Ok(None);
+            }
+            let ledger = load::lazily(&disk, &inner.settings.for_audit(), &mut || {});
+            let ledger = disk.store.mark_on_corruption(ledger)?;
+            Ok(Some(DiskCheck { applied, ledger, same, different: different + in_memory.len() as u64 }))
+        })
+    }
+
+    /// Audits the ledger of a [`DiskCheck`]. Its records and its running totals may each take an eighth of the memory.
+    ///
+    /// `should_continue` gets the number of records in each step. If it returns false, the audit ends without a result.
+    /// Fails if the disk cannot be read or written, or its content is damaged.
+    pub fn audit(
+        &self,
+        ledger: &mut ledger::State,
+        should_continue: &dyn Fn(usize) -> bool,
+    ) -> Result<Option<Audit>, Fault> {
+        let inner = &self.inner;
+        let settings = self.inner.settings.for_audit();
+        let memory = settings.memory_bytes.unwrap_or(usize::MAX);
+        let mut sheet =
+            ScratchSheet::new(&inner.dir.join("snap"), ledger::audit::worksheet_cells(ledger), memory)?;
+        let mut context = AuditContext { ledger, settings, should_continue };
+
+        // A record that cannot be read has poisoned the state already. Any other panic ends only the audit.
+        let audit =
+            catch_panic("audit", &inner.dir, || Ok(ledger::audit::audit_in_steps(&mut context, &mut sheet)));
+        inner.poison.check()?;
+        sheet.check()?;
+        audit
+    }
+}
+
+/// The ledger that is audited. Its records are evicted after each step.
+struct AuditContext<'a> {
+    ledger: &'a mut ledger::State,
+    settings: StateSettings,
+    should_continue: &'a dyn Fn(usize) -> bool,
+}
+
+impl StateSource for AuditContext<'_> {
+    fn state(&self) -> &ledger::State {
+        self.ledger
+    }
+
+    fn step_done(&mut self, records: usize) -> bool {
+        self.settings.evict_until_fit(self.ledger);
+        self.ledger.trim_fetched();
+        (self.should_continue)(records)
+    }
+}

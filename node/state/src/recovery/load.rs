@@ -1,0 +1,123 @@
+//! Loads a ledger from the parts of a checkpoint: lazily, or completely if its keys must be built.
+
+use crate::StateSettings;
+use crate::store::manifest::Manifest;
+use crate::store::parts::END_NAME;
+use crate::store::reader::CheckpointReader;
+use ledger::codec::DecodeError;
+use ledger::rules::ActivateRules;
+use ledger::state::Storage;
+use platform::fault::{Fault, hex};
+use std::sync::Arc;
+
+/// The number of parts that are loaded before their keys are written, and records are evicted.
+const PARTS_PER_STEP: usize = 5_000;
+
+/// A ledger before genesis whose records are on this disk.
+fn empty_ledger(disk: &Arc<CheckpointReader>) -> Box<ledger::State> {
+    ledger::State::with_storage(&(disk.clone() as Arc<dyn Storage>)).into()
+}
+
+/// Opens only the tables that load lazily. The others stay empty.
+pub(super) fn lazy_tables(disk: &Arc<CheckpointReader>) -> Result<Box<ledger::State>, Fault> {
+    let mut ledger = empty_ledger(disk);
+    for &table in ledger::State::TABLES.iter().filter(|table| ledger::State::loads_lazily(**table)) {
+        open_table(&mut ledger, disk, table)?;
+    }
+    Ok(ledger)
+}
+
+/// Loads the last part of a table. Its other parts are read when they are needed.
+fn open_table(ledger: &mut ledger::State, disk: &CheckpointReader, table: u8) -> Result<(), Fault> {
+    let parts = disk.parts();
+    let Some((name, location)) = parts.last_part_of(table)? else { return Ok(()) };
+    ledger.open_table(&name, &parts.read(&name, location)?).map_err(|e| undecodable(disk, &name, &e))
+}
+
+/// Loads only what rules may need at any time. Of most tables, this is the last part.
+pub(crate) fn lazily(
+    disk: &Arc<CheckpointReader>,
+    settings: &StateSettings,
+    on_progress: &mut dyn FnMut(),
+) -> Result<Box<ledger::State>, Fault> {
+    let mut ledger = empty_ledger(disk);
+    let parts = disk.parts();
+    let mut loaded = 0usize;
+    for &table in ledger::State::TABLES {
+        if ledger::State::loads_lazily(table) {
+            open_table(&mut ledger, disk, table)?;
+            continue;
+        }
+        parts.scan(&[table], &[table + 1], |name, row| {
+            on_progress();
+            loaded += 1;
+            if loaded.is_multiple_of(PARTS_PER_STEP) {
+                settings.evict_until_fit(&mut ledger);
+            }
+            load_part(&mut ledger, disk, name, &parts.read(name, row.location)?)
+        })?;
+    }
+    ledger.finish_loading();
+    Ok(ledger)
+}
+
+/// Loads all parts, and builds the keys of the indexes from them.
+pub(super) fn with_keys(
+    disk: &Arc<CheckpointReader>,
+    manifest: &Manifest,
+    settings: &StateSettings,
+    on_progress: &mut dyn FnMut(),
+) -> Result<Box<ledger::State>, Fault> {
+    let mut ledger = empty_ledger(disk);
+    let keys = &disk.store.keys;
+    let mut loaded = 0usize;
+    let write_keys = |ledger: &mut ledger::State| {
+        ledger.begin_keys();
+        keys.write_changes(ledger.take_keys(usize::MAX), &settings.steps)?;
+        ledger.image_stored();
+        Ok::<(), Fault>(())
+    };
+    let parts = disk.parts();
+    let mut read_bytes = 0;
+    let mut logged_percent = 0;
+    parts.scan(&[], END_NAME, |name, row| {
+        on_progress();
+        loaded += 1;
+        read_bytes += u64::from(row.location.length);
+        if loaded.is_multiple_of(PARTS_PER_STEP) {
+            write_keys(&mut ledger)?;
+            settings.evict_until_fit(&mut ledger);
+            let percent = read_bytes * 100 / parts.bytes().max(1);
+            if percent > logged_percent {
+                logged_percent = percent;
+                tracing::info!(percent, "the indexes are being built");
+            }
+        }
+        load_part(&mut ledger, disk, name, &parts.read(name, row.location)?)
+    })?;
+    write_keys(&mut ledger)?;
+    keys.mark_complete();
+    keys.commit(manifest)?;
+    ledger.finish_loading();
+    Ok(ledger)
+}
+
+fn undecodable(disk: &CheckpointReader, name: &[u8], error: &DecodeError) -> Fault {
+    disk.store.corrupt(format!("part {}: {error}", hex(name)))
+}
+
+/// Loads a part. Fails if the rule level in force is unknown to this program, which then may not be able to decode the
+/// next parts. The first part has that level.
+fn load_part(
+    ledger: &mut ledger::State,
+    disk: &CheckpointReader,
+    name: &[u8],
+    bytes: &[u8],
+) -> Result<(), Fault> {
+    ledger.load_part(name, bytes).map_err(|e| undecodable(disk, name, &e))?;
+    let level = ledger.rule_level();
+    if level > ActivateRules::KNOWN {
+        return Err(Fault::Outdated { level });
+    }
+    Ok(())
+}

@@ -1,0 +1,464 @@
+//! The keys of the ledger's indexes on disk, as a log-structured merge tree (LSM tree).
+//!
+//! A checkpoint writes the keys that were added or removed into a new sorted file, a *run*. A run that is not much
+//! larger than the newer ones is merged with them, so there are few. A large merge takes several checkpoints. Each
+//! checkpoint has a list of its runs:
+//!
+//! ```text
+//! gen-N/keys/<number>.keys   a run (`keys/run.rs`)
+//! gen-N/keys/<number>.runs   the runs that belong to the file of parts with this number
+//! gen-N/keys/<number>.owner  the log index and the digest of that checkpoint, and the length and checksum of each run
+//! ```
+//!
+//! A list is written before its checkpoint, so after a crash another checkpoint can get the same number. The list counts
+//! only if its owner is the checkpoint that is opened. Version 0.2.0 reads the same lists, but removes the owners and
+//! writes none. See [`KeyStore::discard_unowned`] for its lists.
+//!
+//! A removed key stays as a tombstone until it is merged into the oldest run. Readers take the newest run that has a key.
+//! Most hashes that they look for are in no run, or in one, and a Bloom filter for each small run tells which.
+//!
+//! All keys follow from the parts of the ledger. After any damage, the next start therefore removes all runs, and builds
+//! them again from the parts (`recovery/load.rs`).
+
+mod run;
+#[cfg(test)]
+mod tests;
+
+use crate::Steps;
+use crate::files::{self, on_corruption, strip_checksum, with_checksum};
+use crate::store::manifest::Manifest;
+use ledger::codec;
+use ledger::state::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, StoredKey};
+use parking_lot::{Mutex, RwLock};
+use platform::fault::Fault;
+use run::{Cursor, MAX_KEY, MIN_KEY, Run, RunWriter, sort_key};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+/// A run is merged with the newer ones unless it is this many times as large as they are together.
+const MERGE_SIZE_RATIO: u64 = 4;
+/// The number of merged keys after which a merge reports progress.
+const KEYS_PER_PROGRESS_STEP: usize = 4_096;
+const MERGE_PACE: MergePace = MergePace { min_keys: 1 << 20, keys_per_change: 32 };
+
+/// The number of keys that each merge processes during one checkpoint.
+#[derive(Clone, Copy)]
+struct MergePace {
+    min_keys: usize,
+    /// The number for each key that the checkpoint changes, so that merges keep up with any load.
+    keys_per_change: usize,
+}
+
+/// Runs from the oldest to the newest.
+#[derive(Clone, Default)]
+pub(crate) struct Runs(Arc<Vec<Arc<Run>>>);
+
+/// The position of the scrubber in [`Runs`].
+#[derive(Clone, Copy, Default)]
+pub(crate) struct RunPosition {
+    /// The position of a run among the others.
+    pub(crate) run: usize,
+    /// The number of an index in that run.
+    index: usize,
+}
+
+/// Consecutive runs that are being merged into one.
+struct Merge {
+    /// The number of the oldest input run.
+    first_run: u64,
+    /// The number of the newest input run.
+    last_run: u64,
+    keys: MergeIterator,
+    /// Tombstones are needed as long as an older run may have their keys.
+    keeps_tombstones: bool,
+    /// The number of the output run.
+    number: u64,
+    writer: RunWriter,
+}
+
+impl Merge {
+    /// Merges up to `limit` keys. Returns true at the end.
+    fn advance(&mut self, limit: usize, steps: &Steps) -> Result<bool, Fault> {
+        for done in 0..limit {
+            let Some((key, is_added)) = self.keys.next_change()? else { return Ok(true) };
+            if is_added || self.keeps_tombstones {
+                self.writer.add(&key, is_added)?;
+            }
+            if done.is_multiple_of(KEYS_PER_PROGRESS_STEP) {
+                steps.at("keys merged");
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// The keys of a generation of checkpoints.
+pub(crate) struct KeyStore {
+    dir: PathBuf,
+    runs: RwLock<Runs>,
+    /// The merges in progress, from that of the oldest runs to that of the newest. After a restart, they begin again.
+    merges: Mutex<Vec<Merge>>,
+    pace: MergePace,
+    /// The number of the next run.
+    next_run: AtomicU64,
+    /// True if the runs have all keys of the ledger. Only then do checkpoints get a list.
+    is_complete: AtomicBool,
+}
+
+impl KeyStore {
+    /// Opens or creates the folder. There are no keys until [`KeyStore::load`] finds them.
+    pub(crate) fn open(dir: &Path) -> Result<KeyStore, Fault> {
+        files::make_dir(dir)?;
+        let numbers = files::list(dir)?.into_iter().filter_map(|(name, _)| number_of(&name, ".keys"));
+        let next_run = AtomicU64::new(numbers.max().unwrap_or(0) + 1);
+        let runs = RwLock::default();
+        let is_complete = AtomicBool::new(false);
+        Ok(KeyStore {
+            dir: dir.to_path_buf(),
+            runs,
+            merges: Mutex::default(),
+            pace: MERGE_PACE,
+            next_run,
+            is_complete,
+        })
+    }
+
+    /// Opens the runs of this checkpoint. Returns false if they are not all there, or belong to another one. Then
+    /// there are no keys, and they must be added again.
+    pub(crate) fn load(&self, manifest: &Manifest) -> Result<bool, Fault> {
+        let checkpoint = manifest.file;
+        match self.runs_of(manifest) {
+            Ok(runs) => {
+                *self.runs.write() = runs;
+                self.is_complete.store(true, Ordering::Release);
+                Ok(true)
+            }
+            Err(reason) => {
+                *self.runs.write() = Runs::default();
+                self.merges.lock().clear();
+                // A new node has no list yet, nor one that was upgraded.
+                let reason = self.list_path(checkpoint).exists().then(|| reason.to_string());
+                tracing::info!(checkpoint, why = reason, "the indexes are built from the records");
+                self.discard()?;
+                Ok(false)
+            }
+        }
+    }
+
+    /// Opens the runs in the list of a checkpoint, and verifies that they belong to it.
+    fn runs_of(&self, manifest: &Manifest) -> Result<Runs, Fault> {
+        let open = |number: u64| Run::open(&self.run_path(number), number).map(Arc::new);
+        let runs: Result<Vec<_>, Fault> = self.read_list(manifest.file)?.into_iter().map(open).collect();
+        let runs = Runs(Arc::new(runs?));
+        match files::read(&self.owner_path(manifest.file))? {
+            Some(owner) if owner != runs.encode_owner(manifest) => Err(run::corrupt(
+                &self.list_path(manifest.file),
+                0,
+                "these are not the keys of the checkpoint",
+            )),
+            _ => Ok(runs),
+        }
+    }
+
+    /// Checks the list of the last checkpoint, and its owner.
+    pub(crate) fn check_list(&self, manifest: &Manifest) -> Result<(), Fault> {
+        let listed = self.read_list(manifest.file)?;
+        let runs = self.runs();
+        let path = self.owner_path(manifest.file);
+        let is_owned = files::read(&path)?.is_none_or(|owner| owner == runs.encode_owner(manifest));
+        if !is_owned || !runs.0.iter().map(|run| run.number).eq(listed) {
+            return Err(run::corrupt(&path, 0, "these are not the keys of the checkpoint"));
+        }
+        Ok(())
+    }
+
+    /// Removes the lists that name no owner, durably. Such a list is right only if the program that wrote it has also
+    /// finished the checkpoint. So the store calls this before it takes over a checkpoint without a head.
+    pub(crate) fn discard_unowned(&self) -> Result<(), Fault> {
+        for (name, path) in files::list(&self.dir)? {
+            if number_of(&name, ".runs").is_some_and(|list| !self.owner_path(list).exists()) {
+                files::remove(&path)?;
+            }
+        }
+        files::sync_dir(&self.dir)
+    }
+
+    /// Begins with hard links to the runs of another generation. Returns false if that does not have all its keys.
+    pub(crate) fn link_from(&self, older: &KeyStore) -> Result<bool, Fault> {
+        if !older.is_complete.load(Ordering::Acquire) {
+            return Ok(false);
+        }
+        let link = |run: &Arc<Run>| {
+            let number = self.next_run.fetch_add(1, Ordering::Relaxed);
+            files::hard_link(&older.run_path(run.number), &self.run_path(number))?;
+            Run::open(&self.run_path(number), number).map(Arc::new)
+        };
+        *self.runs.write() = Runs(Arc::new(older.runs().0.iter().map(link).collect::<Result<_, _>>()?));
+        Ok(true)
+    }
+
+    /// Removes all lists, so that the next start builds the keys again.
+    pub(crate) fn discard(&self) -> Result<(), Fault> {
+        self.is_complete.store(false, Ordering::Release);
+        for (name, path) in files::list(&self.dir)? {
+            if number_of(&name, ".runs").is_some() {
+                files::remove(&path)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds and removes keys. They are durable, but belong to no checkpoint yet. If a merge meets damage, the next start
+    /// builds the keys again.
+    pub(crate) fn write_changes(&self, changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
+        on_corruption(self.write_and_merge(changes, steps), || self.discard())
+    }
+
+    fn write_and_merge(&self, mut changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let mut runs = Vec::clone(&self.runs().0);
+        runs.push(self.write_run(&mut changes)?);
+        steps.at("keys written");
+
+        let mut merges = self.merges.lock();
+        let first_unmerged = merges.last().map_or(0, |merge| position_of(&runs, merge.last_run) + 1);
+        if let Some(merge) = self.begin_merge(&runs, first_unmerged)? {
+            merges.push(merge);
+        }
+
+        // Advance all merges. The output of a finished one replaces its inputs.
+        let limit = self.pace.min_keys.max(self.pace.keys_per_change * changes.len());
+        for position in (0..merges.len()).rev() {
+            if merges[position].advance(limit, steps)? {
+                let merge = merges.remove(position);
+                let inputs = position_of(&runs, merge.first_run)..=position_of(&runs, merge.last_run);
+                runs.splice(inputs, [self.finish_run(merge.number, merge.writer)?]);
+            }
+        }
+        *self.runs.write() = Runs(Arc::new(runs));
+        Ok(())
+    }
+
+    /// Sorts changes, and writes them into a new run.
+    fn write_run(&self, changes: &mut [KeyChange]) -> Result<Arc<Run>, Fault> {
+        changes.sort_unstable_by_key(|(key, _)| sort_key(key));
+        let hashes = changes.iter().filter(|(key, _)| key[0] & HASHED_SET_BIT != 0).count();
+        let (number, mut writer) = self.begin_run(hashes)?;
+        for (key, is_added) in changes.iter() {
+            writer.add(key, *is_added)?;
+        }
+        self.finish_run(number, writer)
+    }
+
+    /// Begins to merge the newest run with the older ones that are not much larger, if there are any. The runs before
+    /// `first_unmerged` belong to other merges.
+    fn begin_merge(&self, runs: &[Arc<Run>], first_unmerged: usize) -> Result<Option<Merge>, Fault> {
+        let newest = runs.len() - 1;
+        let mut first = newest;
+        let mut newer_bytes = runs[newest].bytes;
+        while first > first_unmerged && runs[first - 1].bytes < newer_bytes.saturating_mul(MERGE_SIZE_RATIO) {
+            first -= 1;
+            newer_bytes += runs[first].bytes;
+        }
+        if first == newest {
+            return Ok(None);
+        }
+
+        let inputs = &runs[first..];
+        let keys = MergeIterator::new(inputs, &MIN_KEY, &MAX_KEY)?;
+        let (number, writer) = self.begin_run(inputs.iter().map(|run| run.hashes as usize).sum())?;
+        Ok(Some(Merge {
+            first_run: runs[first].number,
+            last_run: runs[newest].number,
+            keys,
+            keeps_tombstones: first > 0,
+            number,
+            writer,
+        }))
+    }
+
+    /// Begins a run with at most this number of hashed keys. Returns its number and its writer.
+    fn begin_run(&self, hashes: usize) -> Result<(u64, RunWriter), Fault> {
+        let number = self.next_run.fetch_add(1, Ordering::Relaxed);
+        Ok((number, RunWriter::create(&self.run_path(number), hashes)?))
+    }
+
+    fn finish_run(&self, number: u64, writer: RunWriter) -> Result<Arc<Run>, Fault> {
+        writer.finish()?;
+        Run::open(&self.run_path(number), number).map(Arc::new)
+    }
+
+    /// The keys as they are now.
+    pub(crate) fn runs(&self) -> Runs {
+        self.runs.read().clone()
+    }
+
+    /// Records that the runs have all keys of the ledger.
+    pub(crate) fn mark_complete(&self) {
+        self.is_complete.store(true, Ordering::Release);
+    }
+
+    /// Writes the list of a checkpoint, before the checkpoint is current. Removes the files that neither it nor the
+    /// previous checkpoint needs.
+    pub(crate) fn commit(&self, manifest: &Manifest) -> Result<(), Fault> {
+        if !self.is_complete.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        let checkpoint = manifest.file;
+        let runs = self.runs();
+        let mut live_runs: Vec<u64> = runs.0.iter().map(|run| run.number).collect();
+        // This also makes the names of the runs durable.
+        files::replace(&self.owner_path(checkpoint), &runs.encode_owner(manifest))?;
+        files::replace(&self.list_path(checkpoint), &with_checksum(codec::encode(&live_runs)))?;
+        // The outputs of unfinished merges stay, too.
+        live_runs.extend(self.merges.lock().iter().map(|merge| merge.number));
+        let found = files::list(&self.dir)?;
+        let lists = found.iter().filter_map(|(name, _)| number_of(name, ".runs"));
+        let previous = lists.filter(|number| *number < checkpoint).max();
+        if let Some(previous) = previous {
+            live_runs.extend(self.read_list(previous).unwrap_or_default());
+        }
+        for (name, path) in &found {
+            let list = number_of(name, ".runs").or_else(|| number_of(name, ".owner"));
+            let is_old = match (list, number_of(name, ".keys")) {
+                (Some(list), _) => list != checkpoint && Some(list) != previous,
+                (_, Some(run)) => !live_runs.contains(&run),
+                _ => true,
+            };
+            if is_old {
+                files::remove(path)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn read_list(&self, checkpoint: u64) -> Result<Vec<u64>, Fault> {
+        let path = self.list_path(checkpoint);
+        let damaged = |what: &str| run::corrupt(&path, 0, what);
+        let bytes = files::read(&path)?.ok_or_else(|| damaged("it does not exist"))?;
+        codec::decode(strip_checksum(&bytes).map_err(damaged)?).map_err(|error| damaged(&error.to_string()))
+    }
+
+    fn run_path(&self, number: u64) -> PathBuf {
+        self.dir.join(format!("{number:010}.keys"))
+    }
+
+    fn list_path(&self, checkpoint: u64) -> PathBuf {
+        self.dir.join(format!("{checkpoint:010}.runs"))
+    }
+
+    fn owner_path(&self, checkpoint: u64) -> PathBuf {
+        self.list_path(checkpoint).with_extension("owner")
+    }
+}
+
+impl Runs {
+    /// The bytes that tie these runs to a checkpoint.
+    fn encode_owner(&self, manifest: &Manifest) -> Vec<u8> {
+        let runs: Vec<_> = self.0.iter().map(|run| (run.number, run.bytes, run.checksum)).collect();
+        with_checksum(codec::encode(&(manifest.applied.index(), manifest.digest, runs)))
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.0.iter().map(|run| run.bytes).sum()
+    }
+
+    /// True if the run at this position of an older list is still among these.
+    pub(crate) fn contains_run(&self, older: &Runs, run: usize) -> bool {
+        self.0.iter().any(|ours| ours.number == older.0[run].number)
+    }
+
+    /// Verifies an index of a run, with its blocks. Returns their size and the next position, or none at the end.
+    pub(crate) fn verify_index(&self, position: RunPosition) -> Result<Option<(u64, RunPosition)>, Fault> {
+        let RunPosition { run, index } = position;
+        let Some(found) = self.0.get(run) else { return Ok(None) };
+        Ok(Some(match found.verify_index(index)? {
+            Some(bytes) => (bytes, RunPosition { run, index: index + 1 }),
+            None => (0, RunPosition { run: run + 1, index: 0 }),
+        }))
+    }
+
+    /// The first keys of a range, up to this number.
+    pub(crate) fn range(
+        &self,
+        from: &StoredKey,
+        until: &StoredKey,
+        limit: usize,
+    ) -> Result<Vec<StoredKey>, Fault> {
+        let mut changes = MergeIterator::new(&self.0, from, until)?;
+        let mut keys = Vec::new();
+        while keys.len() < limit
+            && let Some((key, is_added)) = changes.next_change()?
+        {
+            if is_added {
+                keys.push(key);
+            }
+        }
+        Ok(keys)
+    }
+
+    /// The keys of the same set with the same hash. Only the runs whose Bloom filters may contain it are read.
+    pub(crate) fn keys_with_same_hash(&self, hash: &StoredKey) -> Result<Vec<StoredKey>, Fault> {
+        let found: Vec<Arc<Run>> = self.0.iter().filter(|run| run.may_contain(hash)).cloned().collect();
+        if found.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut until = *hash;
+        until[HASH_PREFIX_LEN..].fill(u8::MAX);
+        // Hashed keys are never removed, so there are no tombstones.
+        MergeIterator::new(&found, hash, &until)?.map(|change| change.map(|(key, _)| key)).collect()
+    }
+}
+
+/// The position of the run with this number.
+fn position_of(runs: &[Arc<Run>], number: u64) -> usize {
+    runs.iter().position(|run| run.number == number).expect("a run")
+}
+
+/// The number in the name of a file with this suffix.
+fn number_of(name: &str, suffix: &str) -> Option<u64> {
+    name.strip_suffix(suffix)?.parse().ok()
+}
+
+/// The newest changes of several runs in a range, in the order of their keys.
+struct MergeIterator {
+    /// From the oldest to the newest.
+    cursors: Vec<Cursor>,
+    until: StoredKey,
+}
+
+impl MergeIterator {
+    fn new(runs: &[Arc<Run>], from: &StoredKey, until: &StoredKey) -> Result<MergeIterator, Fault> {
+        let cursors = runs.iter().map(|run| Cursor::new(run, from)).collect::<Result<_, _>>()?;
+        Ok(MergeIterator { cursors, until: *until })
+    }
+
+    fn next_change(&mut self) -> Result<Option<KeyChange>, Fault> {
+        let next_keys = self.cursors.iter().filter_map(|cursor| cursor.next.as_ref());
+        let key = match next_keys.map(|(key, _)| sort_key(key)).min() {
+            Some(smallest) if smallest < sort_key(&self.until) => smallest,
+            _ => return Ok(None),
+        };
+
+        // All runs with this key advance, and the newest one wins.
+        let mut newest = None;
+        for cursor in &mut self.cursors {
+            if let Some(change) = cursor.next.filter(|(found, _)| sort_key(found) == key) {
+                newest = Some(change);
+                cursor.advance()?;
+            }
+        }
+        Ok(newest)
+    }
+}
+
+impl Iterator for MergeIterator {
+    type Item = Result<KeyChange, Fault>;
+
+    fn next(&mut self) -> Option<Result<KeyChange, Fault>> {
+        self.next_change().transpose()
+    }
+}

@@ -1,0 +1,180 @@
+//! Keys on disk against a plain set.
+
+use super::*;
+use crate::tests::memory_dir;
+use rand::rngs::SmallRng;
+use rand::{RngExt, SeedableRng};
+use std::collections::BTreeSet;
+
+fn key(set: u8, number: u64, place: u8) -> StoredKey {
+    let mut key = [0; 20];
+    key[0] = set;
+    key[1..9].copy_from_slice(&number.to_be_bytes());
+    key[9] = place;
+    key
+}
+
+fn manifest(file: u64) -> Manifest {
+    Manifest { file, ..Manifest::default() }
+}
+
+fn open(dir: &Path, checkpoint: u64) -> (KeyStore, bool) {
+    // Larger merges take several checkpoints.
+    let keys = KeyStore {
+        pace: MergePace { min_keys: 500, keys_per_change: 3 },
+        ..KeyStore::open(dir).expect("a folder")
+    };
+    let is_complete = keys.load(&manifest(checkpoint)).expect("readable");
+    (keys, is_complete)
+}
+
+/// Everything in the files.
+fn all_keys(keys: &KeyStore) -> Result<BTreeSet<StoredKey>, Fault> {
+    Ok(keys.runs().range(&[0; 20], &[u8::MAX; 20], usize::MAX)?.into_iter().collect())
+}
+
+#[test]
+fn keys_are_found_after_merges_and_restarts() {
+    let dir = memory_dir();
+    let mut rng = SmallRng::seed_from_u64(3);
+    let mut model = BTreeSet::new();
+    let (mut keys, is_complete) = open(dir.path(), 0);
+    assert!(!is_complete, "there is nothing yet");
+    keys.mark_complete();
+    let mut max_runs = 0;
+    let mut merging = 0;
+    for checkpoint in 1..=120 {
+        let mut changes = std::collections::BTreeMap::new();
+        for _ in 0..rng.random_range(0..1_500) {
+            let number = rng.random_range(0..3_000);
+            match rng.random_range(0..4) {
+                0 => changes.insert(key(HASHED_SET_BIT | 6, number << 40, rng.random_range(0..2)), true),
+                1 => changes.insert(key(68, number, 0), false),
+                _ => changes.insert(key(68, number, 0), true),
+            };
+        }
+        for (key, is_added) in &changes {
+            if *is_added {
+                model.insert(*key)
+            } else {
+                model.remove(key)
+            };
+        }
+        keys.write_changes(changes.into_iter().collect(), &Steps::default()).expect("written");
+        keys.commit(&manifest(checkpoint)).expect("listed");
+        max_runs = max_runs.max(keys.runs().0.len());
+        merging += keys.merges.lock().len();
+        if checkpoint % 9 == 0 {
+            let (reopened, is_complete) = open(dir.path(), checkpoint);
+            assert!(is_complete, "checkpoint {checkpoint}");
+            keys = reopened;
+        }
+        assert!(all_keys(&keys).expect("whole") == model, "checkpoint {checkpoint}");
+        let from = key(rng.random_range(60..70), rng.random_range(0..3_000), 0);
+        let found = keys.runs().range(&from, &key(69, 0, 0), 7).expect("whole");
+        let until = key(69, 0, 0).max(from);
+        assert!(found.iter().eq(model.range(from..until).take(7)), "checkpoint {checkpoint}");
+        let hash = key(HASHED_SET_BIT | 6, rng.random_range(0..3_000) << 40, 0);
+        let same_hash =
+            model.range(hash..).take_while(|other| other[..HASH_PREFIX_LEN] == hash[..HASH_PREFIX_LEN]);
+        assert!(
+            keys.runs().keys_with_same_hash(&hash).expect("whole").iter().eq(same_hash),
+            "checkpoint {checkpoint}"
+        );
+    }
+    assert!((2..=12).contains(&max_runs) && merging > 20, "{max_runs} runs, {merging} merges went on");
+    let files = files::list(dir.path()).expect("a folder");
+    assert!(files.len() <= 4 + 2 * max_runs, "{} files are left", files.len());
+}
+
+#[test]
+fn damage_that_a_merge_meets_is_not_opened_again() {
+    let dir = memory_dir();
+    let (keys, _) = open(dir.path(), 0);
+    keys.mark_complete();
+    let add = |place| {
+        keys.write_changes((0..100).map(|number| (key(68, number, place), true)).collect(), &Steps::default())
+    };
+    add(0).and_then(|()| keys.commit(&manifest(1))).expect("listed");
+    let mut bytes = std::fs::read(keys.run_path(1)).expect("a run");
+    bytes[20] ^= 1;
+    std::fs::write(keys.run_path(1), bytes).expect("corrupted");
+    assert!(open(dir.path(), 1).1, "a start reads no block");
+    assert!(matches!(add(1), Err(Fault::Corrupt { .. })));
+    assert!(!open(dir.path(), 1).1);
+}
+
+#[test]
+fn any_damage_is_found_or_harmless() {
+    let dir = memory_dir();
+    let mut rng = SmallRng::seed_from_u64(5);
+    let (keys, _) = open(dir.path(), 0);
+    keys.mark_complete();
+    let added = (0..900)
+        .map(|number| (key(if number % 2 == 0 { 68 } else { HASHED_SET_BIT | 6 }, number << 40, 0), true));
+    keys.write_changes(added.collect(), &Steps::default()).expect("written");
+    keys.commit(&manifest(1)).expect("listed");
+    let expected = all_keys(&keys).expect("whole");
+    let mut found = 0;
+    for (_, path) in files::list(dir.path()).expect("a folder") {
+        let bytes = std::fs::read(&path).expect("a file");
+        for round in 0..150 {
+            let mut damaged = bytes.clone();
+            let at = rng.random_range(0..bytes.len());
+            match round {
+                0..10 => damaged.truncate(at),
+                _ => damaged[at] ^= 1 << rng.random_range(0..8),
+            }
+            std::fs::write(&path, &damaged).expect("written");
+            let damaged = KeyStore::open(dir.path()).expect("a folder");
+            let read = damaged.runs_of(&manifest(1)).and_then(|runs| {
+                *damaged.runs.write() = runs;
+                all_keys(&damaged)
+            });
+            match read {
+                Ok(read) => assert!(read == expected, "{} at {at}: other keys", path.display()),
+                Err(Fault::Corrupt { .. }) => found += 1,
+                Err(other) => panic!("{other}"),
+            }
+        }
+        std::fs::write(&path, &bytes).expect("written");
+    }
+    assert!(found > 400, "only {found} of 450 were found");
+}
+
+#[test]
+fn keys_count_only_for_their_own_checkpoint_and_with_their_own_runs() {
+    let written = |number: u64| {
+        let dir = memory_dir();
+        let (keys, _) = open(dir.path(), 0);
+        keys.mark_complete();
+        keys.write_changes(vec![(key(HASHED_SET_BIT | 6, number, 0), true)], &Steps::default())
+            .expect("written");
+        keys.commit(&manifest(1)).expect("listed");
+        (dir, keys)
+    };
+    let log = Some(crate::LogId { term: 1, node: 1, index: 7 });
+    let later = Manifest { applied: crate::Applied { log, ..Default::default() }, ..manifest(1) };
+    let other = Manifest { digest: ledger::digest::Digest::of(b"other", b""), ..manifest(1) };
+    for foreign in [later, other] {
+        let (dir, keys) = written(1);
+        assert!(open(dir.path(), 1).1);
+        assert!(!keys.load(&foreign).expect("readable"), "{foreign:?}");
+    }
+    let (dir, keys) = written(1);
+    let (_other, others) = written(2);
+    std::fs::copy(others.run_path(1), keys.run_path(1)).expect("copied");
+    assert!(!open(dir.path(), 1).1, "a whole run of the same length, with another key");
+}
+
+#[test]
+fn version_0_2_0_reads_our_lists_and_we_read_its_own() {
+    let dir = memory_dir();
+    let (keys, _) = open(dir.path(), 0);
+    keys.mark_complete();
+    keys.write_changes(vec![(key(68, 1, 0), true)], &Steps::default()).expect("written");
+    keys.commit(&manifest(1)).expect("listed");
+    assert_eq!(std::fs::read(keys.list_path(1)).expect("a list"), with_checksum(codec::encode(&vec![1u64])));
+    std::fs::remove_file(keys.owner_path(1)).expect("removed");
+    assert!(open(dir.path(), 1).1, "an upgrade builds no indexes");
+}

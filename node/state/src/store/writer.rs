@@ -1,0 +1,167 @@
+//! Writes a checkpoint, and compacts the files of earlier ones.
+
+use super::{Manifest, Store, StoreHead, legacy, page_row};
+use crate::files::with_checksum;
+use crate::store::parts::{END_NAME, PartVisitor, PartWriter, Parts, Trailers};
+use crate::{Applied, Steps};
+use ledger::codec;
+use ledger::state::{LEDGER_TABLE, Part};
+use platform::fault::Fault;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// One compaction may write this number of bytes, plus twice the size of the checkpoint before it.
+const BASE_COMPACTION_BYTES: u64 = 256 << 20;
+
+/// A checkpoint that is being written.
+pub(crate) struct CheckpointWriter<'a> {
+    store: &'a Store,
+    writer: PartWriter,
+    manifest: Manifest,
+    /// True if no older program can open the store after it.
+    is_pages_only: bool,
+}
+
+impl Store {
+    /// Begins a checkpoint at this position, after the one of the last manifest.
+    pub(crate) fn begin_checkpoint(
+        &self,
+        last: &Manifest,
+        applied: &Applied,
+    ) -> Result<CheckpointWriter<'_>, Fault> {
+        let manifest = Manifest { applied: applied.clone(), digest: last.digest, file: last.file + 1 };
+        let writer = PartWriter::create(self.parts(), manifest.file)?;
+        Ok(CheckpointWriter {
+            store: self,
+            writer,
+            manifest,
+            is_pages_only: self.is_pages_only.load(Ordering::Relaxed),
+        })
+    }
+
+    /// Copies all parts of a state into an empty store. `source` passes them to a visitor. A large state takes several
+    /// checkpoints, because the size of a file is limited.
+    pub(crate) fn fill(
+        &self,
+        applied: &Applied,
+        source: impl FnOnce(PartVisitor<'_>) -> Result<(), Fault>,
+        steps: &Steps,
+    ) -> Result<Manifest, Fault> {
+        let mut open = Some(self.begin_checkpoint(&Manifest::default(), applied)?);
+        source(&mut |name, bytes| {
+            if let Some(full) = open.take_if(|checkpoint| checkpoint.writer.is_full()) {
+                let next = open.insert(self.begin_checkpoint(&full.finish(steps)?, applied)?);
+                if next.is_pages_only {
+                    next.writer.enable_compression()?;
+                }
+            }
+            open.as_mut().expect("one follows the other").write_part(name, Some(bytes))
+        })?;
+        open.expect("one follows the other").finish(steps)
+    }
+
+    /// Compaction: copies the live parts of mostly stale files, or of many small ones, into a new file. Payments need the
+    /// next checkpoint soon, so the rest of a large file waits for the next call.
+    pub(crate) fn compact(&self, last: Manifest, steps: &Steps) -> Result<Manifest, Fault> {
+        let parts = self.parts();
+        let candidates = parts.compaction_candidates();
+        if candidates.is_empty() {
+            return Ok(last);
+        }
+        let newest = parts.summary().live.into_iter().find(|live| live.file == last.file);
+        let max_bytes = BASE_COMPACTION_BYTES + 2 * newest.map_or(0, |live| live.bytes);
+        let mut checkpoint = self.begin_checkpoint(&last, &last.applied)?;
+        parts.scan_while(&[], END_NAME, &mut |name, row| {
+            // Only live parts are read, so damage elsewhere in the file does not matter.
+            if candidates.contains(&row.location.file) {
+                steps.at("compacting");
+                let stored = parts.read_stored(name, row.location)?;
+                checkpoint.writer.write_stored(name, &stored, row.location.digest, row.changed_at)?;
+            }
+            Ok(if checkpoint.writer.bytes() < max_bytes {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            })
+        })?;
+        checkpoint.finish(steps)
+    }
+}
+
+impl CheckpointWriter<'_> {
+    /// Writes the parts that have changed. The `inspector` also gets the unchanged ones.
+    pub(crate) fn write_parts(
+        &mut self,
+        parts: Vec<Part>,
+        mut inspector: Option<PartVisitor<'_>>,
+        steps: &Steps,
+    ) -> Result<(), Fault> {
+        let mut bytes = Vec::new();
+        for part in parts {
+            bytes.clear();
+            let exists = part.write(&mut bytes);
+            if exists && let Some(inspector) = &mut inspector {
+                inspector(part.name(), &bytes)?;
+                steps.at("part compared");
+            }
+            if part.has_changed() {
+                self.write_part(part.name(), exists.then_some(bytes.as_slice()))?;
+                steps.at("part written");
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes a part, or removes it if there are no bytes. The ledger's own record comes first.
+    pub(crate) fn write_part(&mut self, name: &[u8], bytes: Option<&[u8]>) -> Result<(), Fault> {
+        let Some(bytes) = bytes else { return self.writer.remove(name) };
+        self.writer.write_part(name, bytes, self.manifest.applied.index())?;
+        if name == [LEDGER_TABLE] && legacy::is_pages_only(bytes) {
+            self.is_pages_only = true;
+            self.writer.enable_compression()?;
+        }
+        Ok(())
+    }
+
+    /// Makes the checkpoint durable and current. Then removes files without live parts.
+    pub(crate) fn finish(self, steps: &Steps) -> Result<Manifest, Fault> {
+        let CheckpointWriter { store, writer, manifest, is_pages_only } = self;
+        let head_of = |parts: &Parts| {
+            let summary = parts.summary();
+            StoreHead {
+                manifest: Manifest { digest: summary.digest, ..manifest.clone() },
+                summary,
+                is_pages_only,
+            }
+        };
+        // Each file ends with the rows that commit it, so that a start can replay its entry into sled.
+        let trailers = |parts: &Parts| {
+            let head = head_of(parts);
+            Trailers {
+                parts: with_checksum(codec::encode(&head.manifest)),
+                pages: with_checksum(codec::encode(&head)),
+            }
+        };
+        let written = writer.finish(trailers, steps)?;
+        steps.at("checkpoint written");
+
+        let head = head_of(&written.parts);
+        store.keys.commit(&head.manifest)?;
+        steps.at("keys listed");
+
+        // From here on, the checkpoint survives a crash.
+        written.publish()?;
+        steps.at("checkpoint renamed");
+
+        let legacy_rows = written
+            .changes
+            .iter()
+            .filter(|(name, _)| !is_pages_only || name[..] == [LEDGER_TABLE])
+            .map(|(name, row)| legacy::row(name, row.map(|row| row.location)));
+        let page_rows = written.parts.pages().iter().filter(|page| page.file == manifest.file).map(page_row);
+        store.commit(legacy_rows.chain(page_rows), head.rows(), steps)?;
+        store.set_current_parts(Arc::new(written.parts), is_pages_only)?;
+        Ok(head.manifest)
+    }
+}
