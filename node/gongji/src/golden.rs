@@ -1,7 +1,6 @@
 //! Compares output with the expected files beside the code, and fuzzes readers. `UPDATE_GOLDENFILES=1`
 //! updates those files.
 
-use std::fs;
 use std::path::Path;
 
 /// Compares a text with a file under `node/gongji/src`.
@@ -10,12 +9,7 @@ use std::path::Path;
 /// The texts differ.
 pub fn assert_golden(path: &str, actual: &str) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(path);
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::create_dir_all(file.parent().expect("a folder")).expect("made");
-        fs::write(&file, actual).expect("kept");
-    }
-    let expected = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-    assert_eq!(actual, expected, "{path} has changed: UPDATE_GOLDENFILES=1 keeps it anew");
+    spreadsheet::testing::assert_golden(&file, actual);
 }
 
 /// Fuzzes a reader of this program. `test` is its test, and `samples` are texts that it accepts.

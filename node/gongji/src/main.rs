@@ -11,38 +11,37 @@ macro_rules! eprintln {
 // Every module uses `tr!`.
 #[macro_use]
 extern crate language;
+// The benchmark, the demo and the settings name this crate as `crate::provinces`.
+extern crate provinces;
 
 mod bench;
-mod book;
 mod cli;
 mod cli_error;
 mod config;
 mod demo;
-mod files;
 #[cfg(test)]
 mod golden;
 mod json;
 mod log_filter;
 mod person_key;
-mod provinces;
 #[cfg(test)]
 mod published_names;
 mod remote;
-#[cfg(test)]
-mod saved;
 mod scheme;
 mod show;
-mod statement;
-mod table;
 mod temp_dir;
-mod text;
 #[cfg(test)]
 mod texts;
 mod version;
-mod yuan;
+
+// The benchmark, the demo and the settings name these by their paths in this crate, too.
+#[cfg(test)]
+pub(crate) use spreadsheet::testing as saved;
+pub(crate) use spreadsheet::yuan;
 
 use cli_error::{CliError, Exit};
 use program::log;
+use spreadsheet::xlsx_errors::is_workbook_write_panic;
 use std::io;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::process::ExitCode;
@@ -68,7 +67,7 @@ fn main() -> ExitCode {
     let default_hook = panic::take_hook();
     panic::set_hook(Box::new(move |panic| match stdout_error(panic) {
         Some(cause) => _ = STDOUT_ERROR.set(cause),
-        None if files::is_workbook_write_panic(panic) => {}
+        None if is_workbook_write_panic(panic) => {}
         None if log::is_initialized() => log::log_panic(panic),
         None => default_hook(panic),
     }));

@@ -1,13 +1,49 @@
 //! The file with the national key for persons.
 
+use crate::cli_error::CliError;
 use gateway::PersonKey;
+use spreadsheet::read_error;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-/// The length below which a key may be guessed.
+/// The shortest key that is too long to be guessed, in bytes.
 const MIN_SAFE_KEY_LENGTH: usize = 32;
+
+/// The bits of a file's mode that allow other users anything.
+const OTHERS_PERMISSIONS: u32 = 0o007;
+
+/// The key from which the ids of persons follow.
+#[derive(Debug, clap::Args)]
+pub struct KeyArgs {
+    /// The file with the national key for persons, as the gateway has it; needed for identity numbers
+    #[arg(long, value_name = "FILE")]
+    person_key: Option<PathBuf>,
+}
+
+impl KeyArgs {
+    /// Reads the key if one is given, and prints its fingerprint.
+    pub fn read(&self) -> Result<Option<PersonKey>, CliError> {
+        let Some(path) = &self.person_key else { return Ok(None) };
+        let key = read_key(path)?;
+        let text = tr!(
+            "the key for persons has the fingerprint {print}, as it must have at the gateways",
+            key.fingerprint()
+        );
+        eprintln!("{text}");
+        Ok(Some(key))
+    }
+}
+
+/// Reads a key, and prints a warning if it is not safe.
+pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
+    let file = read(path).map_err(|cause| read_error(path, cause))?;
+    for warning in &file.warnings {
+        eprintln!("{warning}");
+    }
+    Ok(file.key)
+}
 
 /// A key as it was read.
 pub struct KeyFile {
@@ -31,7 +67,7 @@ pub fn read(path: &Path) -> Result<KeyFile, String> {
             file
         ));
     }
-    if fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o007 != 0) {
+    if fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & OTHERS_PERMISSIONS != 0) {
         warnings.push(tr!(
             "warning: the key for persons in {file} is open to other users; run chmod o= on it",
             file

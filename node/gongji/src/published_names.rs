@@ -95,7 +95,7 @@ fn paths_and_fields_of_http_are_published() {
 fn columns_of_statements_are_published() {
     let mut names = Vec::new();
     for page in ["check", "details", "provinces", "summary"] {
-        let text = read(&format!("src/statement/golden/gongji-2026-10-32-{page}.csv"));
+        let text = read(&format!("../statement/src/golden/gongji-2026-10-32-{page}.csv"));
         let headings = text.trim_start_matches('\u{feff}').lines().next().expect("headings").split(',');
         names.extend(
             (1..)
@@ -103,7 +103,7 @@ fn columns_of_statements_are_published() {
                 .map(|(number, heading)| format!("{page}.csv {number:02} {}", heading.trim_matches('"'))),
         );
     }
-    let book = read("src/statement/golden/gongji-2026-10-32-workbook.txt");
+    let book = read("../statement/src/golden/gongji-2026-10-32-workbook.txt");
     for sheet in book.split("# ").skip(1) {
         let mut lines = sheet.lines();
         let name = lines.next().expect("a name");

@@ -2,15 +2,15 @@
 //! each field.
 
 use crate::json;
-use crate::language::{chinese, chinese_value};
-use crate::provinces::node_label;
-use crate::statement::data::day_and_time;
 use clap::ValueEnum;
 use comfy_table::{Cell, CellAlignment, ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
+use language::{chinese, chinese_value};
 use ledger::Stamp;
 use prost::Name;
+use provinces::node_label;
 use serde_json::Value;
+use statement::data::LocalTime;
 use std::fmt;
 use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
@@ -60,7 +60,7 @@ pub fn warning(text: impl fmt::Display) {
     eprintln!("{}", tr!("warning: {}", text));
 }
 
-/// A progress bar on stderr. It is hidden if nobody looks.
+/// A progress bar on stderr. It is hidden unless stderr is a terminal.
 pub fn progress_bar(template: &str) -> ProgressBar {
     if !io::stderr().is_terminal() {
         return ProgressBar::hidden();
@@ -68,6 +68,9 @@ pub fn progress_bar(template: &str) -> ProgressBar {
     ProgressBar::no_length()
         .with_style(ProgressStyle::with_template(template).expect("the template is well-formed"))
 }
+
+/// The interval between two lines of progress, where there is no terminal for a bar.
+const PROGRESS_LINE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The progress of a pass over many rows: a bar on a terminal, and otherwise a line every ten seconds.
 pub struct RowProgress {
@@ -79,21 +82,25 @@ pub struct RowProgress {
 
 impl RowProgress {
     pub fn new(step: String, total: Option<u64>) -> RowProgress {
-        let template = total.map_or("{spinner} {msg} {pos}", |_| "{msg} {wide_bar} {pos}/{len}  {eta}");
+        let template =
+            if total.is_some() { "{msg} {wide_bar} {pos}/{len}  {eta}" } else { "{spinner} {msg} {pos}" };
         let bar = progress_bar(template).with_message(step.clone());
-        total.into_iter().for_each(|total| bar.set_length(total));
+        if let Some(total) = total {
+            bar.set_length(total);
+        }
         RowProgress { bar, step, total, last_report: Instant::now() }
     }
+}
 
-    /// Passes over rows that take no time.
-    pub fn start_at(&self, rows: u64) {
+impl load::PassProgress for RowProgress {
+    fn start_at(&mut self, rows: u64) {
         self.bar.set_position(rows);
         self.bar.reset_eta();
     }
 
-    pub fn set(&mut self, rows: u64) {
+    fn set(&mut self, rows: u64) {
         self.bar.set_position(rows);
-        if self.last_report.elapsed() >= Duration::from_secs(10) && self.bar.is_hidden() {
+        if self.last_report.elapsed() >= PROGRESS_LINE_INTERVAL && self.bar.is_hidden() {
             self.last_report = Instant::now();
             let step = &self.step;
             let text = match self.total {
@@ -210,10 +217,12 @@ pub fn format_value(name: &str, value: &Value) -> String {
 /// Formats a timestamp in the scheme's time zone: `2026-12-17T16:00:00Z` becomes `2026-12-18
 /// 00:00:00 +08:00`. Returns none for other text.
 fn format_timestamp(text: &str) -> Option<String> {
-    let at: prost_types::Timestamp = text.ends_with('Z').then(|| text.parse().ok())??;
+    if !text.ends_with('Z') {
+        return None;
+    }
+    let at: prost_types::Timestamp = text.parse().ok()?;
     let ms = u64::try_from(at.seconds).ok()?.checked_mul(1_000)?;
-    let (day, time) = day_and_time(Stamp(ms));
-    Some(format!("{day} {time} +08:00"))
+    Some(format!("{} +08:00", LocalTime::of(Stamp(ms))))
 }
 
 /// Removes the prefix of an enum value: `KINSHIP_PARENT` in the field `kinship` becomes `parent`.

@@ -82,7 +82,7 @@ impl Drop for TempDir {
                 fs::remove_dir_all(&self.path).ok();
             }
         }
-        // Its work is done. If it has ended already, these calls fail.
+        // The cleaner is no longer needed. If it has ended already, these calls fail.
         if let Some(cleaner) = &mut self.cleaner {
             cleaner.kill().ok();
             cleaner.wait().ok();

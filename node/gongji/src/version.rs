@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 /// The first digits of the commit's id, or "unknown".
 pub const COMMIT: &str = env!("BUILT_FROM");
 
-/// The answer to `--version`, behind the program's name. Scripts read it, so it is always English.
+/// The answer to `--version`, after the program's name. Scripts read it, so it is always English.
 pub static TEXT: LazyLock<String> = LazyLock::new(|| {
     format!("{} (commit {COMMIT}, rule level {})", env!("CARGO_PKG_VERSION"), ActivateRules::KNOWN)
 });

@@ -4,16 +4,18 @@
 mod compare;
 
 use crate::cli_error::{CliError, Exit};
+use crate::json;
 use crate::remote::connect::{Nodes, connect};
-use crate::remote::scope::{Scope, ScopeArgs};
+use crate::remote::scope::ScopeArgs;
 use crate::show::{self, Output, RowFormat};
-use crate::table::csv_line;
-use crate::{json, yuan};
 use anyhow::Result;
 use client::trust::Purpose;
 use client::{Client, v1};
 use comfy_table::Cell;
+use load::Scope;
 use serde_json::json;
+use spreadsheet::sheet::PlainCsvWriter;
+use spreadsheet::yuan;
 use std::io::{self, Write};
 
 /// The columns of a list.
@@ -26,7 +28,7 @@ pub enum AccountsCommand {
     /// Prints every account, as of one log index
     List {
         #[command(flatten)]
-        whose: AccountsArgs,
+        target: AccountsArgs,
         /// The format: csv, or json with one object per line
         #[arg(short, long, value_enum, default_value = "csv")]
         output: RowFormat,
@@ -34,7 +36,7 @@ pub enum AccountsCommand {
     /// Prints the number and the sums of the accounts, as of one log index
     Sum {
         #[command(flatten)]
-        whose: AccountsArgs,
+        target: AccountsArgs,
         /// The format: table for people, json for programs
         #[arg(short, long, value_enum, default_value = "table")]
         output: Output,
@@ -42,7 +44,7 @@ pub enum AccountsCommand {
     /// Compares the accounts with your own book, and names every difference
     Compare {
         #[command(flatten)]
-        whose: AccountsArgs,
+        target: AccountsArgs,
         #[command(flatten)]
         args: compare::CompareArgs,
     },
@@ -66,9 +68,9 @@ impl AccountsArgs {
 
 pub async fn run(command: AccountsCommand) -> Result<Exit> {
     match command {
-        AccountsCommand::List { whose, output } => list(&whose, output).await,
-        AccountsCommand::Sum { whose, output } => Ok(sum(&whose, output).await?),
-        AccountsCommand::Compare { whose, args } => Ok(compare::run(&whose, &args).await?),
+        AccountsCommand::List { target, output } => list(&target, output).await,
+        AccountsCommand::Sum { target, output } => Ok(sum(&target, output).await?),
+        AccountsCommand::Compare { target, args } => Ok(compare::run(&target, &args).await?),
     }
 }
 
@@ -87,44 +89,71 @@ fn total(row: &v1::AccountRow) -> Result<i128, CliError> {
     Ok(fen(&row.available)? + fen(&row.reserved)? + fen(&row.held)?)
 }
 
-async fn list(whose: &AccountsArgs, format: RowFormat) -> Result<Exit> {
-    let (client, scope) = whose.connect().await?;
+async fn list(target: &AccountsArgs, format: RowFormat) -> Result<Exit> {
+    let (client, scope) = target.connect().await?;
     let mut accounts = client.accounts(scope.keeper()).await.map_err(CliError::from)?;
-    let mut out = io::BufWriter::new(io::stdout());
+    let mut out = ListWriter::new(format)?;
+
     let mut count = 0_u64;
     let mut sum = 0;
-    if format == RowFormat::Csv {
-        out.write_all(csv_line(&COLUMNS).as_bytes())?;
-    }
     let incomplete = |error| CliError::from(error).because(tr!("the list is not complete: do not use it"));
     while let Some(rows) = accounts.next().await.map_err(incomplete)? {
         for row in &rows {
             let fen = total(row)?;
-            count = count + 1;
-            sum = sum + fen;
+            count += 1;
+            sum += fen;
             let v1::AccountRow { person, area, available, reserved, held, credited, debited } = row;
-            let total = yuan::text(fen);
-            let cells =
-                [person, area, available, reserved, held, &total, credited, debited].map(String::as_str);
-            match format {
-                RowFormat::Csv => out.write_all(csv_line(&cells).as_bytes())?,
-                RowFormat::Json => {
-                    let fields =
-                        COLUMNS.into_iter().zip(cells).map(|(name, cell)| (name.to_owned(), json!(cell)));
-                    writeln!(out, "{}", serde_json::Value::Object(fields.collect()))?;
-                }
-            }
+            out.write_row(
+                [person, area, available, reserved, held, &yuan::text(fen), credited, debited]
+                    .map(String::as_str),
+            )?;
         }
     }
-    out.flush()?;
+    out.finish()?;
+
     let sum = yuan::format_grouped(sum);
     let index = accounts.index();
     eprintln!("{}", tr!("{count} accounts with {sum} yuan, as of index {index}", count, sum, index));
     Ok(Exit::Done)
 }
 
-async fn sum(whose: &AccountsArgs, output: Output) -> Result<Exit, CliError> {
-    let (client, scope) = whose.connect().await?;
+/// Writes rows with the [`COLUMNS`] to stdout.
+enum ListWriter {
+    Csv(Box<PlainCsvWriter<io::Stdout>>),
+    Json(io::BufWriter<io::Stdout>),
+}
+
+impl ListWriter {
+    fn new(format: RowFormat) -> io::Result<ListWriter> {
+        if format == RowFormat::Json {
+            return Ok(ListWriter::Json(io::BufWriter::new(io::stdout())));
+        }
+        let mut csv = PlainCsvWriter::new(io::stdout());
+        csv.write_row(&COLUMNS)?;
+        Ok(ListWriter::Csv(Box::new(csv)))
+    }
+
+    fn write_row(&mut self, cells: [&str; COLUMNS.len()]) -> io::Result<()> {
+        match self {
+            ListWriter::Csv(csv) => csv.write_row(&cells),
+            ListWriter::Json(out) => {
+                let fields =
+                    COLUMNS.into_iter().zip(cells).map(|(name, cell)| (name.to_owned(), json!(cell)));
+                writeln!(out, "{}", serde_json::Value::Object(fields.collect()))
+            }
+        }
+    }
+
+    fn finish(self) -> io::Result<()> {
+        match self {
+            ListWriter::Csv(csv) => csv.finish().map(drop),
+            ListWriter::Json(mut out) => out.flush(),
+        }
+    }
+}
+
+async fn sum(target: &AccountsArgs, output: Output) -> Result<Exit, CliError> {
+    let (client, scope) = target.connect().await?;
     let read = client.account_totals(scope.keeper()).await?;
     let v1::AccountTotals { count, available, reserved, held, credited, debited } = &read.value;
     let total = fen(available)? + fen(reserved)? + fen(held)?;

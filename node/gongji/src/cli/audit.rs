@@ -2,11 +2,11 @@
 
 use super::block_on;
 use crate::cli_error::{CliError, Exit, from_fault};
-use crate::files::other_owner;
 use crate::remote::audit::{audit_running, render};
 use crate::remote::connect::Nodes;
 use crate::show::{self, Output};
 use anyhow::Result;
+use files::other_owner;
 use indicatif::ProgressBar;
 use node::offline::audit::{AuditError, AuditProgress};
 use node::platform::fault::Fault;
@@ -43,23 +43,23 @@ pub fn run(args: AuditArgs) -> Result<Exit> {
 
 fn audit_stopped(dir: &Path, bar: &ProgressBar) -> Result<v1::AuditReport, CliError> {
     check_owner(dir)?;
-    let run = AuditProgress::default();
+    let progress = AuditProgress::default();
     let result = std::thread::scope(|scope| {
-        let work = scope.spawn(|| node::offline::audit::audit_stopped(dir, &run));
+        let work = scope.spawn(|| node::offline::audit::audit_stopped(dir, &progress));
         while !work.is_finished() {
-            bar.set_position(run.records_read());
+            bar.set_position(progress.records_read());
             std::thread::sleep(PROGRESS_INTERVAL);
         }
         work.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     });
-    result.map_err(|result| match result {
+    result.map_err(|error| match error {
         AuditError::Fault(fault @ Fault::InUse { .. }) => CliError {
             next: tr!("gongji audit --addr 127.0.0.1:7701 for the node that runs there, or stop it first"),
             ..from_fault(fault)
         },
         AuditError::Fault(fault) => from_fault(fault),
         // Nothing can stop this audit.
-        AuditError::Stopped => CliError::new(Exit::Bug, result.to_string()),
+        AuditError::Stopped => CliError::new(Exit::Bug, error.to_string()),
     })
 }
 

@@ -1,12 +1,11 @@
 //! `gongji cert`: issues, revokes and shows certificates.
 
 use crate::cli_error::{CliError, Exit, from_issue};
-use crate::files;
-use crate::language::relayed::CONNECTION;
 use crate::remote::connect::unusable_certificates;
 use crate::show;
 use client::Keyring;
 use client::trust::Name;
+use language::relayed::CONNECTION;
 use node::trust::issue::{self, Authority, DAY, from_now};
 use std::path::{Path, PathBuf};
 
@@ -126,9 +125,9 @@ fn file_stem(name: &Name) -> String {
 
 fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
     let file = file_stem(name);
-    let fingerprint = issue::request(folder, &file, name).map_err(|why| {
+    let fingerprint = issue::request(folder, &file, name).map_err(|error| {
         let key = folder.join(format!("{file}.key"));
-        let error = from_issue(why);
+        let error = from_issue(error);
         let next =
             tr!("to renew, sign {file}.csr again; for a new key, move {} away first", file, key.display());
         if key.exists() { error.next(next) } else { error }

@@ -1,7 +1,6 @@
 //! `gongji cluster`: forms a cluster and changes its members.
 
 use crate::cli_error::{CliError, Exit};
-use crate::provinces::{node_label, province};
 use crate::remote::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
 use crate::remote::status;
 use crate::show::{self, Output};
@@ -9,13 +8,14 @@ use client::Client;
 use client::trust::Purpose;
 use proto::v1::cluster_client::ClusterClient;
 use proto::v1::{self, Member, Reason};
+use provinces::{NODE_IDS_PER_PROVINCE, node_label, province};
 use std::time::{Duration, Instant};
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
 /// The longest time that a command waits for a learner to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
-/// The pause between two checks of a learner.
+/// The interval between two checks of a learner.
 const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The commands of `gongji cluster`.
@@ -114,7 +114,7 @@ pub fn member(text: &str) -> Result<Member, String> {
     let (peer, api) = addresses.split_once(',').ok_or(&example)?;
     let node: u64 =
         node.trim().parse().map_err(|_| tr!("{node:?} is not a node id; {shape}", node, example))?;
-    if province(node / 1_000_000).is_none() || node.is_multiple_of(1_000_000) {
+    if province(node / NODE_IDS_PER_PROVINCE).is_none() || node.is_multiple_of(NODE_IDS_PER_PROVINCE) {
         return Err(tr!("{node} is not a node id: province code x 1000000 + incarnation", node));
     }
     for address in [peer, api] {
@@ -272,7 +272,7 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     Ok(())
 }
 
-/// A node that was reached, and a client for changes of its cluster.
+/// A connection to a node, and a client for changes of its cluster.
 struct Operator {
     node: Connection,
     client: Client,

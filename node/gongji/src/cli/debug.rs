@@ -3,10 +3,10 @@
 mod mask;
 
 use crate::cli_error::{CliError, Exit};
-use crate::files::{self, PartialFile};
 use crate::remote::connect::{Connection, Nodes, connect, connect_one, host_and_port};
 use crate::{json, show};
 use client::trust::Purpose;
+use files::PartialFile;
 use mask::Mask;
 use proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,7 +92,7 @@ impl Bundle {
             futures::future::join_all(addresses.iter().map(|address| collect_one(first, address))).await
         {
             match result {
-                Ok((node, texts)) => {
+                Ok(NodeTexts { node, texts }) => {
                     answered.insert(node);
                     self.texts.extend(texts.into_iter().map(|(name, text)| (format!("{node}/{name}"), text)));
                 }
@@ -117,11 +117,15 @@ impl Bundle {
     }
 }
 
-/// The id of the node at an address, and its texts. A node of an earlier version has only its status.
-async fn collect_one(
-    first: &Connection,
-    address: &str,
-) -> Result<(u64, Vec<(&'static str, String)>), CliError> {
+/// The texts of one node.
+struct NodeTexts {
+    node: u64,
+    /// Each text, after the name of its file.
+    texts: Vec<(&'static str, String)>,
+}
+
+/// Collects the texts of the node at an address. A node of an earlier version has only its status.
+async fn collect_one(first: &Connection, address: &str) -> Result<NodeTexts, CliError> {
     let node =
         connect_one(&first.address_like_own(address), first.keyring.as_ref(), &Purpose::Operate).await?;
     let own = node.cluster().status(v1::StatusRequest { local: true, ..Default::default() }).await;
@@ -140,7 +144,7 @@ async fn collect_one(
             texts.push(("missing.txt", error.to_string()));
         }
     }
-    Ok((own.nodes.first().map_or(0, |status| status.node), texts))
+    Ok(NodeTexts { node: own.nodes.first().map_or(0, |status| status.node), texts })
 }
 
 /// The last whole lines of a file. A line that is cut could begin with a part of an id, which the mask would not know.
@@ -153,5 +157,9 @@ fn tail_of(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
     file.take(MAX_LOG_BYTES).read_to_end(&mut bytes)?;
     let text = String::from_utf8_lossy(&bytes);
-    Ok(if skipped > 0 { text.split_once('\n').unwrap_or_default().1 } else { &text }.to_owned())
+    if skipped == 0 {
+        return Ok(text.into_owned());
+    }
+    let (_, whole_lines) = text.split_once('\n').unwrap_or_default();
+    Ok(whole_lines.to_owned())
 }

@@ -104,17 +104,7 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
         return Ok(Exit::Done);
     }
     let mut export = ExportWriter::create(&target, args.by, plan.from, plan.until)?;
-    let others =
-        args.nodes.addresses.iter().filter(|other| host_and_port(other) != host_and_port(&node.address));
-    let addresses = std::iter::once(&node.address).chain(others).cloned().collect();
-    let mut watch =
-        Nodes { addresses, certs: args.nodes.certs.clone() }.client()?.watch(plan.from).with_transactions();
-    if args.seals {
-        watch = watch.with_seals();
-    }
-    if by_party {
-        watch = watch.by_party();
-    }
+    let mut watch = start_watch(&args, &node, plan.from)?;
     let next_arguments = format!("{}{}", target.next_out(), if by_party { " --by party" } else { "" });
     let bar = show::progress_bar("{wide_bar} {percent}%  {msg}  {eta}");
     bar.set_length(plan.until + 1 - plan.from);
@@ -123,12 +113,13 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
         () = interrupted() => Err(ExportError::Interrupted(CliError::new(Exit::Interrupted, tr!("the export was interrupted")))),
     };
     bar.finish_and_clear();
-    let check = |until: u64, digest: &str| {
-        let cluster = plan.cluster.clone();
-        let from = plan.from.to_string();
-        let until = until.to_string();
-        let digest = digest.into();
-        CheckLine { cluster, from, until, digest, by: args.by, ..CheckLine::default() }
+    let check = |until: u64, digest: &str| CheckLine {
+        cluster: plan.cluster.clone(),
+        from: plan.from.to_string(),
+        until: until.to_string(),
+        digest: digest.into(),
+        by: args.by,
+        ..CheckLine::default()
     };
     match copied {
         Ok(()) => {
@@ -167,6 +158,23 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     }
 }
 
+/// Watches the journal from an index on. The node that has planned the export is asked first.
+fn start_watch(args: &ExportArgs, node: &Connection, from: u64) -> Result<Watch, CliError> {
+    let others =
+        args.nodes.addresses.iter().filter(|other| host_and_port(other) != host_and_port(&node.address));
+    let addresses = std::iter::once(&node.address).chain(others).cloned().collect();
+    let client = Nodes { addresses, certs: args.nodes.certs.clone() }.client()?;
+
+    let mut watch = client.watch(from).with_transactions();
+    if args.seals {
+        watch = watch.with_seals();
+    }
+    if args.by == Selection::Party {
+        watch = watch.by_party();
+    }
+    Ok(watch)
+}
+
 /// Finds the first node that can say up to which index the export goes.
 async fn connect_and_plan(args: &ExportArgs) -> Result<(Connection, ExportRange), CliError> {
     let mut nodes = args.nodes.clone();
@@ -180,13 +188,15 @@ async fn connect_and_plan(args: &ExportArgs) -> Result<(Connection, ExportRange)
             Err(error) if error.exit == Exit::Unreachable.code() => cut_off = cut_off.or(Some(error)),
             plan => return Ok((node, plan?)),
         }
-        let asked =
-            nodes.addresses.iter().position(|address| host_and_port(address) == host_and_port(&node.address));
-        nodes.addresses.drain(..asked.map_or(nodes.addresses.len(), |asked| asked + 1));
+        // The next round tries the addresses after this one.
+        let is_this_node = |address: &String| host_and_port(address) == host_and_port(&node.address);
+        let tried =
+            nodes.addresses.iter().position(is_this_node).map_or(nodes.addresses.len(), |index| index + 1);
+        nodes.addresses.drain(..tried);
     }
 }
 
-/// Asks a node for the range of the export. Only a leader knows the last index, so a node without one may be far behind.
+/// Asks a node for the range of the export. Only a leader knows the last index, so a node without a leader may lag far behind.
 async fn plan(args: &ExportArgs, node: &Connection) -> Result<ExportRange, CliError> {
     let reply = status(args, node).await?;
     let applied = reply.nodes.first().map_or(0, |status| status.applied_index);
@@ -194,8 +204,8 @@ async fn plan(args: &ExportArgs, node: &Connection) -> Result<ExportRange, CliEr
         return range(args, node, &reply);
     }
     // Any query waits until the node has everything that the leader has committed.
-    let request = QueryClient::new(node.channel.clone()).get_policy(v1::GetPolicyRequest::default()).await;
-    match request.map_err(node.call_error("export")) {
+    let response = QueryClient::new(node.channel.clone()).get_policy(v1::GetPolicyRequest::default()).await;
+    match response.map_err(node.call_error("export")) {
         Err(error) if [Exit::Unreachable.code(), Exit::Unknown.code()].contains(&error.exit) => {
             let message = tr!("the node at {} reaches no leader, so its journal may be old", node.address);
             let next =
@@ -265,7 +275,7 @@ async fn copy(
         let Some(entry) = entry else { return Ok(()) };
         let written = line::lines(&entry, by).map_err(ExportError::Interrupted)?;
         export.write(entry.index, &written).map_err(ExportError::NotWritten)?;
-        // The journal may come faster than it is written. Ctrl-C is heard here.
+        // The journal may come faster than it is written. Yielding lets Ctrl-C through.
         tokio::task::yield_now().await;
         bar.set_position(entry.index + 1 - plan.from);
         bar.set_message(tr!("{} transactions", export.lines));

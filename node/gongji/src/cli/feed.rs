@@ -6,15 +6,15 @@ use super::export::line::{caller, format_stamp};
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::json;
-use crate::remote::connect::{Nodes, connect};
+use crate::remote::connect::{Connection, Nodes, connect};
 use crate::remote::events::EventPages;
 use crate::remote::scope::current_index;
 use crate::show::RowFormat;
-use crate::table::csv_line;
 use anyhow::Result;
 use client::trust::Purpose;
 use client::{Caller, v1};
 use file::{FeedFile, FeedSource};
+use spreadsheet::sheet::PlainCsvWriter;
 use std::io::{self, Write};
 use std::path::PathBuf;
 use tokio::signal::unix::{SignalKind, signal};
@@ -60,18 +60,14 @@ pub async fn run(args: FeedArgs) -> Result<Exit> {
     let node = connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
     let until = if args.follow { None } else { Some(current_index(&client).await?) };
-    let headings = if args.output == RowFormat::Csv { csv_line(&COLUMNS) } else { String::new() };
-    let mut file = None;
-    if let Some(path) = &args.out {
-        let info =
-            node.cluster().server_info(v1::ServerInfoRequest {}).await.map_err(node.call_error("feed"))?;
-        let keys = node.keyring.as_ref().map(client::Keyring::keys);
-        let reader =
-            keys.iter().flat_map(|keys| &keys.pair(&Purpose::Read).names).map(ToString::to_string).collect();
-        let source =
-            FeedSource { cluster: info.into_inner().cluster, reader, csv: args.output == RowFormat::Csv };
-        file = Some(FeedFile::open(path, source, args.from, &headings)?);
-    }
+    let headings = match args.output {
+        RowFormat::Csv => csv_text(|csv| csv.write_row(&COLUMNS)),
+        RowFormat::Json => String::new(),
+    };
+    let mut file = match &args.out {
+        Some(path) => Some(FeedFile::open(path, source(&node, args.output).await?, args.from, &headings)?),
+        None => None,
+    };
     let from = file.as_ref().map_or(args.from.unwrap_or(1), FeedFile::next);
     if let Some(until) = until.filter(|until| from > until + 1) {
         let message = tr!("index {index} is not decided yet: the ledger has up to {listed}", from, until);
@@ -85,14 +81,14 @@ pub async fn run(args: FeedArgs) -> Result<Exit> {
     let mut count = 0;
     let copy = async {
         while let Some(page) = events.next().await? {
-            let lines: String = page.events.iter().map(|event| lines(event, args.output)).collect();
+            let lines = format_events(&page.events, args.output);
             match &mut file {
                 Some(file) => file.append(&lines, page.next)?,
                 None => print(&lines)?,
             }
             next = page.next;
-            count = count + page.events.len();
-            // The feed may come faster than it is written. Signals are heard here.
+            count += page.events.len();
+            // The feed may come faster than it is written. Yielding lets signals through.
             tokio::task::yield_now().await;
         }
         anyhow::Ok(Exit::Done)
@@ -115,33 +111,57 @@ fn print(text: &str) -> io::Result<()> {
     out.write_all(text.as_bytes()).and_then(|()| out.flush())
 }
 
-/// The line of an event, or its rows.
-fn lines(event: &v1::FeedEvent, format: RowFormat) -> String {
-    if format == RowFormat::Json {
-        return format!("{}\n", json::without_defaults(event));
+/// The facts on which the lines of this run depend.
+async fn source(node: &Connection, format: RowFormat) -> Result<FeedSource, CliError> {
+    let cluster = node.server_info("feed").await?.cluster;
+    let reader = match &node.keyring {
+        Some(keyring) => keyring.keys().pair(&Purpose::Read).names.iter().map(ToString::to_string).collect(),
+        None => Vec::new(),
+    };
+    Ok(FeedSource { cluster, reader, csv: format == RowFormat::Csv })
+}
+
+fn format_events(events: &[v1::FeedEvent], format: RowFormat) -> String {
+    match format {
+        RowFormat::Json => {
+            events.iter().map(|event| format!("{}\n", json::without_defaults(event))).collect()
+        }
+        RowFormat::Csv => csv_text(|csv| events.iter().try_for_each(|event| write_rows(csv, event))),
     }
-    let at = event
-        .at
-        .and_then(|at| node::wire::stamp_from_proto("", &at).ok())
-        .map(format_stamp)
-        .unwrap_or_default();
-    let caller = Caller::from_proto(event.caller.clone()).as_ref().map(caller).unwrap_or_default();
-    let whole = event.event.as_ref().map(json::without_defaults).unwrap_or_default();
-    let kind = whole.as_object().and_then(|whole| whole.iter().next());
-    let (name, details) =
-        kind.map(|(name, details)| (name.as_str(), details.to_string())).unwrap_or_default();
+}
+
+/// The text of the rows that `write` writes.
+fn csv_text(write: impl FnOnce(&mut PlainCsvWriter<Vec<u8>>) -> io::Result<()>) -> String {
+    let mut csv = PlainCsvWriter::new(Vec::new());
+    write(&mut csv).expect("all rows have the same columns");
+    String::from_utf8(csv.finish().expect("memory takes all rows")).expect("the cells are UTF-8")
+}
+
+/// Writes a row for each posting of an event, or one row for an event without postings.
+fn write_rows(csv: &mut PlainCsvWriter<Vec<u8>>, event: &v1::FeedEvent) -> io::Result<()> {
     let index = event.index.to_string();
-    let row = |posting: [&str; 7]| {
-        let head = [event.id.as_str(), &index, &at, &caller, name, &event.institution];
-        csv_line(&[&head[..], &posting, &[details.as_str()]].concat())
+    let stamp = event.at.and_then(|at| node::wire::stamp_from_proto("", &at).ok());
+    let at = stamp.map(format_stamp).unwrap_or_default();
+    let caller = Caller::from_proto(event.caller.clone()).as_ref().map(caller).unwrap_or_default();
+
+    // In JSON, an event is an object whose only key is its name.
+    let object = event.event.as_ref().map(json::without_defaults).unwrap_or_default();
+    let (name, details) = match object.as_object().and_then(|object| object.iter().next()) {
+        Some((name, details)) => (name.as_str(), details.to_string()),
+        None => ("", String::new()),
+    };
+
+    let event_cells = [event.id.as_str(), &index, &at, &caller, name, &event.institution];
+    let mut write_row = |posting_cells: [&str; 7]| {
+        csv.write_row(&[&event_cells[..], &posting_cells, &[details.as_str()]].concat())
     };
     if event.postings.is_empty() {
-        return row([""; 7]);
+        return write_row([""; 7]);
     }
-    let rows = event.postings.iter().enumerate().map(|(number, posting)| {
+    for (number, posting) in event.postings.iter().enumerate() {
         let v1::Posting { person, area, amount, relation, outside, .. } = posting;
         let kind = posting.kind().as_str_name().trim_start_matches("POSTING_KIND_").to_lowercase();
-        row([&number.to_string(), person, area, &kind, amount, relation, &outside.to_string()])
-    });
-    rows.collect()
+        write_row([&number.to_string(), person, area, &kind, amount, relation, &outside.to_string()])?;
+    }
+    Ok(())
 }

@@ -1,33 +1,19 @@
-//! `gongji load`: brings the persons, balances and bindings of a province's book into the ledger.
-//!
-//! [`check`] reads the whole file before anything is sent. [`send`] then loads it a batch at a time, and [`progress`]
-//! notes each finished batch. Last, the rejected rows are copied to a file of their own.
-//!
-//! No row depends on a request id to be done once: the ledger itself refuses a second enrolment, a second use of a
-//! reference, and a second relation. So a row may be sent again at any time, from any file.
-
-mod agency;
-mod balances;
-mod bindings;
-mod check;
-mod output;
-mod persons;
-mod progress;
-mod row;
-mod send;
+//! `gongji load`: brings the persons, balances and bindings of a province's book into the ledger. The crate `load` does
+//! the work.
 
 use super::interrupted;
-use crate::book::{Book, KeyArgs};
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::Nodes;
+use crate::person_key::KeyArgs;
+use crate::remote::connect::{Nodes, connect};
 use crate::remote::scope::ScopeArgs;
-use crate::show::{self, Output};
-use crate::yuan;
-use agency::Agency;
-use check::CheckedFile;
-use progress::{LoadHeader, LoadProgress};
-use row::{LoadRow, LoadTally, Verdict};
-use std::path::PathBuf;
+use crate::show::{self, Output, RowProgress};
+use client::trust::Purpose;
+use comfy_table::Cell;
+use load::{Agency, BalanceRow, BindingRow, Book, CheckedFile, PersonRow};
+use load::{LoadOptions, LoadReport, LoadRow, LoadTally, Observer, PassProgress, RowSum};
+use serde_json::{Value, json};
+use spreadsheet::yuan;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The commands of `gongji load`.
@@ -140,13 +126,13 @@ struct Options {
 pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
     match command {
         LoadCommand::Persons { args, ids_out } => {
-            load::<persons::PersonRow>(&args, Options { ids_out, ..Options::default() }).await
+            load::<PersonRow>(&args, Options { ids_out, ..Options::default() }).await
         }
         LoadCommand::Balances { args, sum, allow_credited } => {
-            load::<balances::BalanceRow>(&args, Options { sum, allow_credited, ids_out: None }).await
+            load::<BalanceRow>(&args, Options { sum, allow_credited, ids_out: None }).await
         }
         LoadCommand::Bindings { args, sum } => {
-            load::<bindings::BindingRow>(&args, Options { sum, ..Options::default() }).await
+            load::<BindingRow>(&args, Options { sum, ..Options::default() }).await
         }
     }
 }
@@ -155,63 +141,121 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
     let mut book = Book::open(&args.file, args.key.read()?, R::LAYOUTS)?;
     book.lock()?;
     // A missing node is reported before the long work on the file.
-    let connect = async || Agency::connect(&args.nodes, args.scope.scope(&args.nodes)?, args.deadline).await;
-    let agency = if args.check { None } else { Some(connect().await?) };
-    let checked = CheckedFile::read::<R>(&mut book)?;
+    let agency = if args.check { None } else { Some(connect_agency(args).await?) };
+
+    let checked = CheckedFile::read::<R>(&mut book, &Terminal)?;
     checked.check_control_totals(&book, args.count, options.sum)?;
     if let Some(path) = &options.ids_out {
-        output::write_ids::<R>(&book, &checked, path)?;
+        load::write_ids::<R>(&book, &checked, path, &Terminal)?;
     }
-    let Some(mut agency) = agency else { return check_only::<R>(args, &book, &checked) };
-    agency.allow_credited = options.allow_credited;
-    R::prepare(&mut agency, checked.count).await?;
 
-    let file = book.fingerprint()?;
-    let cluster = agency.cluster.clone();
-    let scope = agency.scope.0.clone();
-    let beginning = LoadHeader::new(file, cluster, scope, agency.last_index());
-    let name_conflict = args.rejects.as_deref().filter(|path| path.exists()).map(output::name_taken);
-    let mut progress = LoadProgress::open(&args.file, R::NAME, beginning, args.restart, name_conflict)?;
-    let result = tokio::select! {
-        result = send::send_all::<R>(&book, &checked, &agency, &mut progress) => result,
-        () = interrupted() => Err(CliError::new(Exit::Interrupted, tr!("the load was interrupted"))),
-    };
-    result.map_err(|error| {
-        let done = progress.tally.rows();
-        let count = checked.count;
-        let error = error.because(tr!(
-            "{done} of {count} rows are finished, and some of the next ones may be done",
-            done,
-            count
-        ));
-        match error.next.is_empty() {
-            true => error.next(tr!("the same command goes on there, and does nothing twice")),
-            false => error.because(tr!("the same command goes on there, and does nothing twice")),
+    let report = match agency {
+        Some(agency) => {
+            let options = LoadOptions {
+                rejects: args.rejects.clone(),
+                restart: args.restart,
+                allow_credited: options.allow_credited,
+            };
+            load::run::<R>(&book, &checked, agency, &options, &Terminal, interrupted()).await?
         }
-    })?;
+        None => load::dry_run::<R>(&book, &checked, args.rejects.as_deref(), &Terminal)?,
+    };
 
-    let mut rejects = None;
-    if progress.tally.rejected.rows > 0 {
-        let mut reasons = progress.reasons()?;
-        rejects = output::write_rejects(&book, &checked, args.rejects.as_deref(), |rows| {
-            reasons.take(rows.line())
-        })?;
+    let counts = count_lines(&report.tally, args.check);
+    match args.output {
+        Output::Json => show::line(report_json(&report, &counts)),
+        Output::Table => {
+            if args.check {
+                show::line(tr!("{} was only checked: nothing was sent", args.file.display()));
+            }
+            print_report(&report, &counts, !R::AMOUNT_COLUMNS.is_empty());
+        }
     }
-    progress.finish()?;
-    Ok(output::report::<R>(&progress.tally, rejects.as_deref(), false, args.output))
+    Ok(if report.tally.rejected.rows > 0 { Exit::Refused } else { Exit::Done })
 }
 
-/// Counts the rows that can be read, and writes the others.
-fn check_only<R: LoadRow>(args: &LoadArgs, book: &Book, checked: &CheckedFile) -> Result<Exit, CliError> {
-    let mut tally = LoadTally::default();
-    let rejects = output::write_rejects(book, checked, args.rejects.as_deref(), |rows| {
-        let reason = checked.row::<R>(rows).err();
-        let verdict = reason.clone().map_or(Verdict::Loaded, Verdict::Rejected);
-        tally.count(&verdict, row::row_amount::<R>(rows).unwrap_or_default());
-        Ok(reason)
-    })?;
-    if args.output == Output::Table {
-        show::line(tr!("{} was only checked: nothing was sent", args.file.display()));
+async fn connect_agency(args: &LoadArgs) -> Result<Agency, CliError> {
+    let scope = args.scope.scope(&args.nodes)?;
+    let node = connect(&args.nodes, Purpose::Caller(scope.caller())).await?;
+    let info = node.server_info("load").await?;
+    Agency::new(&args.nodes.client()?, scope, &info, args.deadline).await
+}
+
+/// Shows the messages and the progress of a load on stderr.
+struct Terminal;
+
+impl Observer for Terminal {
+    fn notice(&self, text: &str) {
+        eprintln!("{text}");
     }
-    Ok(output::report::<R>(&tally, rejects.as_deref(), true, args.output))
+
+    fn warning(&self, text: &str) {
+        show::warning(text);
+    }
+
+    fn begin_pass(&self, step: String, total: Option<u64>) -> Box<dyn PassProgress> {
+        Box::new(RowProgress::new(step, total))
+    }
+}
+
+/// A line of the report.
+struct CountLine {
+    /// Its key in JSON.
+    key: &'static str,
+    /// Its label in the table.
+    label: String,
+    sum: RowSum,
+}
+
+/// The lines of the report. After a check, the loaded rows are those that can be read.
+fn count_lines(tally: &LoadTally, is_check: bool) -> Vec<CountLine> {
+    let line = |key, label, sum| CountLine { key, label, sum };
+    let mut lines = vec![line("file", tr!("in the file"), tally.all())];
+    if is_check {
+        lines.push(line("readable", tr!("can be read"), tally.loaded));
+    } else {
+        lines.push(line("loaded", tr!("loaded"), tally.loaded));
+        lines.push(line("already", tr!("already in the ledger"), tally.there));
+        lines.push(line("zero", tr!("zero, nothing to book"), tally.zero));
+    }
+    lines.push(line("rejected", tr!("rejected"), tally.rejected));
+    lines
+}
+
+fn report_json(report: &LoadReport, counts: &[CountLine]) -> Value {
+    let rejects = report.rejects.as_deref().map(Path::to_string_lossy);
+    let mut object = json!({ "partly": report.tally.partly, "rejects": rejects });
+    for CountLine { key, sum, .. } in counts {
+        object[*key] = json!({ "rows": sum.rows, "amount": yuan::text(sum.fen) });
+    }
+    object
+}
+
+fn print_report(report: &LoadReport, counts: &[CountLine], has_amounts: bool) {
+    let columns = if has_amounts { 3 } else { 2 };
+    let mut table = show::bare_table();
+    table.add_row(
+        [Cell::new(""), show::number(tr!("ROWS")), show::number(tr!("YUAN"))].into_iter().take(columns),
+    );
+    for CountLine { key, label, sum } in counts {
+        if *key != "zero" || sum.rows > 0 {
+            let cells =
+                [Cell::new(label), show::number(sum.rows), show::number(yuan::format_grouped(sum.fen))];
+            table.add_row(cells.into_iter().take(columns));
+        }
+    }
+    show::line(show::render(&table));
+
+    if report.tally.partly > 0 {
+        show::line(tr!(
+            "{} of the rejected rows are in the ledger in part, as their reasons say",
+            report.tally.partly
+        ));
+    }
+    if let Some(path) = &report.rejects {
+        show::next_step(tr!(
+            "{} has the rejected rows with their reasons: correct it, and load it",
+            path.display()
+        ));
+    }
 }

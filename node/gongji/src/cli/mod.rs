@@ -2,7 +2,8 @@
 //!
 //! [`run`] parses the arguments with clap and calls the function `run` of a command. The help texts are the
 //! doc comments of the arguments. [`crate::remote`] finds a node that answers, [`crate::show`] prints tables,
-//! and [`crate::json`] prints and reads JSON. Every error is a [`crate::cli_error::CliError`] with an exit code.
+//! and [`crate::json`] prints and reads JSON. Tables, statements and loading are the crates `spreadsheet`, `statement`
+//! and `load`. Every error is a [`crate::cli_error::CliError`] with an exit code.
 
 pub mod accounts;
 pub mod audit;
@@ -35,17 +36,17 @@ pub mod upgrade;
 pub(crate) use runtime::{block_on, interrupted};
 
 use crate::cli_error::Exit;
-use crate::language::{self, Language};
 use crate::remote::connect::Nodes;
 use crate::{bench, demo, scheme};
 use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
+use language::{self, Language};
 use std::path::PathBuf;
 
 /// Gongji (共济): a replicated ledger of mutual aid between personal medical-insurance accounts,
 /// across provinces.
 #[derive(Debug, Parser)]
-#[command(name = "gongji", version = crate::version::TEXT.as_str(), max_term_width = help::MAX_WIDTH, after_help = AFTER_HELP)]
+#[command(name = "gongji", version = crate::version::TEXT.as_str(), max_term_width = program::help::MAX_WIDTH, after_help = AFTER_HELP)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

@@ -1,8 +1,8 @@
 //! `gongji person`: the national key, and the ids that follow from it. No node is asked.
 
-use crate::book::read_key;
 use crate::cli_error::{CliError, Exit};
 use crate::person_key;
+use crate::person_key::read_key;
 use anyhow::Result;
 use serde_json::json;
 use std::io::{self, BufRead, BufWriter, Write};

@@ -2,14 +2,15 @@
 
 use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit};
-use crate::files::{read, write};
 use crate::json;
-use crate::provinces::province;
 use crate::remote::connect::Nodes;
 use crate::remote::witnesses::policy;
 use crate::show;
 use client::proof::{Continuation, Proof, ProofRefused, Proved, Quorum, TreeHead, WitnessPolicy};
+use files::write;
 use ledger::Stamp;
+use provinces::province;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// The commands whose results prove something.
@@ -80,11 +81,20 @@ pub async fn run(command: ProofCommand) -> Result<Exit, CliError> {
             (Some(file), _) => verify(&file, since.as_deref(), &witnesses),
             (None, page) => {
                 let page = page.expect("clap demands one of them");
-                write_output(&page, &node::console::verify_page(&read_policy(&witnesses)?.0))
+                let (keys, _) = read_policy(&witnesses)?;
+                write_output(&page, &node::console::verify_page(&keys))
             }
         },
         ProofCommand::Witnesses { out, nodes } => write_output(&out, &policy(&nodes).await?),
     }
+}
+
+/// Reads a text, however it was saved.
+fn read(path: &Path) -> Result<String, CliError> {
+    let text = File::open(path).and_then(program::text::read_to_string);
+    text.map_err(|error| {
+        CliError::new(Exit::InputOutput, tr!("cannot read {}", path.display())).because(error)
+    })
 }
 
 /// Writes the file for `--out`, and prints its name.
@@ -95,8 +105,8 @@ fn write_output(path: &Path, text: &str) -> Result<Exit, CliError> {
 }
 
 /// The reason why a text is refused. A download that failed leaves an empty file, which nobody has changed.
-fn cause(text: &str, cause: impl ToString) -> String {
-    if text.trim().is_empty() { tr!("it is empty") } else { cause.to_string() }
+fn cause(text: &str, error: impl ToString) -> String {
+    if text.trim().is_empty() { tr!("it is empty") } else { error.to_string() }
 }
 
 /// Reads an earlier head.
@@ -125,29 +135,40 @@ fn verify(path: &Path, since: Option<&Path>, witnesses: &Path) -> Result<Exit, C
     let (_, witnesses) = read_policy(witnesses)?;
     let text = read(path)?;
     let since = since.map(read_earlier_head).transpose()?;
-    let description = if text.starts_with("old ") {
-        let head = text.parse::<Continuation>().map_err(Into::into);
-        head.and_then(|head| {
-            Ok(describe_head(&head, since.as_ref(), &head.verify(since.as_ref(), &witnesses)?))
-        })
-    } else {
-        let proof = text.parse::<Proof>().map_err(Into::into);
-        proof.and_then(|proof| Ok(describe_decision(&proof.verify(&witnesses)?)))
-    };
-    let description: Result<String, ProofRefused> = description;
-    show::line(description.map_err(|error| {
-        let why = match error {
-            ProofRefused::TooFewWitnesses(Quorum { signed, members, needed, .. }) => {
-                tr!("{} of {} witnesses have signed, and {} must", signed.len(), members, needed)
-            }
-            ProofRefused::AnotherHead { since } => {
-                tr!("it continues another head, with {since} log entries", since)
-            }
-            fixed => fixed.to_string(),
-        };
-        CliError::new(Exit::Differs, tr!("{} proves nothing", path.display())).because(cause(&text, why))
-    })?);
+    let description = check_proof(&text, since.as_ref(), &witnesses).map_err(|refused| {
+        let message = tr!("{} proves nothing", path.display());
+        CliError::new(Exit::Differs, message).because(cause(&text, explain(refused)))
+    })?;
+    show::line(description);
     Ok(Exit::Done)
+}
+
+/// Checks the text of a head or of a receipt, and describes what it proves.
+fn check_proof(
+    text: &str,
+    since: Option<&TreeHead>,
+    witnesses: &WitnessPolicy,
+) -> Result<String, ProofRefused> {
+    // A head begins with the size of the history that it continues.
+    if text.starts_with("old ") {
+        let head: Continuation = text.parse()?;
+        let quorum = head.verify(since, witnesses)?;
+        return Ok(describe_head(&head, since, &quorum));
+    }
+    let proof: Proof = text.parse()?;
+    Ok(describe_decision(&proof.verify(witnesses)?))
+}
+
+fn explain(refused: ProofRefused) -> String {
+    match refused {
+        ProofRefused::TooFewWitnesses(Quorum { signed, members, needed, .. }) => {
+            tr!("{} of {} witnesses have signed, and {} must", signed.len(), members, needed)
+        }
+        ProofRefused::AnotherHead { since } => {
+            tr!("it continues another head, with {since} log entries", since)
+        }
+        other => other.to_string(),
+    }
 }
 
 /// Describes a head that was checked.

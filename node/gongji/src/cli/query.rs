@@ -7,7 +7,6 @@ use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Connection, Nodes, connect, status_error};
 use crate::remote::scope;
 use crate::show::{self, Output};
-use crate::yuan;
 use anyhow::Result;
 use clearing::month;
 use client::trust::Purpose;
@@ -18,6 +17,7 @@ use proto::v1::ledger_client::LedgerClient;
 use proto::v1::query_client::QueryClient;
 use records::Record;
 use serde_json::{Value, json};
+use spreadsheet::yuan;
 use std::str::FromStr;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
@@ -241,12 +241,40 @@ pub async fn run(mut args: QueryArgs) -> Result<Exit> {
     let node = connect(&args.nodes, Purpose::Read).await?;
     let consistency = Some(v1::Consistency { level: Some(args.consistency.0) });
     let mut runner = QueryRunner { client: QueryClient::new(node.channel.clone()), node, consistency };
-    let (response, text) = runner.ask(args.what).await?;
+    let QueryResult { response, text } = runner.ask(args.what).await?;
     match args.output {
         Output::Json => println!("{response}"),
         Output::Table => println!("{text}\n{}", origin(&response["header"])),
     }
     Ok(Exit::Done)
+}
+
+/// The result of a query, in both formats.
+struct QueryResult {
+    /// The response as JSON.
+    response: Value,
+    /// The same for people.
+    text: String,
+}
+
+/// All pages of a list.
+struct Listing {
+    /// The header of the first page.
+    header: Value,
+    records: Vec<Value>,
+}
+
+impl Listing {
+    /// The result that has the records in the field `name`.
+    fn with_text(self, name: &str, text: String) -> QueryResult {
+        QueryResult { response: json!({"header": self.header, name: self.records}), text }
+    }
+
+    /// The result whose text is a table with these fields.
+    fn with_table(self, name: &str, fields: &[&str]) -> QueryResult {
+        let text = table(&self.records, fields);
+        self.with_text(name, text)
+    }
 }
 
 struct QueryRunner {
@@ -255,35 +283,36 @@ struct QueryRunner {
     consistency: Option<v1::Consistency>,
 }
 
-/// Asks a question, and returns the answer as JSON.
+/// Makes one call, and returns its response as JSON.
 macro_rules! ask {
-    ($runner:ident.$method:ident($question:expr)) => {{
-        let answer = $runner.client.$method($question).await;
-        $runner.read(answer)?
+    ($runner:ident.$method:ident($request:expr)) => {{
+        let response = $runner.client.$method($request).await;
+        $runner.read(response)?
     }};
 }
 
-/// Reads all pages of a list. Returns the first header, and the rows of this field.
+/// Reads all pages of a list whose records are in the field `$rows`. Returns a [`Listing`].
 macro_rules! pages {
-    ($runner:ident.$method:ident($question:expr) -> $rows:literal) => {{
-        let mut question = $question;
-        question.page_size = PAGE_ROWS;
-        question.consistency = $runner.consistency;
-        let mut header = Value::Null;
-        let mut found = Vec::new();
+    ($runner:ident.$method:ident($request:expr) -> $rows:literal) => {{
+        let mut request = $request;
+        request.page_size = PAGE_ROWS;
+        request.consistency = $runner.consistency;
+        let mut listing = Listing { header: Value::Null, records: Vec::new() };
         loop {
-            let mut page = ask!($runner.$method(question.clone()));
-            header = if header.is_null() { page["header"].take() } else { header };
-            found.extend(rows(&page[$rows]).to_vec());
-            question.page_token = page["next_page_token"].as_str().unwrap_or_default().to_owned();
-            if question.page_token.is_empty() {
-                break (header, found);
+            let mut page = ask!($runner.$method(request.clone()));
+            if listing.header.is_null() {
+                listing.header = page["header"].take();
+            }
+            listing.records.extend_from_slice(rows(&page[$rows]));
+            request.page_token = page["next_page_token"].as_str().unwrap_or_default().to_owned();
+            if request.page_token.is_empty() {
+                break listing;
             }
         }
     }};
 }
 
-// It uses the macros above.
+// This module comes after the macros, because it uses them.
 mod overview;
 
 impl QueryRunner {
@@ -293,115 +322,148 @@ impl QueryRunner {
         Ok(JsonCodec::of(A::NAME).write(answer.get_ref()))
     }
 
-    /// Returns the answer as JSON and as text.
-    async fn ask(&mut self, what: What) -> Result<(Value, String), CliError> {
+    /// Runs a query.
+    async fn ask(&mut self, what: What) -> Result<QueryResult, CliError> {
         let consistency = self.consistency;
         Ok(match what {
-            What::Record(records) => {
-                let (response, name) = records.ask(self).await?;
+            What::Record(wanted) => {
+                let (response, name) = wanted.ask(self).await?;
                 record(response, name)
             }
             What::Overview(args) => overview::ask(self, args).await?,
+            What::Relations { person, side } => overview::relations(self, &person, side).await?,
+            What::Policy => self.policy().await?,
+            What::Tariff { area, premium, year } => self.tariff(area, premium, year).await?,
+            What::Receipt { request_id, caller } => self.receipt(request_id, caller).await?,
+            What::Payments { institution, reference } => self.payments(institution, reference).await?,
+            What::Positions { month } => self.positions(month).await?,
+            What::History { person, side } => self.history(&person, side).await?,
             What::Calendar { year } => {
                 let request = v1::GetCalendarRequest { year: year.into(), consistency };
                 record(ask!(self.get_calendar(request)), "calendar")
             }
-            What::Booking { area, reference } => record(
-                ask!(self.get_booking(v1::GetBookingRequest { area, reference, consistency })),
-                "booking",
-            ),
+            What::Booking { area, reference } => {
+                let request = v1::GetBookingRequest { area, reference, consistency };
+                record(ask!(self.get_booking(request)), "booking")
+            }
             What::Fund { province, month } => {
                 let request = v1::GetFundRequest { province, month: month.unwrap_or_default(), consistency };
                 record(ask!(self.get_fund(request)), "fund")
             }
-            What::Policy => {
-                // The current policy, with the dates of all versions.
-                let (response, policy) =
-                    record(ask!(self.get_policy(v1::GetPolicyRequest { consistency })), "policy");
-                let versions = show::rows(rows(&response["versions"]), &["effective"]);
-                (response, format!("{policy}\n\n{versions}"))
-            }
-            What::Tariff { area, premium, year } => {
-                let (premium, absent) = match premium {
-                    Premium::Resident => (v1::Premium::Resident, tr!("none set: any amount")),
-                    Premium::Care => (v1::Premium::Care, tr!("none set: not offered")),
-                };
-                let premium = premium.into();
-                let year = year.into();
-                let request = v1::GetTariffRequest { area, premium, year, consistency };
-                match record(ask!(self.get_tariff(request)), "current") {
-                    (response, _) if response["current"].is_null() => (response, absent),
-                    records => records,
-                }
-            }
-            What::Receipt { request_id, caller } => {
-                let request = v1::GetReceiptRequest { request_id, caller: Some(caller), consistency };
-                let answer = LedgerClient::new(self.node.channel.clone()).get_receipt(request).await;
-                let response = self.read(answer)?;
-                if response["result"].is_null() {
-                    let index = number(&response["header"], "index");
-                    return Err(CliError::new(Exit::NotFound, tr!("nothing is remembered under this request id at index {index}", index))
-                        .because(tr!("it was not decided by then, it has expired, or it was from another caller"))
-                        .next(tr!("check --caller; to be certain, send the same transaction again with the same request id")));
-                }
-                record(response, "result")
-            }
-            What::Payments { institution, reference } => {
-                let response =
-                    ask!(self.find_payment(v1::FindPaymentRequest { institution, reference, consistency }));
-                let text = match rows(&response["payments"]) {
-                    [] => tr!("none"),
-                    records => records.iter().map(show::record).collect::<Vec<_>>().join("\n\n"),
-                };
-                (response, text + "\n")
-            }
-            What::Positions { month } => {
-                let response = ask!(self.list_positions(v1::ListPositionsRequest { month, consistency }));
-                let status = match response["closed_at"].as_str() {
-                    Some(time) => tr!("closed at {}", time),
-                    None => tr!("not closed: the figures so far"),
-                };
-                let table = table(rows(&response["positions"]), &["province", "owes", "is_owed", "net"]);
-                (response, format!("{table}\n{status}"))
-            }
-            What::Relations { person, side } => overview::relations(self, &person, side).await?,
-            What::History { person, side } => {
-                let request = v1::ListPaymentsRequest {
-                    person: person.clone(),
-                    side: side.to_proto(),
-                    ..Default::default()
-                };
-                let (header, records) = pages!(self.list_payments(request) -> "payments");
-                let text = match side {
-                    RelationSide::Donor => table(&overview::parts_of(&person, &records), &overview::AID),
-                    RelationSide::Beneficiary => {
-                        table(&records.iter().map(with_sums).collect::<Vec<_>>(), &PAYMENT)
-                    }
-                };
-                (json!({"header": header, "payments": records}), text)
-            }
             What::Grants { person } => {
                 let request = v1::ListGrantsRequest { person, ..Default::default() };
-                list("grants", pages!(self.list_grants(request) -> "grants"), &GRANT)
+                pages!(self.list_grants(request) -> "grants").with_table("grants", &GRANT)
             }
             What::Obligations { month, payer, payee, area } => {
-                let mut request = v1::ListObligationsRequest { month, ..Default::default() };
-                request.payer_province = payer.unwrap_or_default();
-                request.payee_province = payee.unwrap_or_default();
-                request.area = area.unwrap_or_default();
-                list("obligations", pages!(self.list_obligations(request) -> "obligations"), &OBLIGATION)
+                let request = v1::ListObligationsRequest {
+                    month,
+                    payer_province: payer.unwrap_or_default(),
+                    payee_province: payee.unwrap_or_default(),
+                    area: area.unwrap_or_default(),
+                    ..Default::default()
+                };
+                let listing = pages!(self.list_obligations(request) -> "obligations");
+                listing.with_table("obligations", &OBLIGATION)
             }
             What::Clearing { month, payer, payee, province, area } => {
-                let mut request = v1::ListClearingRequest { month, ..Default::default() };
-                request.payer_province = payer.unwrap_or_default();
-                request.payee_province = payee.unwrap_or_default();
-                request.province = province.unwrap_or_default();
-                request.area = area.unwrap_or_default();
-                let (header, records) = pages!(self.list_clearing(request) -> "lines");
-                let text = clearing::table(&records);
-                (json!({"header": header, "lines": records}), text)
+                let request = v1::ListClearingRequest {
+                    month,
+                    payer_province: payer.unwrap_or_default(),
+                    payee_province: payee.unwrap_or_default(),
+                    province: province.unwrap_or_default(),
+                    area: area.unwrap_or_default(),
+                    ..Default::default()
+                };
+                let listing = pages!(self.list_clearing(request) -> "lines");
+                let text = clearing::table(&listing.records);
+                listing.with_text("lines", text)
             }
         })
+    }
+
+    /// The current policy, with the dates of all versions.
+    async fn policy(&mut self) -> Result<QueryResult, CliError> {
+        let response = ask!(self.get_policy(v1::GetPolicyRequest { consistency: self.consistency }));
+        let versions = show::rows(rows(&response["versions"]), &["effective"]);
+        let text = format!("{}\n\n{versions}", show::record(&response["policy"]));
+        Ok(QueryResult { response, text })
+    }
+
+    async fn tariff(&mut self, area: String, premium: Premium, year: u16) -> Result<QueryResult, CliError> {
+        let kind = match premium {
+            Premium::Resident => v1::Premium::Resident,
+            Premium::Care => v1::Premium::Care,
+        };
+        let request = v1::GetTariffRequest {
+            area,
+            premium: kind.into(),
+            year: year.into(),
+            consistency: self.consistency,
+        };
+        let response = ask!(self.get_tariff(request));
+        if !response["current"].is_null() {
+            return Ok(record(response, "current"));
+        }
+
+        let text = match premium {
+            Premium::Resident => tr!("none set: any amount"),
+            Premium::Care => tr!("none set: not offered"),
+        };
+        Ok(QueryResult { response, text })
+    }
+
+    async fn receipt(&mut self, request_id: String, caller: v1::Caller) -> Result<QueryResult, CliError> {
+        let request =
+            v1::GetReceiptRequest { request_id, caller: Some(caller), consistency: self.consistency };
+        let response = LedgerClient::new(self.node.channel.clone()).get_receipt(request).await;
+        let response = self.read(response)?;
+        if response["result"].is_null() {
+            let index = number(&response["header"], "index");
+            let message = tr!("nothing is remembered under this request id at index {index}", index);
+            let cause = tr!("it was not decided by then, it has expired, or it was from another caller");
+            let next = tr!(
+                "check --caller; to be certain, send the same transaction again with the same request id"
+            );
+            return Err(CliError::new(Exit::NotFound, message).because(cause).next(next));
+        }
+        Ok(record(response, "result"))
+    }
+
+    async fn payments(&mut self, institution: String, reference: String) -> Result<QueryResult, CliError> {
+        let request = v1::FindPaymentRequest { institution, reference, consistency: self.consistency };
+        let response = ask!(self.find_payment(request));
+        let text = match rows(&response["payments"]) {
+            [] => tr!("none"),
+            payments => payments.iter().map(show::record).collect::<Vec<_>>().join("\n\n"),
+        };
+        Ok(QueryResult { response, text: text + "\n" })
+    }
+
+    async fn positions(&mut self, month: String) -> Result<QueryResult, CliError> {
+        let request = v1::ListPositionsRequest { month, consistency: self.consistency };
+        let response = ask!(self.list_positions(request));
+        let status = match response["closed_at"].as_str() {
+            Some(time) => tr!("closed at {}", time),
+            None => tr!("not closed: the figures so far"),
+        };
+        let table = table(rows(&response["positions"]), &["province", "owes", "is_owed", "net"]);
+        Ok(QueryResult { response, text: format!("{table}\n{status}") })
+    }
+
+    async fn history(&mut self, person: &str, side: RelationSide) -> Result<QueryResult, CliError> {
+        let request = v1::ListPaymentsRequest {
+            person: person.to_owned(),
+            side: side.to_proto(),
+            ..Default::default()
+        };
+        let listing = pages!(self.list_payments(request) -> "payments");
+        let text = match side {
+            RelationSide::Donor => table(&overview::parts_of(person, &listing.records), &overview::AID),
+            RelationSide::Beneficiary => {
+                table(&listing.records.iter().map(with_sums).collect::<Vec<_>>(), &PAYMENT)
+            }
+        };
+        Ok(listing.with_text("payments", text))
     }
 }
 
@@ -429,16 +491,10 @@ fn table(records: &[Value], fields: &[&str]) -> String {
     if records.is_empty() { tr!("none") } else { show::rows(records, fields) }
 }
 
-/// An answer with one record, as JSON and as text.
-fn record(response: Value, name: &str) -> (Value, String) {
+/// The result for a response with one record, in the field `name`.
+fn record(response: Value, name: &str) -> QueryResult {
     let text = show::record(&response[name]);
-    (response, text)
-}
-
-/// All rows of a list, as JSON and as text.
-fn list(name: &str, (header, records): (Value, Vec<Value>), fields: &[&str]) -> (Value, String) {
-    let text = table(&records, fields);
-    (json!({"header": header, name: records}), text)
+    QueryResult { response, text }
 }
 
 /// The origin of an answer: `as of index 1311, from 32000001 江苏`.

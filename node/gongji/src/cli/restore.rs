@@ -5,13 +5,15 @@ use super::backup::Choice;
 use super::cluster::member;
 use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit, from_fault};
-use crate::files::other_owner;
 use crate::show;
+use files::other_owner;
 use node::offline::backup::{Founder, NewCluster, RecoveryReport, restore};
 use node::raft::Member;
 use proto::v1;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+const SPINNER_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Debug, clap::Args)]
 pub struct RestoreArgs {
@@ -51,40 +53,40 @@ pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
     let source = args.choice.source()?;
     let bar = show::progress_bar("{spinner} {elapsed}  {msg}");
     bar.set_message(tr!("restoring {}", source.path.display()));
-    bar.enable_steady_tick(Duration::from_millis(200));
-    let founded = restore(&source, &args.first.founder());
+    bar.enable_steady_tick(SPINNER_INTERVAL);
+    let new_cluster = restore(&source, &args.first.founder());
     bar.finish_and_clear();
-    let founded = founded.map_err(from_fault)?;
+    let new_cluster = new_cluster.map_err(from_fault)?;
     show::line(tr!(
         "restored the ledger of cluster {} up to log index {}",
         source.backup.cluster,
-        founded.index
+        new_cluster.index
     ));
-    args.first.print(&founded);
+    args.first.print(&new_cluster);
     Ok(Exit::Done)
 }
 
 pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     check_owner(&args.first.data_dir)?;
     let founder = args.first.founder();
-    let (remains, founded) =
+    let (remains, new_cluster) =
         node::offline::backup::recover(&args.from, &founder, !args.accept_loss).map_err(from_fault)?;
     show::line(describe_remains(&remains));
-    let Some(founded) = founded else {
+    let Some(new_cluster) = new_cluster else {
         let message = tr!("nothing was done: the loss was not accepted");
         return Err(CliError::usage(message)
             .because(tr!("if a majority of the voters can be started again, start them: then nothing is lost"))
             .because(tr!("give all data directories that are left: the newest log counts, and each mends the damage of the others"))
             .next(tr!("the same command with --accept-loss")));
     };
-    show::line(tr!("recovered the ledger up to log index {}", founded.index));
-    args.first.print(&founded);
+    show::line(tr!("recovered the ledger up to log index {}", new_cluster.index));
+    args.first.print(&new_cluster);
     Ok(Exit::Done)
 }
 
 /// Describes the surviving data, and what may be missing.
 fn describe_remains(remains: &RecoveryReport) -> String {
-    let RecoveryReport { node, cluster, last, time, committed, truncated: cut } = remains;
+    let RecoveryReport { node, cluster, last, time, committed, truncated } = remains;
     let time = time.map(|time| tr!(", of {}", format_stamp(time))).unwrap_or_default();
     let index = last.index;
     let term = last.term;
@@ -103,10 +105,9 @@ fn describe_remains(remains: &RecoveryReport) -> String {
         lines.push(tr!("entries {first} to {index} are not known to be decided. They count as decided: payments in them may have been acknowledged", first, index));
         lines.push(tr!("callers without an answer get it when they send the same request id again"));
     }
-    lines.extend(
-        cut.iter()
-            .map(|node| tr!("the log of node {node} ends in damage: it may have had later entries", node)),
-    );
+    for node in truncated {
+        lines.push(tr!("the log of node {node} ends in damage: it may have had later entries", node));
+    }
     lines.push(tr!("MAY BE MISSING: everything that the other nodes decided and this one never received"));
     lines.join("\n  ")
 }
@@ -119,8 +120,8 @@ impl FirstNode {
     }
 
     /// Describes the new cluster, and the next steps.
-    pub fn print(&self, founded: &NewCluster) {
-        let NewCluster { cluster, ledger_time, digest, begins, .. } = founded;
+    pub fn print(&self, new_cluster: &NewCluster) {
+        let NewCluster { cluster, ledger_time, digest, begins, .. } = new_cluster;
         show::line(tr!("  MISSING: everything that was decided after {}", format_stamp(*ledger_time)));
         show::line(tr!(
             "  digest {}…; new ids begin at {begins}",

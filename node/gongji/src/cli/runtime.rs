@@ -2,8 +2,8 @@
 
 use tokio::runtime::Builder;
 
-/// The fewest threads of a node's runtime. A disk that hangs holds those that apply entries and write the log, and a node must
-/// still tell its status then.
+/// The fewest threads of a node's runtime. A disk that hangs blocks the threads that apply entries and write the log, and
+/// the node must still be able to report its status.
 const MIN_NODE_THREADS: usize = 4;
 
 /// Runs a command on a new runtime with a thread for each core. More would only take turns, and slow down each call.

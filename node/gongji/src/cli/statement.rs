@@ -4,18 +4,18 @@
 mod submit;
 
 use crate::cli_error::{CliError, Exit};
-use crate::language::half;
-use crate::provinces;
 use crate::remote::connect::Nodes;
 use crate::remote::scope::ScopeArgs;
 use crate::remote::statement::build;
 use crate::show::{self, Output};
-use crate::statement::diff::{self, Diff, Difference, PageKind};
-use crate::statement::{Report, data, words};
-use crate::yuan;
 use comfy_table::Cell;
+use language::half;
 use ledger::Month;
 use serde_json::{Value, json};
+use spreadsheet::yuan;
+use statement::data::{CrossBorder, LocalTime, Owner, Span, StatementData};
+use statement::diff::{self, ColumnDifference, Diff, Difference, PageKind};
+use statement::{Report, words};
 use std::path::{Path, PathBuf};
 
 /// The commands of `gongji statement`.
@@ -57,7 +57,7 @@ pub enum StatementCommand {
 
 /// Reads a month such as `2026-10` or `2026年10月`.
 pub fn month(text: &str) -> Result<Month, String> {
-    let text = crate::text::parse_month(text).unwrap_or_else(|| text.to_owned());
+    let text = spreadsheet::text::parse_month(text).unwrap_or_else(|| text.to_owned());
     node::wire::month_from_proto("month", &text).map_err(|error| error.problem)
 }
 
@@ -65,7 +65,7 @@ pub async fn run(command: StatementCommand) -> Result<Exit, CliError> {
     match command {
         StatementCommand::Build { month, scope, out, open, nodes, output } => {
             let owner =
-                data::Owner::from_code(&scope.scope(&nodes)?.0).expect("a scope is a province or an area");
+                Owner::from_code(&scope.scope(&nodes)?.code).expect("a scope is a province or an area");
             let (data, report) = build(&nodes, month, owner, open, &out).await?;
             match output {
                 Output::Json => show::line(statement_json(&data, &report, &out)),
@@ -102,23 +102,23 @@ fn check(report: &Report) -> Result<Exit, CliError> {
 }
 
 /// Describes the written files.
-fn describe_statement(data: &data::StatementData, report: &Report, dir: &Path) -> String {
+fn describe_statement(data: &StatementData, report: &Report, dir: &Path) -> String {
     let status = match &data.closed {
-        Some(closed) => {
-            let (day, time) = data::day_and_time(closed.at);
-            let at = format!("{day} {time}");
-            tr!("closed {at} +08:00", at)
-        }
+        Some(closed) => tr!("closed {at} +08:00", LocalTime::of(closed.at)),
         None => tr!("PRELIMINARY: the month is open"),
     };
-    let (payable, receivable) = report.across;
-    let range =
-        report.totals.range.map_or_else(String::new, |(first, last)| tr!(", {first} to {last}", first, last));
+    let CrossBorder { payable, receivable } = report.across;
+    let range = report
+        .totals
+        .range
+        .map_or_else(String::new, |Span { first, last }| tr!(", {first} to {last}", first, last));
     let compared = report.items.iter().filter(|item| item.agrees().is_some()).count();
     let agree = report.items.iter().filter(|item| item.agrees() == Some(true)).count();
     let title = format!("{} {} ({})", data.month(), data.owner.name(), data.owner);
-    let mut lines = vec![tr!("{whose}: {status}, read at index {}", title, status, data.read_indexes.0)];
-    let [net, payable, receivable] = [receivable - payable, payable, receivable].map(yuan::format_grouped);
+    let mut lines = vec![tr!("{whose}: {status}, read at index {}", title, status, data.read_indexes.first)];
+    let net = yuan::format_grouped(report.across.net());
+    let payable = yuan::format_grouped(payable);
+    let receivable = yuan::format_grouped(receivable);
     match data.owner.area {
         Some(_) => lines.push(tr!(" payable {} 元   receivable {} 元   net {} 元", payable, receivable, net)),
         None => lines.extend([
@@ -142,28 +142,32 @@ fn describe_statement(data: &data::StatementData, report: &Report, dir: &Path) -
             file.sha256
         ));
     }
-    for (old, new) in &report.moved_aside {
-        lines.push(tr!("{} may have somebody's changes, so it is kept as {}", old.display(), new.display()));
+    for moved in &report.moved_aside {
+        lines.push(tr!(
+            "{} may have somebody's changes, so it is kept as {}",
+            moved.from.display(),
+            moved.to.display()
+        ));
     }
     lines.join("\n")
 }
 
-fn statement_json(data: &data::StatementData, report: &Report, dir: &Path) -> Value {
-    let (payable, receivable) = report.across;
-    let (digest, digest_index) = &data.state_digest;
+fn statement_json(data: &StatementData, report: &Report, dir: &Path) -> Value {
+    let CrossBorder { payable, receivable } = report.across;
+
     json!({
         "month": data.month(),
         "province": data.owner.province.to_string(),
         "area": data.owner.area.map(|area| area.to_string()),
         "closed": data.closed.is_some(),
-        "read_from_index": data.read_indexes.0.to_string(),
-        "read_to_index": data.read_indexes.1.to_string(),
-        "state_digest": digest,
-        "state_digest_index": digest_index.to_string(),
+        "read_from_index": data.read_indexes.first.to_string(),
+        "read_to_index": data.read_indexes.last.to_string(),
+        "state_digest": data.state_digest.hex,
+        "state_digest_index": data.state_digest.index.to_string(),
         "period_digest": data.closed.as_ref().map(|closed| &closed.digest),
         "payable": yuan::text(payable),
         "receivable": yuan::text(receivable),
-        "net": yuan::text(receivable - payable),
+        "net": yuan::text(report.across.net()),
         "inside": yuan::text(report.inside),
         "counterparties": report.counterparties,
         "movements": report.totals.rows.to_string(),
@@ -173,7 +177,7 @@ fn statement_json(data: &data::StatementData, report: &Report, dir: &Path) -> Va
                 "name": item.name, "found": item.found, "should_be": item.expected, "agrees": agrees,
             }))
         }).collect::<Vec<_>>(),
-        "kept": report.moved_aside.iter().map(|(_, path)| path.display().to_string()).collect::<Vec<_>>(),
+        "kept": report.moved_aside.iter().map(|moved| moved.to.display().to_string()).collect::<Vec<_>>(),
         "files": report.files.iter().map(|file| json!({
             "path": dir.join(&file.name).display().to_string(),
             "bytes": file.bytes.to_string(),
@@ -189,17 +193,17 @@ fn describe_diff(diff: &Diff) -> String {
         PageKind::Details => tr!("details"),
     };
     let title = |side: &diff::ComparedPage| {
-        let diff::StatementId { month, is_preliminary: preliminary, .. } = &side.identity;
+        let diff::StatementId { month, is_preliminary, .. } = &side.identity;
         let month = month.as_deref().unwrap_or_default();
         let province = side.identity.owner().map(|owner| format!(" {owner} {}", owner.name()));
-        let open = if *preliminary { tr!(", PRELIMINARY") } else { String::new() };
+        let open = if *is_preliminary { tr!(", PRELIMINARY") } else { String::new() };
         format!("{month}{}{open} ({})", province.unwrap_or_default(), side.path.display())
     };
     let mut lines = vec![tr!("{page}: ours {}, theirs {}", page, title(&diff.ours), title(&diff.theirs))];
-    if let Some((one, other)) = diff.between {
+    if let Some(owners) = diff.between {
         let ours = diff.ours.skipped;
         let theirs = diff.theirs.skipped;
-        lines.push(match one.area.or(other.area) {
+        lines.push(match owners.ours.area.or(owners.theirs.area) {
             Some(_) => {
                 tr!("rows that concern both only; {ours} of ours and {theirs} of theirs do not", ours, theirs)
             }
@@ -211,26 +215,7 @@ fn describe_diff(diff: &Diff) -> String {
         });
     }
     if !diff.differences.is_empty() {
-        let headings = ["row", "what", "payer", "", "payee", "", "use", "ours", "theirs", "difference"];
-        let mut table = show::table(&headings);
-        for line in &diff.differences {
-            let difference = line.ours.unwrap_or_default() - line.theirs.unwrap_or_default();
-            table.add_row(vec![
-                Cell::new(&line.row),
-                Cell::new(describe_difference(line)),
-                Cell::new(line.payer),
-                Cell::new(area(line.payer)),
-                Cell::new(line.payee),
-                Cell::new(area(line.payee)),
-                Cell::new(
-                    line.usage.map_or_else(|| tr!("all"), |usage| half(words::usage(usage)).to_owned()),
-                ),
-                show::number(diff::format_amount(line.ours)),
-                show::number(diff::format_amount(line.theirs)),
-                show::number(yuan::format_grouped(difference)),
-            ]);
-        }
-        lines.push(show::render(&table));
+        lines.push(differences_table(&diff.differences));
     }
     let all = diff.only_ours.rows + diff.only_theirs.rows + diff.different.rows;
     let unlisted = all - diff.differences.len() as u64;
@@ -245,16 +230,39 @@ fn describe_diff(diff: &Diff) -> String {
         sum(&diff.theirs),
         yuan::format_grouped(diff.ours.fen - diff.theirs.fen)
     ));
-    lines.push(match diff.is_equal() {
-        true => tr!("equal"),
-        false => tr!(
+    lines.push(if diff.is_equal() {
+        tr!("equal")
+    } else {
+        tr!(
             "only ours {}, only theirs {}, different {}",
             count(&diff.only_ours),
             count(&diff.only_theirs),
             count(&diff.different)
-        ),
+        )
     });
     lines.join("\n")
+}
+
+fn differences_table(differences: &[Difference]) -> String {
+    let headings = ["row", "what", "payer", "", "payee", "", "use", "ours", "theirs", "difference"];
+    let mut table = show::table(&headings);
+    for line in differences {
+        let usage = line.usage.map_or_else(|| tr!("all"), |usage| half(words::usage(usage)).to_owned());
+        let difference = line.ours.unwrap_or_default() - line.theirs.unwrap_or_default();
+        table.add_row(vec![
+            Cell::new(&line.row),
+            Cell::new(describe_difference(line)),
+            Cell::new(line.payer),
+            Cell::new(area(line.payer)),
+            Cell::new(line.payee),
+            Cell::new(area(line.payee)),
+            Cell::new(usage),
+            show::number(diff::format_amount(line.ours)),
+            show::number(diff::format_amount(line.theirs)),
+            show::number(yuan::format_grouped(difference)),
+        ]);
+    }
+    show::render(&table)
 }
 
 /// Describes the difference in a row.
@@ -267,11 +275,9 @@ fn describe_difference(line: &Difference) -> String {
             if ours != theirs {
                 differences.push(tr!("amount"));
             }
-            differences.extend(
-                line.other_columns
-                    .iter()
-                    .map(|(column, _, theirs)| tr!("{column} (theirs {theirs})", column, theirs)),
-            );
+            for ColumnDifference { column, theirs, .. } in &line.other_columns {
+                differences.push(tr!("{column} (theirs {theirs})", column, theirs));
+            }
             differences.join(&tr!(", "))
         }
     }
@@ -299,7 +305,7 @@ fn diff_json(diff: &Diff) -> Value {
             "use": line.usage.map(usage),
             "ours": line.ours.map(yuan::text),
             "theirs": line.theirs.map(yuan::text),
-            "also": line.other_columns.iter().map(|(column, ours, theirs)| {
+            "also": line.other_columns.iter().map(|ColumnDifference { column, ours, theirs }| {
                 json!({ "column": column, "ours": ours, "theirs": theirs })
             }).collect::<Vec<_>>(),
         })
@@ -329,9 +335,9 @@ fn usage(usage: ledger::state::Use) -> &'static str {
 mod tests {
     use super::*;
     use crate::golden::assert_golden;
-    use crate::statement::diff::{ComparedPage, RowCount, StatementId};
     use ledger::state::Use;
     use ledger::{Area, Province};
+    use statement::diff::{ComparedPage, RowCount, StatementId};
 
     fn side(province: u8, rows: u64, fen: i128) -> ComparedPage {
         let identity = StatementId {
@@ -356,12 +362,15 @@ mod tests {
             theirs,
             other_columns: Vec::new(),
         };
-        let also = vec![("payee", "510100".to_owned(), "510300".to_owned())];
+        let also = vec![ColumnDifference { column: "payee", ours: "510100".into(), theirs: "510300".into() }];
         let mut diff = Diff {
             page: PageKind::Details,
             ours: side(44, 4, 8_841_000),
             theirs: side(51, 4, 8_839_800),
-            between: data::Owner::from_code("44").zip(data::Owner::from_code("51")),
+            between: Some(diff::Owners {
+                ours: Owner::from_code("44").expect("a province"),
+                theirs: Owner::from_code("51").expect("a province"),
+            }),
             only_ours: RowCount { rows: 1, fen: 1_200 },
             only_theirs: RowCount { rows: 2, fen: -40 },
             different: RowCount { rows: 2, fen: 1_001 },
@@ -380,7 +389,9 @@ mod tests {
         assert!(json["theirs"]["preliminary"] == true && json["equal"] == false, "{json}");
         diff.differences = Vec::new();
         diff.between = None;
-        (diff.only_ours, diff.only_theirs, diff.different) = Default::default();
+        diff.only_ours = RowCount::default();
+        diff.only_theirs = RowCount::default();
+        diff.different = RowCount::default();
         assert!(describe_diff(&diff).ends_with("difference 12.00 元\nequal"));
     }
 }

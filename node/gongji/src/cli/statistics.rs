@@ -3,19 +3,19 @@
 use super::statement::month;
 use crate::cli_error::{CliError, Exit};
 use crate::json;
-use crate::language::is_chinese;
 use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
-use crate::statement::words;
-use crate::yuan;
 use client::trust::Purpose;
 use comfy_table::Cell;
+use language::is_chinese;
 use ledger::query::statistics::{Figure, Report, ReportLine};
 use ledger::{Month, Province};
 use node::wire;
 use proto::v1;
 use proto::v1::query_client::QueryClient;
 use serde_json::json;
+use spreadsheet::yuan;
+use statement::words;
 
 /// Numbers from this one on are written in 亿.
 const YI: i128 = 100_000_000;
@@ -104,13 +104,19 @@ fn render(report: &Report, scale: u32) -> String {
     }
     let ReportLine { sum, growth } = report.total;
     // The published report has the total and its growth in 亿.
-    let persons = |figure: Figure| match is_chinese() && sum.count.abs() >= YI {
-        true => format!("{} 亿", figure.count_in_yi()),
-        false => count(figure),
+    let persons = |figure: Figure| {
+        if is_chinese() && sum.count.abs() >= YI {
+            format!("{} 亿", figure.count_in_yi())
+        } else {
+            count(figure)
+        }
     };
-    let yuan = |figure: Figure| match is_chinese() && sum.fen.abs() >= YI * YUAN {
-        true => format!("{} 亿", figure.amount_in_yi()),
-        false => amount(figure),
+    let yuan = |figure: Figure| {
+        if is_chinese() && sum.fen.abs() >= YI * YUAN {
+            format!("{} 亿", figure.amount_in_yi())
+        } else {
+            amount(figure)
+        }
     };
     let mut total = show::bare_table();
     total.add_row([
@@ -198,9 +204,10 @@ fn names(provinces: &[Province]) -> String {
 
 /// The name of a month: `October`, `10月`.
 fn month_name(month: u8) -> String {
-    match is_chinese() {
-        true => format!("{month}月"),
-        false => time::Month::try_from(month).map_or_else(|_| String::new(), |month| month.to_string()),
+    if is_chinese() {
+        format!("{month}月")
+    } else {
+        time::Month::try_from(month).map_or_else(|_| String::new(), |month| month.to_string())
     }
 }
 
@@ -208,7 +215,7 @@ fn month_name(month: u8) -> String {
 mod tests {
     use super::*;
     use crate::golden::assert_golden;
-    use crate::language::in_chinese;
+    use language::in_chinese;
 
     fn line(count: i128, yuan: i128, count_grown: i128, yuan_grown: i128) -> ReportLine {
         let figure = |count, yuan| Figure { count, fen: yuan * YUAN };

@@ -3,25 +3,26 @@
 //!
 //! Lines are sent in batches, one batch after the other, so that a line may depend on those above it.
 
+mod examples;
 mod ids;
+mod keys;
 mod lines;
 mod results;
 
 pub use results::refusal;
 
 use super::interrupted;
-use crate::cli_error::{CliError, Exit, nearest};
+use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Connection, Nodes, connect};
 use crate::show;
 use client::trust::Purpose;
-use client::{BATCH_MAX, Client, Error, Outcome, RequestId, v1};
+use client::{BATCH_MAX, Client, Error, Outcome, Prepared, RequestId, v1};
 use ids::{LineState, RequestIds};
+use keys::LineKeys;
 use lines::{InputLine, LineRequest, MissingIds};
-use node::wire::json::POOL;
 use prost::Message;
 use results::OutcomeCounts;
 use serde_json::{Map, Value, json};
-use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -53,9 +54,6 @@ pub struct SubmitArgs {
     deadline: Duration,
 }
 
-/// An example of each verb, one a line.
-const EXAMPLES: &str = include_str!("submit/examples.jsonl");
-
 const AFTER_HELP: &str = "\
 If anything goes wrong, send the same file again: nothing is done twice. Lines without a request_id need FILE.ids for \
 this, which is written beside the file. To book the same lines again on purpose, copy them to a file with another name.
@@ -64,56 +62,50 @@ Standard input has no such file. There, a line with an amount needs its own requ
 
 pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     if let Some(verb) = &args.example {
-        show::line(&example(verb)?);
+        show::line(&examples::example(verb)?);
         return Ok(Exit::Done);
     }
-    let (is_file, input): (bool, Box<dyn Read + Send>) = if args.file.as_os_str() == "-" {
-        (false, Box::new(io::stdin()))
-    } else {
-        let opened = File::open(&args.file).and_then(|file| Ok((file.metadata()?.is_file(), file)));
-        let (is_file, file) = opened.map_err(|error| {
-            let index = args.file.display();
-            CliError::usage(tr!("cannot read {place}", index)).because(error).next(format!("ls -l {index}"))
-        })?;
-        (is_file, Box::new(file))
-    };
+    let input = Input::open(&args.file)?;
     let node = connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?.within(args.deadline);
-    let missing_ids = match (args.forecast, is_file) {
-        (true, _) => MissingIds::Fresh,
-        (false, true) => MissingIds::Derive,
-        (false, false) => MissingIds::FreshUnlessAmount,
+    let missing_ids = if args.forecast {
+        MissingIds::Fresh
+    } else if input.is_file {
+        MissingIds::Derive
+    } else {
+        MissingIds::FreshUnlessAmount
     };
 
     let (sender, mut lines) = mpsc::channel(2 * BATCH_MAX);
     // Reading stdin blocks, so it has a thread of its own. The thread ends with the input or with
     // the program.
-    let reader = std::thread::spawn(move || lines::read(input, missing_ids, &sender));
+    let reader = std::thread::spawn(move || lines::read(input.reader, missing_ids, &sender));
     let bar = show::progress_bar("{spinner} {per_sec}  {msg}");
     let mut submission =
         FileSubmission { client, node, file: &args.file, ids: None, counts: OutcomeCounts::default() };
     let batch_size = usize::from(args.batch);
     let mut batch = Vec::with_capacity(batch_size);
-    let all = async {
+    let submit_all = async {
         while lines.recv_many(&mut batch, batch_size).await > 0 {
             let lines = std::mem::take(&mut batch);
-            match args.forecast {
-                true => submission.forecast(&lines).await?,
-                false => submission.send(lines).await?,
+            if args.forecast {
+                submission.forecast(&lines).await?
+            } else {
+                submission.send(lines).await?
             }
             bar.set_position(submission.counts.total() as u64);
             bar.set_message(submission.counts.to_string());
         }
         Ok(())
     };
-    let outcomes = tokio::select! {
-        outcomes = all => outcomes,
+    let result = tokio::select! {
+        result = submit_all => result,
         () = interrupted() => Err(CliError::new(Exit::Interrupted, tr!("stopped before the end of the lines"))
             .because(tr!("some of these lines may have been done"))
             .next(tr!("send the same file again: what was done is not done twice"))),
     };
     bar.finish_and_clear();
-    outcomes?;
+    result?;
     let counts = submission.counts;
     let read = reader.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     if let Err(error) = read {
@@ -135,47 +127,31 @@ pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     Ok(counts.exit())
 }
 
-/// The verb of an example, which comes after its caller.
-fn verb(line: &str) -> &str {
-    line.split("},\"").nth(1).and_then(|rest| rest.split('"').next()).unwrap_or_default()
+/// The input of the command.
+struct Input {
+    reader: Box<dyn Read + Send>,
+    /// True for a regular file, beside which request ids can be stored.
+    is_file: bool,
 }
 
-/// The example of a verb, or all of them.
-fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
-    if wanted == "all" {
-        return Ok(EXAMPLES.trim_end().into());
-    }
-    let known = EXAMPLES.lines().find(|line| verb(line) == wanted).map(Cow::Borrowed);
-    known.or_else(|| generated_example(wanted).map(Cow::Owned)).ok_or_else(|| {
-        let error =
-            CliError::usage(tr!("there is no verb {wanted:?}", wanted)).next("gongji submit --example all");
-        match nearest(wanted, EXAMPLES.lines().map(verb)) {
-            Some(suggestion) => error.because(tr!("did you mean {right}?", suggestion)),
-            None => error,
+impl Input {
+    fn open(path: &Path) -> Result<Input, CliError> {
+        if path.as_os_str() == "-" {
+            return Ok(Input { reader: Box::new(io::stdin()), is_file: false });
         }
-    })
-}
-
-/// The example of a verb that has no line. Its fields have the values that they have in other examples.
-fn generated_example(wanted: &str) -> Option<String> {
-    let call = POOL.get_message_by_name("gongji.v1.Transaction")?.get_field_by_name(wanted)?;
-    call.containing_oneof().filter(|oneof| oneof.name() == "call")?;
-    let example_value = |name: &str| {
-        let text = EXAMPLES.split_once(&format!("\"{name}\":"))?.1;
-        serde_json::Deserializer::from_str(text).into_iter::<Value>().next()?.ok()
-    };
-    let kind = call.kind();
-    let fields = kind
-        .as_message()?
-        .fields()
-        .map(|field| (field.name().to_owned(), example_value(field.name()).unwrap_or(Value::Null)));
-    let fields: Map<String, Value> = fields.collect();
-    Some(json!({"caller": {"national": {}}, wanted: fields}).to_string())
+        let place = path.display();
+        let unreadable = |error| {
+            CliError::usage(tr!("cannot read {place}", place)).because(error).next(format!("ls -l {place}"))
+        };
+        let file = File::open(path).map_err(unreadable)?;
+        let is_file = file.metadata().map_err(unreadable)?.is_file();
+        Ok(Input { reader: Box::new(file), is_file })
+    }
 }
 
 /// Submits transactions that were read from a file of another kind, such as a workbook. `FILE.ids`
-/// keeps their request ids, so the same file can be sent again. Each comes with a text that sets it apart from an
-/// equal one that a file of this name had before.
+/// keeps their request ids, so the same file can be sent again. Each transaction comes with a discriminator, which
+/// tells it from an equal one that an earlier file of this name had.
 ///
 /// # Errors
 /// No node answers, or the ids cannot be kept. Nothing more was sent then.
@@ -187,18 +163,18 @@ pub async fn send(
     let node = connect(nodes, Purpose::Read).await?;
     let client = nodes.client()?;
     let mut submission = FileSubmission { client, node, file, ids: None, counts: OutcomeCounts::default() };
-    let mut names = ids::LineKeys::default();
-    let lines = (1..).zip(transactions).map(|(number, (transaction, discriminator))| {
+    let mut keys = LineKeys::default();
+    let mut lines = Vec::new();
+    for (number, (transaction, discriminator)) in (1..).zip(transactions) {
         let bytes = transaction.encoded_len();
-        let name = Some(names.next_for(&transaction, &discriminator));
-        InputLine { number, bytes, request: Ok(LineRequest { transaction, key: name }) }
-    });
-    let mut lines = lines.collect::<Vec<_>>();
+        let key = Some(keys.next_for(&transaction, &discriminator));
+        lines.push(InputLine { number, bytes, request: Ok(LineRequest { transaction, key }) });
+    }
     let mut results = Vec::new();
     while !lines.is_empty() {
         let rest = lines.split_off(lines_in_next_batch(&lines));
         let outcomes = submission.decide(&lines).await?;
-        results.extend(outcomes.into_iter().flatten().map(|(_, result)| result));
+        results.extend(outcomes.into_iter().flatten().map(|outcome| outcome.result));
         lines = rest;
     }
     Ok(results)
@@ -214,8 +190,19 @@ struct FileSubmission<'a> {
     counts: OutcomeCounts,
 }
 
-/// The request id of a line and its outcome.
-type LineOutcome = (RequestId, Result<Outcome, Error>);
+/// The request id of a line, and what has come of it.
+struct LineOutcome {
+    request_id: RequestId,
+    result: Result<Outcome, Error>,
+}
+
+/// A well-formed line that has no outcome yet.
+#[derive(Clone, Copy)]
+struct PendingLine<'a> {
+    /// Its index in the batch.
+    index: usize,
+    request: &'a LineRequest,
+}
 
 impl FileSubmission<'_> {
     async fn send(&mut self, mut lines: Vec<InputLine>) -> Result<(), CliError> {
@@ -223,11 +210,14 @@ impl FileSubmission<'_> {
             let rest = lines.split_off(lines_in_next_batch(&lines));
             let outcomes = self.decide(&lines).await?;
             let mut out = io::stdout().lock();
-            for (line, outcomes) in lines.iter().zip(outcomes) {
-                let output = match (&line.request, outcomes) {
-                    (Ok(_), Some((request, result))) => self.counts.count(line.number, request, result),
-                    (Ok(_), None) => unreachable!("a good line has ended somehow"),
-                    (Err(bad), _) => self.counts.malformed(line.number, None, &bad.field, &bad.problem),
+            for (line, outcome) in lines.iter().zip(outcomes) {
+                let output = match &line.request {
+                    Ok(_) => {
+                        let LineOutcome { request_id, result } =
+                            outcome.expect("a well-formed line has an outcome");
+                        self.counts.count(line.number, request_id, result)
+                    }
+                    Err(error) => self.counts.malformed(line.number, None, &error.field, &error.problem),
                 };
                 print(&mut out, line.number, output)?;
             }
@@ -238,68 +228,95 @@ impl FileSubmission<'_> {
         Ok(())
     }
 
-    /// Submits lines in their order.
+    /// Submits lines in their order. Returns an outcome for each, and none for a malformed one.
     async fn decide(&mut self, lines: &[InputLine]) -> Result<Vec<Option<LineOutcome>>, CliError> {
         let mut outcomes: Vec<Option<LineOutcome>> = lines.iter().map(|_| None).collect();
-        let well_formed =
-            lines.iter().enumerate().filter_map(|(index, line)| Some((index, line.request.as_ref().ok()?)));
-        let mut pending: Vec<(usize, &LineRequest)> = well_formed.collect();
-        while !pending.is_empty() {
-            let mut batch = Vec::new();
-            let mut sent = Vec::new();
-            for (index, line_request) in std::mem::take(&mut pending) {
-                let request_id = match &line_request.key {
-                    None => None,
-                    Some(name) => match self.ids().await?.find(name) {
-                        LineState::Pending(request) => Some(request),
-                        LineState::Decided(outcome) => {
-                            outcomes[index] = Some((outcome.request_id(), Ok(outcome)));
-                            continue;
-                        }
-                    },
-                };
-                batch.push(line_request.prepare(request_id).expect("its id is well-formed"));
-                sent.push((index, line_request));
-            }
-            // Each message uses the certificate for its callers.
-            let senders: Vec<Client> =
-                sent.iter().map(|(_, line_request)| self.client.sending(&line_request.transaction)).collect();
-            let mut results = Vec::with_capacity(batch.len());
-            let mut rest = &batch[..];
-            for senders in senders.chunk_by(Client::shares_connections) {
-                let (message, remainder) = rest.split_at(senders.len());
-                results.extend(senders[0].submit_batch(message).await);
-                rest = remainder;
-            }
-            let mut results = results.into_iter();
-            for ((index, line_request), prepared) in sent.into_iter().zip(&batch) {
-                let request_id = prepared.request_id();
-                let result = results.next().unwrap_or(Ok(Outcome::Unknown(request_id)));
-                if let (Some(name), Some(ids), Ok(Outcome::Refused(refused))) =
-                    (&line_request.key, &mut self.ids, &result)
-                    && ids.needs_new_id(&self.client, name, refused).await?
-                {
-                    pending.push((index, line_request));
-                    continue;
-                }
-                outcomes[index] = Some((request_id, result));
+        let mut pending = Vec::new();
+        for (index, line) in lines.iter().enumerate() {
+            if let Ok(request) = &line.request {
+                pending.push(PendingLine { index, request });
             }
         }
+        while !pending.is_empty() {
+            pending = self.attempt(&pending, &mut outcomes).await?;
+        }
+
         if let Some(ids) = &mut self.ids {
-            let done = lines.iter().zip(&outcomes).filter_map(|(line, outcomes)| {
-                let line_request = line.request.as_ref().ok()?;
-                matches!(outcomes, Some((_, Ok(Outcome::Done(_))))).then_some(line_request.key.as_ref()?)
-            });
+            let done =
+                lines.iter().zip(&outcomes).filter_map(|(line, outcome)| match outcome.as_ref()?.result {
+                    Ok(Outcome::Done(_)) => line.request.as_ref().ok()?.key.as_ref(),
+                    _ => None,
+                });
             ids.record_done(done);
         }
         Ok(outcomes)
     }
 
+    /// Sends the lines whose outcomes are not known from an earlier run, and fills in `outcomes`. Returns the lines that
+    /// must be sent again with new request ids.
+    async fn attempt<'a>(
+        &mut self,
+        pending: &[PendingLine<'a>],
+        outcomes: &mut [Option<LineOutcome>],
+    ) -> Result<Vec<PendingLine<'a>>, CliError> {
+        let mut sent = Vec::new();
+        let mut batch = Vec::new();
+        for line in pending {
+            let mut request_id = None;
+            if let Some(key) = &line.request.key {
+                match self.ids().await?.find(key) {
+                    LineState::Pending(id) => request_id = Some(id),
+                    LineState::Decided(outcome) => {
+                        outcomes[line.index] =
+                            Some(LineOutcome { request_id: outcome.request_id(), result: Ok(outcome) });
+                        continue;
+                    }
+                }
+            }
+            batch.push(line.request.prepare(request_id).expect("its id is well-formed"));
+            sent.push(*line);
+        }
+
+        let mut results = self.submit_batch(&sent, &batch).await.into_iter();
+        let mut retries = Vec::new();
+        for (line, prepared) in sent.into_iter().zip(&batch) {
+            let request_id = prepared.request_id();
+            let result = results.next().unwrap_or(Ok(Outcome::Unknown(request_id)));
+            if let Ok(Outcome::Refused(refused)) = &result
+                && let Some(key) = &line.request.key
+                && let Some(ids) = &mut self.ids
+                && ids.needs_new_id(&self.client, key, refused).await?
+            {
+                retries.push(line);
+            } else {
+                outcomes[line.index] = Some(LineOutcome { request_id, result });
+            }
+        }
+        Ok(retries)
+    }
+
+    /// Sends a batch in its order. Each run of lines whose callers have the same certificate is one message.
+    async fn submit_batch(
+        &self,
+        lines: &[PendingLine<'_>],
+        batch: &[Prepared],
+    ) -> Vec<Result<Outcome, Error>> {
+        let senders: Vec<Client> =
+            lines.iter().map(|line| self.client.sending(&line.request.transaction)).collect();
+        let mut results = Vec::with_capacity(batch.len());
+        let mut rest = batch;
+        for run in senders.chunk_by(Client::shares_connections) {
+            let (message, remainder) = rest.split_at(run.len());
+            results.extend(run[0].submit_batch(message).await);
+            rest = remainder;
+        }
+        results
+    }
+
     /// The request ids for this file and this ledger.
     async fn ids(&mut self) -> Result<&mut RequestIds, CliError> {
         if self.ids.is_none() {
-            let response = self.node.cluster().server_info(v1::ServerInfoRequest {}).await;
-            let info = response.map_err(self.node.call_error("submit"))?.into_inner();
+            let info = self.node.server_info("submit").await?;
             self.ids = Some(RequestIds::begin(self.file, &self.client, &info).await?);
         }
         Ok(self.ids.as_mut().expect("opened above"))
@@ -316,10 +333,12 @@ impl FileSubmission<'_> {
                     let mut output = self.counts.count(line.number, prepared.request_id(), result);
                     output.insert("forecast".into(), json!(true));
                     // A forecast has no position in the log.
-                    ["index", "place", "repeated"].iter().for_each(|field| drop(output.remove(*field)));
+                    for field in ["index", "place", "repeated"] {
+                        output.remove(field);
+                    }
                     output
                 }
-                Err(bad) => self.counts.malformed(line.number, None, &bad.field, &bad.problem),
+                Err(error) => self.counts.malformed(line.number, None, &error.field, &error.problem),
             };
             print(&mut io::stdout().lock(), line.number, output)?;
         }
@@ -347,30 +366,4 @@ fn lines_in_next_batch(lines: &[InputLine]) -> usize {
         bytes <= MAX_BATCH_BYTES
     };
     lines.iter().take_while(fits).count().max(1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_verb_of_clients_has_an_example() {
-        let transaction =
-            node::wire::json::POOL.get_message_by_name("gongji.v1.Transaction").expect("the message");
-        let calls = transaction.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
-        let mut verbs: Vec<String> = calls.fields().map(|call| call.name().to_owned()).collect();
-        // These are for the cluster itself.
-        verbs.retain(|verb| !["genesis", "tick"].contains(&verb.as_str()));
-        for verb in verbs {
-            let line = example(&verb).unwrap_or_else(|error| panic!("submit/examples.jsonl: {error}"));
-            let read = crate::json::read::<v1::Transaction>(&line);
-            assert!(read.is_ok() && !line.contains(":null"), "{line}: {read:?}");
-        }
-        let generated = generated_example("settle").expect("a verb");
-        assert!(
-            crate::json::read::<v1::Transaction>(&generated).is_ok_and(|read| read.call.is_some()),
-            "{generated}"
-        );
-        assert!(example("setle").expect_err("no verb").why[0].contains("settle"));
-    }
 }

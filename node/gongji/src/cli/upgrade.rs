@@ -1,13 +1,12 @@
 //! `gongji upgrade`: puts the rules of a new version into force once all nodes have it.
 
 use crate::cli_error::{CliError, Exit};
-use crate::language;
-use crate::provinces::node_label;
 use crate::remote::connect::{Nodes, connect};
 use crate::show;
 use client::trust::Purpose;
 use client::{Caller, Outcome};
 use proto::v1::{self, Role};
+use provinces::node_label;
 use std::collections::BTreeMap;
 
 /// The commands of `gongji upgrade`.

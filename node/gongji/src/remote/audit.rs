@@ -1,18 +1,18 @@
-//! The audit of a running node, and the page of an audit's report.
+//! The audit of a running node, and the rendering of an audit's report.
 
 use super::connect::{Nodes, connect};
 use crate::cli_error::{CliError, Exit};
-use crate::language::relayed::fixed;
-use crate::{provinces, show};
+use crate::show;
 use client::trust::Purpose;
 use comfy_table::Cell;
 use indicatif::ProgressBar;
+use language::relayed::fixed;
 use proto::v1;
 use proto::v1::audit_response::Kind;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// The longest silence of a node during an audit. It sends its progress every second.
+/// The longest wait for a message during an audit. A node sends its progress every second.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Audits the first node that answers.

@@ -1,12 +1,12 @@
 //! Connects to a node. If that fails, the error names the step that failed.
 
 use crate::cli_error::{CliError, Exit, describe_client_error, exit_of, next_step};
-use crate::language;
-use crate::language::relayed::{CONNECTION, FIELD, STATUS};
 use client::trust::{NodeConnector, Purpose};
 use client::{Client, Keyring};
+use language::relayed::{CONNECTION, FIELD, STATUS};
 use node::platform::cause;
 use proto::v1::cluster_client::ClusterClient;
+use proto::v1::query_client::QueryClient;
 use proto::v1::{self, Reason};
 use std::io;
 use std::path::PathBuf;
@@ -17,10 +17,13 @@ use tonic::{Code, Status};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 
-/// The longest time for one step.
+/// The timeout of each step of connecting.
 const CONNECT_STEP_TIMEOUT: Duration = Duration::from_secs(3);
-/// The longest time for an answer.
+/// The timeout of a call.
 pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The largest response to a query that returns many rows.
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
 /// The nodes to connect to.
 #[derive(Clone, Debug, clap::Args)]
@@ -61,7 +64,8 @@ impl Nodes {
     }
 }
 
-/// The error for a folder of certificates that cannot be used. The next step fits its problem: a new key is the last one.
+/// The error for a folder of certificates that cannot be used. Its next step fits the cause, and suggests a new key only if
+/// nothing else helps.
 pub fn unusable_certificates(error: &client::Error) -> CliError {
     let problem = CliError::new(Exit::NotAllowed, describe_client_error(error));
     let client::Error::Certificates { folder, problem: cause } = error else { return problem };
@@ -103,7 +107,7 @@ fn check_own_certificate(keyring: &Keyring, purpose: &Purpose) -> Result<(), Cli
     Err(CliError { exit: cause.exit_code, ..error })
 }
 
-/// A node that answers.
+/// A connection to a node that answers.
 #[derive(Clone, Debug)]
 pub struct Connection {
     /// The address as it was given.
@@ -114,7 +118,7 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Formats the address of another node in the same way as this node's.
+    /// The address of another node, with `http://` if this node is reached without TLS.
     pub fn address_like_own(&self, address: &str) -> String {
         if self.keyring.is_none() { format!("http://{address}") } else { address.to_owned() }
     }
@@ -124,13 +128,24 @@ impl Connection {
         ClusterClient::new(self.channel.clone())
     }
 
+    /// A client for queries with large responses.
+    pub fn bulk_queries(&self) -> QueryClient<Channel> {
+        QueryClient::new(self.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    /// Asks the node about itself. `step` names the command in an error.
+    pub async fn server_info(&self, step: &str) -> Result<v1::ServerInfoResponse, CliError> {
+        let response = self.cluster().server_info(v1::ServerInfoRequest {}).await;
+        Ok(response.map_err(self.call_error(step))?.into_inner())
+    }
+
     /// Asks for the status of the cluster.
     pub async fn status(&self) -> Result<v1::StatusResponse, CliError> {
         let response = self.cluster().status(v1::StatusRequest::default()).await;
         Ok(response.map_err(self.call_error("status"))?.into_inner())
     }
 
-    /// The error for an answer that this program does not understand.
+    /// The error for a response that this program does not understand.
     pub fn invalid_response(&self, cause: impl std::fmt::Display) -> CliError {
         CliError::new(Exit::WrongCluster, tr!("the answer of {} is not understood", self.address))
             .because(cause)
@@ -180,15 +195,25 @@ pub async fn connect_one(
     purpose: &Purpose,
 ) -> Result<Connection, CliError> {
     let address = host_and_port(given);
-    let step_error = |step: String, cause: &dyn std::fmt::Display, next: String| {
-        let cause = CONNECTION.translate(&cause.to_string());
-        CliError::new(Exit::Unreachable, tr!("cannot reach {address} ({step})", address, step))
-            .because(cause)
-            .next(next)
-    };
+    let stream = connect_tcp(address).await?;
+
+    let keyring = if given.trim().starts_with("http://") { None } else { keyring };
+    let connector = keyring.map(|keyring| NodeConnector::new(keyring, purpose, address, None));
+    if let Some(connector) = &connector {
+        with_timeout(connector.handshake(stream)).await.map_err(|error| tls_error(address, &error))?;
+    }
+
+    let channel = open_channel(address, connector).await?;
+    check_health(address, &channel).await?;
+    let address = given.trim().trim_end_matches('/').to_owned();
+    Ok(Connection { address, channel, keyring: keyring.cloned() })
+}
+
+/// Checks an address, looks its host up, and opens a TCP connection.
+async fn connect_tcp(address: &str) -> Result<TcpStream, CliError> {
     if let Some((scheme, rest)) = address.split_once("://") {
-        let cause = tr!("{address:?} cannot be used: nodes do not support {scheme}", address, scheme);
-        return Err(CliError::usage(cause).next(format!("--addr {rest}")));
+        let message = tr!("{address:?} cannot be used: nodes do not support {scheme}", address, scheme);
+        return Err(CliError::usage(message).next(format!("--addr {rest}")));
     }
     let is_address = |(host, port): &(&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok();
     let Some((host, port)) = address.rsplit_once(':').filter(is_address) else {
@@ -196,74 +221,88 @@ pub async fn connect_one(
             CliError::usage(tr!("{address:?} is not an address", address)).next("--addr 127.0.0.1:7701")
         );
     };
+
     let lookup = with_timeout(tokio::net::lookup_host(address)).await;
     let socket_addresses: Vec<_> = lookup
-        .map_err(|error| step_error(tr!("name lookup"), &error, format!("getent hosts {host}")))?
+        .map_err(|error| step_error(address, tr!("name lookup"), &error, format!("getent hosts {host}")))?
         .collect();
-    let stream = with_timeout(TcpStream::connect(&socket_addresses[..])).await.map_err(|error| {
+
+    with_timeout(TcpStream::connect(&socket_addresses[..])).await.map_err(|error| {
         let next = match error.kind() {
             io::ErrorKind::ConnectionRefused => {
                 tr!("ss -ltn | grep {port} on that machine; when nothing listens there, gongji start …", port)
             }
             _ => tr!("ping {host}; look at the firewalls in between", host),
         };
-        step_error(tr!("TCP connection"), &error, next)
-    })?;
-    let keyring = keyring.filter(|_| !given.trim().starts_with("http://"));
-    let connector = keyring.map(|keyring| NodeConnector::new(keyring, purpose, address, None));
-    if let Some(connector) = &connector {
-        with_timeout(connector.handshake(stream)).await.map_err(|error| {
-            let next = match error.kind() {
-                // A node without certificates answers in clear text, or not at all.
-                _ if error.to_string().contains("corrupt message") => {
-                    tr!("if the node was started with --insecure: --addr http://{address}", address)
-                }
-                io::ErrorKind::TimedOut | io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
-                    tr!(
-                        "give a node's address for clients (port 7701 by default); if the node was started with --insecure: --addr http://{address}",
-                        address
-                    )
-                }
-                _ => "gongji cert show".into(),
-            };
-            step_error(tr!("TLS handshake"), &error, next)
-        })?;
-    }
+        step_error(address, tr!("TCP connection"), &error, next)
+    })
+}
+
+fn tls_error(address: &str, error: &io::Error) -> CliError {
+    let next = match error.kind() {
+        // A node without certificates answers in clear text, or not at all.
+        _ if error.to_string().contains("corrupt message") => {
+            tr!("if the node was started with --insecure: --addr http://{address}", address)
+        }
+        io::ErrorKind::TimedOut | io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
+            tr!(
+                "give a node's address for clients (port 7701 by default); if the node was started with --insecure: --addr http://{address}",
+                address
+            )
+        }
+        _ => "gongji cert show".into(),
+    };
+    step_error(address, tr!("TLS handshake"), error, next)
+}
+
+async fn open_channel(address: &str, connector: Option<NodeConnector>) -> Result<Channel, CliError> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
-        .map_err(|error| CliError::usage(tr!("{address:?} is not an address", address)).because(error))?;
-    let endpoint = endpoint.connect_timeout(CONNECT_STEP_TIMEOUT).timeout(RESPONSE_TIMEOUT).tcp_nodelay(true);
+        .map_err(|error| CliError::usage(tr!("{address:?} is not an address", address)).because(error))?
+        .connect_timeout(CONNECT_STEP_TIMEOUT)
+        .timeout(RESPONSE_TIMEOUT)
+        .tcp_nodelay(true);
     let connected = match connector {
         Some(connector) => endpoint.connect_with_connector(connector).await,
         None => endpoint.connect().await,
     };
-    let channel = connected.map_err(|error| {
-        let next = tr!(
-            "give a node's address for clients (port 7701 by default); a node with too many connections closes new ones: try another"
-        );
-        step_error(tr!("HTTP/2 handshake"), &error, next)
-    })?;
-    // The system also accepts connections for a process that hangs, and a node with too many
-    // connections closes new ones. Any response shows that the node works.
+    connected.map_err(|error| {
+let next = tr!(
+"give a node's address for clients (port 7701 by default); a node with too many connections closes new ones: try another"
+);
+step_error(address, tr!("HTTP/2 handshake"), &error, next)
+})
+}
+
+/// Makes a first call. A connection alone proves little: the system also accepts connections for a process that hangs,
+/// and a node with too many connections closes new ones. Any response shows that the node works.
+async fn check_health(address: &str, channel: &Channel) -> Result<(), CliError> {
     let mut health = HealthClient::new(channel.clone());
     let response =
         tokio::time::timeout(CONNECT_STEP_TIMEOUT, health.check(HealthCheckRequest::default())).await;
-    let cause: &dyn std::fmt::Display = match &response {
-        Err(_) => &timed_out(),
+    let cause = match response {
+        Err(_) => timed_out().to_string(),
         // A node that was removed from the cluster says so.
-        Ok(Err(status)) if proto::status::reason_of(status).is_some() => {
-            return Err(status_error(status, address, "status"));
+        Ok(Err(status)) if proto::status::reason_of(&status).is_some() => {
+            return Err(status_error(&status, address, "status"));
         }
-        Ok(Err(status)) if status.code() != Code::Unimplemented && status.code() != Code::NotFound => status,
-        Ok(_) => {
-            let address = given.trim().trim_end_matches('/').to_owned();
-            return Ok(Connection { address, channel, keyring: keyring.cloned() });
+        Ok(Err(status)) if !matches!(status.code(), Code::Unimplemented | Code::NotFound) => {
+            status.to_string()
         }
+        Ok(_) => return Ok(()),
     };
     let next = tr!(
         "try another node; check if the one at {address} hangs or has too many connections; a node with certificates needs https://",
         address
     );
-    Err(step_error(tr!("first answer"), cause, next))
+    Err(step_error(address, tr!("first answer"), &cause, next))
+}
+
+/// The error for a step of connecting.
+fn step_error(address: &str, step: String, cause: &dyn std::fmt::Display, next: String) -> CliError {
+    let cause = CONNECTION.translate(&cause.to_string());
+    CliError::new(Exit::Unreachable, tr!("cannot reach {address} ({step})", address, step))
+        .because(cause)
+        .next(next)
 }
 
 /// An address without its scheme and the last slash.
@@ -283,10 +322,11 @@ fn timed_out() -> io::Error {
 /// The error for a status that a node returned. `step` is the request: "status", "init".
 pub fn status_error(status: &Status, address: &str, step: &str) -> CliError {
     let reason = proto::status::reason_of(status);
-    let message = match language::is_chinese() {
+    let message = if language::is_chinese() {
         // Steps have English names only.
-        true => tr!("the request to {address} has failed: {}", address, status_message(status)),
-        false => format!("{step} at {address}: {}", status_message(status)),
+        tr!("the request to {address} has failed: {}", address, status_message(status))
+    } else {
+        format!("{step} at {address}: {}", status_message(status))
     };
     let (next, exit) = match reason {
         Some(reason) => (language::hint(reason).to_owned(), exit_of(reason, status.code())),
@@ -305,7 +345,7 @@ pub fn status_error(status: &Status, address: &str, step: &str) -> CliError {
     error
 }
 
-/// The message of a status. If the catalogue does not have it, the reason is said in front of it.
+/// The message of a status. If the catalogue does not have it, the explanation of its reason comes first.
 fn status_message(status: &Status) -> String {
     let message = status.message();
     if let Some((field, problem)) = proto::status::field_of(status)

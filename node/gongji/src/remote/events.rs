@@ -6,9 +6,10 @@ use std::ops::Range;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// The longest silence of the journal while entries are still missing.
+/// The longest wait for the next entry of the journal, when one is known to exist.
 pub const JOURNAL_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Reads the feed a page at a time.
 pub struct EventPages {
     feed: Feed,
     /// All events before this index were returned.
@@ -31,7 +32,7 @@ impl EventPages {
         if next > until {
             return Ok(None);
         }
-        // A node that is cut off sends heartbeats, which bring nothing.
+        // A node that is cut off sends heartbeats, which are no progress.
         let next_page = async {
             loop {
                 let page = self.feed.next().await?;
@@ -56,7 +57,7 @@ pub fn journal_timeout_error(next: u64) -> CliError {
         .next("gongji status")
 }
 
-/// The error for a reader that has been past the index to which the ledger was restored.
+/// The error for a reader that has already read beyond the index to which the ledger was restored.
 pub fn restored_error(to: u64) -> CliError {
     let message = tr!("the ledger was restored to log index {to}: forget what came after it", to);
     CliError::new(Exit::Differs, message).next(tr!(

@@ -1,6 +1,6 @@
-//! Requests to running nodes, and the pages of their answers, for the commands, the demo and the benchmark.
+//! Calls to running nodes, and the rendering of their responses, for the commands, the demo and the benchmark.
 //!
-//! [`connect`] finds a node that answers. Each of the other files has one kind of answer.
+//! [`connect`] finds a node that answers. Each of the other files has one kind of response.
 
 pub mod audit;
 pub mod connect;

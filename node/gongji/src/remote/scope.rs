@@ -1,10 +1,11 @@
-//! The province or the area for which a command works, and the present of the ledger.
+//! The arguments for the province or the area for which a command works, and the current index of the ledger.
 
 use super::connect::Nodes;
 use crate::cli_error::CliError;
-use crate::provinces::{PROVINCES, Province};
+use client::Client;
 use client::trust::Name;
-use client::{Caller, Client, Keeper};
+use load::Scope;
+use provinces::{PROVINCES, Province};
 use std::collections::BTreeSet;
 
 #[derive(Debug, clap::Args)]
@@ -36,15 +37,11 @@ pub fn area(text: &str) -> Result<String, String> {
     parsed.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("area such as 320500")))
 }
 
-/// A province by its two digits, or an area by its six.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Scope(pub String);
-
 impl ScopeArgs {
-    /// The scope that was given, or else the only one of the certificates.
+    /// The scope that was given, or else the one that contains all provinces and areas of the certificates.
     pub fn scope(&self, nodes: &Nodes) -> Result<Scope, CliError> {
         if let Some(given) = self.province.as_ref().or(self.area.as_ref()) {
-            return Ok(Scope(given.clone()));
+            return Ok(Scope { code: given.clone() });
         }
         let keys = nodes.keyring()?.map(|keyring| keyring.keys());
         let names = keys.iter().flat_map(|keys| keys.pairs()).flat_map(|pair| &pair.names);
@@ -56,39 +53,15 @@ impl ScopeArgs {
         let codes: BTreeSet<String> = names.filter_map(code).collect();
         // A province's code comes before those of its areas.
         let widest = codes.first().filter(|first| codes.iter().all(|code| code.starts_with(*first)));
-        widest.cloned().map(Scope).ok_or_else(|| {
+        widest.cloned().map(|code| Scope { code }).ok_or_else(|| {
             CliError::usage(tr!("your certificates do not name one province or one area"))
                 .next(tr!("--province 32, or --area 320500"))
         })
     }
 }
 
-impl Scope {
-    pub fn province(&self) -> &str {
-        &self.0[..2]
-    }
-
-    fn is_province(&self) -> bool {
-        self.0.len() == 2
-    }
-
-    /// True if an area belongs to it.
-    pub fn contains(&self, area: &str) -> bool {
-        area.starts_with(&self.0)
-    }
-
-    pub fn keeper(&self) -> Keeper {
-        if self.is_province() { Keeper::Province(self.0.clone()) } else { Keeper::Area(self.0.clone()) }
-    }
-
-    /// Its agency.
-    pub fn caller(&self) -> Caller {
-        if self.is_province() { Caller::province(&self.0) } else { Caller::agency(&self.0) }
-    }
-}
-
-/// A log index up to which everything is decided that was acknowledged before this call. A node that is cut off
-/// cannot answer.
+/// A log index that covers everything that was acknowledged before this call. It comes from a linearizable read, so a
+/// node that is cut off cannot answer.
 pub async fn current_index(client: &Client) -> Result<u64, CliError> {
     Ok(client.reading(client::Consistency::Linearizable).policy().await?.index)
 }

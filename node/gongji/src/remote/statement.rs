@@ -2,9 +2,6 @@
 
 use super::connect::{Connection, Nodes, connect};
 use crate::cli_error::{CliError, Exit};
-use crate::statement::data::{ClosedMonth, Owner, StatementData};
-use crate::statement::{Report, StatementWriter};
-use crate::yuan;
 use client::trust::Purpose;
 use ledger::digest::Digest;
 use ledger::query::clearing::Obligation;
@@ -12,6 +9,9 @@ use ledger::{Area, Month, Stamp};
 use node::wire;
 use proto::v1::query_client::QueryClient;
 use proto::v1::{self, Reason};
+use spreadsheet::yuan;
+use statement::data::{ClosedMonth, CrossBorder, Owner, Span, StateDigest, StatementData};
+use statement::{Report, StatementWriter};
 use std::collections::BTreeMap;
 use std::path::Path;
 use tonic::transport::Channel;
@@ -57,7 +57,24 @@ struct StatementFetcher {
     month: Month,
     owner: Owner,
     /// The first and the last log index of the answers.
-    read_indexes: Option<(u64, u64)>,
+    read_indexes: Option<Span<u64>>,
+}
+
+/// The obligations of a month.
+#[derive(Default)]
+struct MonthObligations {
+    /// Those of the owner.
+    own: Vec<Obligation>,
+    /// The number of all that were read.
+    count: u64,
+    /// The digest of all that were read.
+    digest: Digest,
+}
+
+/// The identity of the ledger from which a statement is read.
+struct Origin {
+    cluster: String,
+    state_digest: StateDigest,
 }
 
 /// Returns the period if it is closed. `open` allows an open one.
@@ -83,7 +100,7 @@ fn closed_period(
 
 impl StatementFetcher {
     fn new(node: Connection, month: Month, owner: Owner) -> StatementFetcher {
-        let query = QueryClient::new(node.channel.clone()).max_decoding_message_size(64 << 20);
+        let query = node.bulk_queries();
         StatementFetcher { node, query, month, owner, read_indexes: None }
     }
 
@@ -105,7 +122,7 @@ impl StatementFetcher {
             for message in &reply.movements {
                 let movement = wire::movement_from_proto(message).map_err(|error| self.node.invalid_response(error))?;
                 // Movements after the sums of an open month were read belong to the next statement.
-                let is_read = data.closed.is_some() || movement.position.index <= data.read_indexes.1;
+                let is_read = data.closed.is_some() || movement.position.index <= data.read_indexes.last;
                 if is_read && self.concerns(movement.payer, movement.payee) {
                     statement.write_movement(&movement)?;
                 }
@@ -117,24 +134,23 @@ impl StatementFetcher {
     async fn fetch_data(&mut self, open: bool) -> Result<StatementData, CliError> {
         let period = closed_period(&wire::format_month(self.month), self.period().await?, open)?;
         self.read_indexes = None;
-        let (obligations, count, digest) = self.obligations().await?;
-        let is_consistent = self.read_indexes.is_none_or(|(first, last)| first == last);
+        let obligations = self.obligations().await?;
         let mut closed = None;
         if let Some(period) = period {
             let month = closed.insert(ClosedMonth {
                 at: self.stamp(period.closed_at)?,
                 digest: period.digest,
-                recomputed_digest: wire::format_digest(digest),
+                recomputed_digest: wire::format_digest(obligations.digest),
                 obligations: period.obligations.into(),
-                obligations_read: count,
+                obligations_read: obligations.count,
                 lines: Vec::new(),
                 disputes: BTreeMap::new(),
             });
             self.lines(month).await?;
         }
         let position = self.position().await?;
-        let is_consistent = is_consistent && self.read_indexes.is_none_or(|(first, last)| first == last);
-        let (cluster, state_digest) = self.state_digest().await?;
+        let is_consistent = self.read_indexes.is_none_or(Span::is_single);
+        let Origin { cluster, state_digest } = self.origin().await?;
         Ok(StatementData {
             month: self.month,
             owner: self.owner,
@@ -142,7 +158,7 @@ impl StatementFetcher {
             read_indexes: self.read_indexes.unwrap_or_default(),
             state_digest,
             closed,
-            obligations,
+            obligations: obligations.own,
             is_consistent,
             position,
         })
@@ -168,15 +184,11 @@ impl StatementFetcher {
         }
     }
 
-    /// Reads all obligations of the month. Returns those of the owner, the number of all, and their
-    /// digest. An area reads only its own.
-    async fn obligations(&mut self) -> Result<(Vec<Obligation>, u64, Digest), CliError> {
-        let mut own = Vec::new();
-        let mut count = 0;
-        let mut digest = Digest::default();
-        let month = wire::format_month(self.month);
+    /// Reads all obligations of the month. An area reads only its own.
+    async fn obligations(&mut self) -> Result<MonthObligations, CliError> {
+        let mut found = MonthObligations::default();
         let request = v1::ListObligationsRequest {
-            month,
+            month: wire::format_month(self.month),
             area: self.area(),
             page_size: PAGE_ROWS,
             ..Default::default()
@@ -184,16 +196,17 @@ impl StatementFetcher {
         pages!(self, list_obligations(request), reply => {
             self.note_read_index(reply.header);
             for message in &reply.obligations {
-                let read = wire::obligation_from_proto(message).map_err(|error| self.node.invalid_response(error))?;
-                let (month, Obligation { payer, payee, usage, record }) = read;
-                digest = digest.plus(record.digest(month, payer, payee, usage));
-                count += 1;
+                let parsed = wire::obligation_from_proto(message);
+                let (month, obligation) = parsed.map_err(|error| self.node.invalid_response(error))?;
+                let Obligation { payer, payee, usage, record } = obligation;
+                found.digest = found.digest.plus(record.digest(month, payer, payee, usage));
+                found.count += 1;
                 if self.concerns(payer, payee) {
-                    own.push(read.1);
+                    found.own.push(obligation);
                 }
             }
         });
-        Ok((own, count, digest))
+        Ok(found)
     }
 
     async fn lines(&mut self, closed: &mut ClosedMonth) -> Result<(), CliError> {
@@ -215,29 +228,30 @@ impl StatementFetcher {
     }
 
     /// The payables and receivables of the province across its border.
-    async fn position(&mut self) -> Result<(i128, i128), CliError> {
+    async fn position(&mut self) -> Result<CrossBorder, CliError> {
         let request = v1::ListPositionsRequest { month: wire::format_month(self.month), consistency: None };
         let reply =
             self.query.list_positions(request).await.map_err(self.node.call_error(STEP))?.into_inner();
         self.note_read_index(reply.header);
         let code = self.owner.province.to_string();
         let Some(position) = reply.positions.iter().find(|position| position.province == code) else {
-            return Ok((0, 0));
+            return Ok(CrossBorder::default());
         };
-        let sums = yuan::parse(&position.owes).zip(yuan::parse(&position.is_owed));
-        sums.ok_or_else(|| self.node.invalid_response("an invalid amount"))
+        let fen = |amount| yuan::parse(amount).ok_or_else(|| self.node.invalid_response("an invalid amount"));
+        Ok(CrossBorder { payable: fen(&position.owes)?, receivable: fen(&position.is_owed)? })
     }
 
-    /// The cluster's id, and a digest of the state with its log index. It is the digest at the last
-    /// read index if the node still has it, or else the newest one.
-    async fn state_digest(&mut self) -> Result<(String, (String, u64)), CliError> {
+    /// The cluster's id, and a digest of the state. It is the digest at the last read index if the node still has it, or
+    /// else the newest one. An area gets none.
+    async fn origin(&mut self) -> Result<Origin, CliError> {
         if self.owner.area.is_some() {
-            let info = self.node.cluster().server_info(v1::ServerInfoRequest {}).await;
-            return Ok((info.map_err(self.node.call_error(STEP))?.into_inner().cluster, (String::new(), 0)));
+            let cluster = self.node.server_info(STEP).await?.cluster;
+            return Ok(Origin { cluster, state_digest: StateDigest::default() });
         }
-        let (_, last) = self.read_indexes.unwrap_or_default();
+
+        // The index 0 asks for the newest digest.
         let mut status = v1::StatusResponse::default();
-        for digest_index in [last, 0] {
+        for digest_index in [self.read_indexes.unwrap_or_default().last, 0] {
             let request = v1::StatusRequest { local: true, digest_index };
             status =
                 self.node.cluster().status(request).await.map_err(self.node.call_error(STEP))?.into_inner();
@@ -246,13 +260,15 @@ impl StatementFetcher {
             }
         }
         let node = status.nodes.into_iter().next().unwrap_or_default();
-        Ok((status.cluster, (node.digest, node.digest_index)))
+        Ok(Origin {
+            cluster: status.cluster,
+            state_digest: StateDigest { hex: node.digest, index: node.digest_index },
+        })
     }
 
     fn note_read_index(&mut self, header: Option<v1::ReplyHeader>) {
         let index = header.map_or(0, |header| header.index);
-        let (first, last) = self.read_indexes.unwrap_or((index, index));
-        self.read_indexes = Some((first.min(index), last.max(index)));
+        self.read_indexes = Some(self.read_indexes.map_or(Span::of(index), |span| span.including(index)));
     }
 
     fn stamp(&self, at: Option<prost_types::Timestamp>) -> Result<Stamp, CliError> {

@@ -1,20 +1,20 @@
-//! The status of a cluster: its page and its exit code.
+//! Renders the status of a cluster, and finds the exit code for it.
 
 use crate::cli_error::Exit;
-use crate::language::relayed::{NOTE, TIME};
-use crate::provinces::{node_label, province};
 use crate::show;
 use comfy_table::Cell;
+use language::relayed::{NOTE, TIME};
 use node::raft::clocks;
 use proto::v1;
+use provinces::{node_label, province};
 use std::collections::BTreeMap;
 use textwrap::core::display_width;
 
 /// The longest note in the table. Longer ones are printed below it.
 const MAX_NOTE_WIDTH: usize = 40;
 
-/// The exit code, which tells scripts that payments have stopped, or of different digests. Without a margin, it tells of an
-/// unfit node.
+/// The exit code, which tells scripts that digests differ or that payments have stopped. If the status has no margin, it
+/// tells them that a node is unfit.
 pub fn exit(status: &v1::StatusResponse) -> Exit {
     match status {
         _ if status.compared_index > 0 && !status.digests_equal => Exit::Differs,
@@ -24,7 +24,7 @@ pub fn exit(status: &v1::StatusResponse) -> Exit {
     }
 }
 
-/// True if there is a reason why the cluster cannot count on a node. It may be one of a later version.
+/// True if there is a reason why the cluster cannot count on a node. The reason may be one that only a later version knows.
 fn is_unfit(node: &v1::NodeStatus) -> bool {
     node.fitness > i32::from(v1::Fitness::Fit)
 }
@@ -39,11 +39,12 @@ pub fn render(status: &v1::StatusResponse) -> String {
     lines.extend(scrubbing(status));
     lines.extend(quorum_advice(status));
     if status.compared_index > 0 {
-        let verdict = match status.digests_equal {
-            true => tr!("all reachable nodes hold the same state"),
-            false => tr!(
+        let verdict = if status.digests_equal {
+            tr!("all reachable nodes hold the same state")
+        } else {
+            tr!(
                 "THE STATES DIFFER: keep the files of all nodes; the node that differs may be the only one with some acknowledged payments"
-            ),
+            )
         };
         lines.push(tr!("at index {}: {verdict}", status.compared_index, verdict));
     }
@@ -104,36 +105,35 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
             .collect::<Vec<_>>()
             .join(", ")
     };
-    // A node with a reason runs, even if it does not answer.
-    let unreachable = labels(|node| !role(node.role()).1 && !is_unfit(node));
+    // A node that is known to be unfit runs, even if it does not answer.
+    let unreachable = labels(|node| !answers(node) && !is_unfit(node));
     let unfit = labels(is_unfit);
     let consequence = match margin.spare {
         1.. => return None,
         0 => tr!("payments stop if another voter fails"),
         _ => tr!("payments have stopped"),
     };
-    let expired = voters.iter().any(|node| !role(node.role()).1 && node.trouble.contains("certificate"));
-    Some(match unreachable.is_empty() {
-        _ if expired => {
-            let unreachable = labels(|node| !role(node.role()).1);
-            tr!(
-                "{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}",
-                consequence,
-                unreachable
-            )
-        }
-        true if !unfit.is_empty() => tr!("{what}; next: read the note on {unfit}", consequence, unfit),
-        true => tr!("{what}; next: gongji cluster promote NODE, so that more nodes vote", consequence),
-        false => {
-            tr!("{what}; next: systemctl start gongji, on the machine of {silent}", consequence, unreachable)
-        }
+    let has_certificate_trouble =
+        voters.iter().any(|node| !answers(node) && node.trouble.contains("certificate"));
+    Some(if has_certificate_trouble {
+        let silent = labels(|node| !answers(node));
+        tr!(
+            "{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}",
+            consequence,
+            silent
+        )
+    } else if !unreachable.is_empty() {
+        tr!("{what}; next: systemctl start gongji, on the machine of {silent}", consequence, unreachable)
+    } else if !unfit.is_empty() {
+        tr!("{what}; next: read the note on {unfit}", consequence, unfit)
+    } else {
+        tr!("{what}; next: gongji cluster promote NODE, so that more nodes vote", consequence)
     })
 }
-
 /// The lead of ledger time over the time of day in milliseconds: the smallest one that any node
 /// reports. None if ledger time is behind.
 fn ledger_ahead_ms(status: &v1::StatusResponse) -> Option<i64> {
-    let up = status.nodes.iter().filter(|node| role(node.role()).1);
+    let up = status.nodes.iter().filter(|node| answers(node));
     up.map(|node| node.ledger_ahead_ms).min().filter(|ahead_ms| *ahead_ms > 0)
 }
 
@@ -145,11 +145,12 @@ fn headline(status: &v1::StatusResponse) -> String {
     let leader = match status.leader {
         0 => tr!("no leader"),
         leader => {
-            let is_unreachable_leader = |node: &v1::NodeStatus| node.node == leader && !role(node.role()).1;
+            let is_unreachable_leader = |node: &v1::NodeStatus| node.node == leader && !answers(node);
             let leader = node_label(leader);
-            match status.nodes.iter().any(is_unreachable_leader) {
-                true => tr!("leader {leader} (does not answer)", leader),
-                false => tr!("leader {leader}", leader),
+            if status.nodes.iter().any(is_unreachable_leader) {
+                tr!("leader {leader} (does not answer)", leader)
+            } else {
+                tr!("leader {leader}", leader)
             }
         }
     };
@@ -197,9 +198,10 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
     ]);
     let mut footnotes = String::new();
     for node in &status.nodes {
-        let (label, up) = role(node.role());
+        let label = role_label(node.role());
+        let up = answers(node);
         let number = |value: u64| if up { show::number(value) } else { show::number("–") };
-        let area = province(node.node / 1_000_000).map_or("", |province| province.zh);
+        let area = province(node.node / provinces::NODE_IDS_PER_PROVINCE).map_or("", |province| province.zh);
         let note = node.trouble.split_whitespace().collect::<Vec<_>>().join(" ");
         let mut note = note.split("; ").map(|note| NOTE.translate(note)).collect::<Vec<_>>().join(&tr!("; "));
         if note.is_empty() && up && node.digest_index != 0 && node.digest_index != node.applied_index {
@@ -224,9 +226,13 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
     show::render(&table) + &footnotes
 }
 
-/// The name of a role, and true if the node answers.
-fn role(role: v1::Role) -> (String, bool) {
-    let label = match role {
+/// True if a node has answered the request for its status.
+fn answers(node: &v1::NodeStatus) -> bool {
+    node.role() != v1::Role::Unreachable
+}
+
+fn role_label(role: v1::Role) -> String {
+    match role {
         v1::Role::Unspecified => "?".to_owned(),
         v1::Role::Leader => tr!("leader"),
         v1::Role::Follower => tr!("follower"),
@@ -234,8 +240,7 @@ fn role(role: v1::Role) -> (String, bool) {
         v1::Role::Learner => tr!("learner"),
         v1::Role::Down => tr!("down"),
         v1::Role::Unreachable => tr!("unreachable"),
-    };
-    (label, role != v1::Role::Unreachable)
+    }
 }
 
 #[cfg(test)]

@@ -11,13 +11,13 @@ use tonic::transport::Endpoint;
 /// checked.
 ///
 /// # Errors
-/// A node does not answer. Without it, too few provinces could be enough to prove something.
+/// A node does not answer. A list without its key would let too few provinces prove something.
 pub async fn policy(nodes: &Nodes) -> Result<String, CliError> {
     let first = connect(nodes, Purpose::Read).await?;
     let mut keys: Vec<WitnessKey> = Vec::new();
     for member in first.status().await?.nodes.into_iter().filter_map(|node| node.member) {
         let address = first.address_like_own(&member.api_address);
-        // This names the step that fails.
+        // This first connection gives a precise error. The second one also checks the node's id in its certificate.
         let connection = connect_one(&address, first.keyring.as_ref(), &Purpose::Read).await?;
         let channel = match &first.keyring {
             None => connection.channel,

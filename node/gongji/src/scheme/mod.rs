@@ -8,13 +8,13 @@ mod terms;
 
 use crate::cli_error::{CliError, Exit};
 use crate::json;
-use crate::provinces::{PROVINCES, areas};
-use crate::table::read_file;
-use crate::text::parse_day;
 use anyhow::Result;
 use clap::ValueEnum;
 use ledger::Policy;
+use provinces::{PROVINCES, areas};
 use serde_json::{Value, json};
+use spreadsheet::read_file;
+use spreadsheet::text::parse_day;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
@@ -28,6 +28,9 @@ const FEBRUARY_2025: [u64; 14] = [13, 15, 31, 32, 34, 37, 41, 42, 44, 50, 51, 52
 const PILOT_2024: [u64; 5] = [13, 32, 34, 37, 41];
 /// The two areas that were named for another province: Linxia and Gannan in Gansu.
 const PILOT_2024_AREAS: [&str; 2] = ["622900", "623000"];
+
+/// The delay that `--from soon` means.
+const SOON_MS: u64 = 60_000;
 
 /// The commands of `gongji scheme`.
 #[derive(Debug, clap::Subcommand)]
@@ -173,7 +176,9 @@ pub fn run(command: SchemeCommand) -> Result<Exit> {
         SchemeCommand::Keeping { keeper, province, from, application_seconds } => {
             let outside = keeper == AccountKeeper::Outside;
             let mut body = json!({ "province": province, "effective": from, "outside": outside });
-            application_seconds.into_iter().for_each(|seconds| body["application_seconds"] = json!(seconds));
+            if let Some(seconds) = application_seconds {
+                body["application_seconds"] = json!(seconds);
+            }
             vec![json!({ "caller": { "province": province }, "set_account_keeping": body })]
         }
         SchemeCommand::Terms { file } => read_file(&file, terms::transactions)?,
@@ -217,7 +222,7 @@ fn date(text: &str) -> Result<String, String> {
 /// The beginning of a day, or a moment that leaves the time to submit a line.
 fn date_or_soon(text: &str) -> Result<String, String> {
     match text {
-        "soon" => Ok(node::wire::stamp_to_proto(node::platform::clock::now().plus_ms(60_000)).to_string()),
+        "soon" => Ok(node::wire::stamp_to_proto(node::platform::clock::now().plus_ms(SOON_MS)).to_string()),
         text => date(text).map(|date| start_of(&date)),
     }
 }
@@ -225,7 +230,7 @@ fn date_or_soon(text: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::provinces::{area_name, node_label};
+    use provinces::{area_name, node_label};
 
     #[test]
     fn every_area_is_of_a_province_once_and_every_province_has_one() {

@@ -1,11 +1,11 @@
 //! Reads the terms of areas from a csv file.
 
 use super::{national, start_of};
-use crate::table::{TableInput, TableReader};
-use crate::text::english_part;
-use crate::text::parse_day;
-use crate::yuan;
 use serde_json::{Value, json};
+use spreadsheet::text::english_part;
+use spreadsheet::text::parse_day;
+use spreadsheet::yuan;
+use spreadsheet::{TableInput, TableReader};
 
 /// The columns of the file.
 const COLUMNS: &[&str] = &["area", "from", "floor", "here", "elsewhere", "premiums", "late"];
@@ -53,8 +53,8 @@ pub fn transactions(file: impl TableInput) -> Result<Vec<Value>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::saved::check_table;
     use proto::v1;
+    use spreadsheet::testing::check_table;
 
     const HEADINGS: &str = "统筹区 area,from,floor,here,elsewhere,premiums,late\n";
 

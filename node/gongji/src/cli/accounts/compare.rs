@@ -1,21 +1,22 @@
 //! `gongji accounts compare`: sorts the rows of the book and of the ledger together, and goes through them by person.
 
 use super::{AccountsArgs, fen, total};
-use crate::book::cells::PERSON;
-use crate::book::sorter::{ExternalSorter, SortRow};
-use crate::book::{Book, BookRows, KeyArgs};
 use crate::cli_error::{CliError, Exit};
+use crate::person_key::KeyArgs;
 use crate::remote::events::EventPages;
-use crate::remote::scope::Scope;
 use crate::show::{self, Output, RowProgress};
-use crate::yuan;
 use client::{Client, PostingKind};
 use comfy_table::Cell;
+use load::book::cells::PERSON;
+use load::book::{Book, BookRows};
+use load::sorter::{ExternalSorter, SortRow};
+use load::{PassProgress, RowSum, Scope};
 use serde_json::json;
+use spreadsheet::yuan;
 use std::path::PathBuf;
 use uuid::Uuid;
 
-/// The line of the ledger's rows. They come before those of the book.
+/// The line number for rows from the ledger. It sorts them before the rows of the book about the same person.
 const LEDGER_LINE: u64 = 0;
 const LAYOUTS: &[&[&str]] = &[
     &["certno", "amount"],
@@ -70,7 +71,13 @@ impl DifferenceKind {
 
     /// The name for programs.
     fn name(self) -> &'static str {
-        ["not_in_ledger", "not_in_book", "other_amount", "twice", "unreadable"][self as usize]
+        match self {
+            DifferenceKind::NotInLedger => "not_in_ledger",
+            DifferenceKind::NotInBook => "not_in_book",
+            DifferenceKind::Amount => "other_amount",
+            DifferenceKind::Twice => "twice",
+            DifferenceKind::Unreadable => "unreadable",
+        }
     }
 
     fn label(self) -> String {
@@ -97,9 +104,9 @@ struct PersonRows {
 struct Comparison {
     output: Output,
     /// The rows of the book, and their sum.
-    book: (u64, i128),
+    book: RowSum,
     /// The accounts of the ledger, and their sum.
-    ledger: (u64, i128),
+    ledger: RowSum,
     equal: u64,
     differences: [u64; DifferenceKind::ALL.len()],
 }
@@ -108,18 +115,24 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     let book = Book::open(&args.theirs, args.key.read()?, LAYOUTS)?;
     let mut rows = book.rows()?;
     let (client, scope) = target.connect().await?;
-    // A book may have both. Of an account that it keeps, the ledger has the frozen money only.
-    let column = match client.province(scope.province()).await?.value.accounts_outside {
-        true => rows.first_of(&["frozen", "amount", "balance"]),
-        false => rows.first_of(&["amount", "balance", "frozen"]),
+    // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
+    let column = if client.province(scope.province()).await?.value.accounts_outside {
+        rows.first_of(&["frozen", "amount", "balance"])
+    } else {
+        rows.first_of(&["amount", "balance", "frozen"])
     };
     let column = column.expect("each table has one");
     eprintln!("{}", tr!("the column {:?} is compared", rows.heading(column)));
 
     let mut sorter = ExternalSorter::beside(&args.theirs);
     let index = add_ledger(&client, &scope, args.as_of, &mut sorter).await?;
-    let mut comparison =
-        Comparison { output: args.output, book: (0, 0), ledger: (0, 0), equal: 0, differences: [0; 5] };
+    let mut comparison = Comparison {
+        output: args.output,
+        book: RowSum::default(),
+        ledger: RowSum::default(),
+        equal: 0,
+        differences: Default::default(),
+    };
     comparison.add_book(&mut rows, column, &mut sorter)?;
     book.check_unchanged()?;
     let mut last: Option<PersonRows> = None;
@@ -130,12 +143,14 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
         comparison.add_row(last.get_or_insert(PersonRows { person: row.key, ledger: None, line: None }), row);
         Ok(())
     })?;
-    last.inspect(|rows| comparison.finish_person(rows));
+    if let Some(rows) = last {
+        comparison.finish_person(&rows);
+    }
     Ok(comparison.report(index))
 }
 
-/// Adds the totals of the accounts, and the opposite of their postings behind `as_of`. Returns the log index at which
-/// these add up to the totals.
+/// Adds the total of each account to the sorter. With `as_of`, it also adds the opposite of each later posting, so that
+/// a person's rows add up to the total at that index. Returns the index of the comparison.
 async fn add_ledger(
     client: &Client,
     scope: &Scope,
@@ -151,9 +166,9 @@ async fn add_ledger(
     let listed_index = accounts.index();
     let index = as_of.unwrap_or(listed_index);
     if index > listed_index {
-        let what =
+        let message =
             tr!("index {index} is not decided yet: the ledger has up to {listed}", index, listed_index);
-        return Err(CliError::usage(what).next("gongji status"));
+        return Err(CliError::usage(message).next("gongji status"));
     }
     let mut progress = RowProgress::new(tr!("reading the ledger"), None);
     let mut count = 0;
@@ -190,22 +205,11 @@ impl Comparison {
         while rows.advance()? {
             let line = rows.line();
             let fen = rows.fen(column);
-            self.book = (self.book.0 + 1, self.book.1 + fen.as_ref().map_or(0, |fen| i128::from(*fen)));
-            progress.set(self.book.0);
+            self.book.add(RowSum { rows: 1, fen: fen.as_ref().map_or(0, |fen| i128::from(*fen)) });
+            progress.set(self.book.rows);
             match rows.person(PERSON).and_then(|person| Ok((person.as_u128(), fen?))) {
                 Ok((key, fen)) => sorter.add(SortRow { key, line, fen })?,
-                Err(error) => {
-                    self.differences[DifferenceKind::Unreadable as usize] += 1;
-                    show::line(match self.output {
-                        Output::Json => {
-                            json!({ "difference": DifferenceKind::Unreadable.name(), "line": line, "problem": error })
-                                .to_string()
-                        }
-                        Output::Table => {
-                            tr!("line {line}: {}: {why}", line, DifferenceKind::Unreadable.label(), error)
-                        }
-                    });
-                }
+                Err(cause) => self.report_unreadable(line, &cause),
             }
         }
         Ok(())
@@ -235,9 +239,19 @@ impl Comparison {
     /// Ends the rows of a person.
     fn finish_person(&mut self, rows: &PersonRows) {
         let Some(fen) = rows.ledger else { return };
-        self.ledger = (self.ledger.0 + 1, self.ledger.1 + fen);
+        self.ledger.add(RowSum { rows: 1, fen });
         if rows.line.is_none() && fen != 0 {
             self.report_difference(DifferenceKind::NotInBook, rows, None);
+        }
+    }
+
+    /// Prints a row of the book that cannot be read.
+    fn report_unreadable(&mut self, line: u64, cause: &str) {
+        let kind = DifferenceKind::Unreadable;
+        self.differences[kind as usize] += 1;
+        match self.output {
+            Output::Json => show::line(json!({ "difference": kind.name(), "line": line, "problem": cause })),
+            Output::Table => show::line(tr!("line {line}: {}: {why}", line, kind.label(), cause)),
         }
     }
 
@@ -256,44 +270,71 @@ impl Comparison {
         }
         let [book, ledger] = [book, ledger].map(|amount| amount.unwrap_or_else(|| "–".into()));
         let mut text = tr!("{}: {person}, book {book}, ledger {ledger}", kind.label(), person, book, ledger);
-        text.extend(rows.line.map(|first| tr!(", first in line {first}", first)));
-        show::line(line.map(|line| tr!("line {line}: {text}", line, text)).unwrap_or(text));
+        if let Some(first) = rows.line {
+            text += &tr!(", first in line {first}", first);
+        }
+        if let Some(line) = line {
+            text = tr!("line {line}: {text}", line, text);
+        }
+        show::line(text);
+    }
+
+    fn is_balanced(&self) -> bool {
+        self.differences.iter().all(|count| *count == 0)
     }
 
     /// Prints the counts and the sums, and returns the exit code.
     fn report(&self, index: u64) -> Exit {
-        let is_balanced = self.differences == [0; 5];
-        let difference = self.book.1 - self.ledger.1;
-        let counts = DifferenceKind::ALL.map(|kind| (kind, self.differences[kind as usize]));
-        if self.output == Output::Json {
-            let side = |(rows, fen): (u64, i128)| json!({ "rows": rows, "amount": yuan::text(fen) });
-            let mut sums = json!({
-                "balanced": is_balanced, "index": index.to_string(), "book": side(self.book),
-                "ledger": side(self.ledger), "book_minus_ledger": yuan::text(difference), "equal": self.equal,
-            });
-            counts.into_iter().for_each(|(kind, count)| sums[kind.name()] = json!(count));
-            show::line(json!({ "sums": sums }));
-        } else {
-            let mut table = show::bare_table();
-            table.add_row([Cell::new(""), show::number(tr!("ROWS")), show::number(tr!("YUAN"))]);
-            for (name, (rows, fen)) in [(tr!("your book"), self.book), (tr!("the ledger"), self.ledger)] {
-                table.add_row([Cell::new(name), show::number(rows), show::number(yuan::format_grouped(fen))]);
-            }
-            table.add_row([
-                Cell::new(tr!("book minus ledger")),
-                Cell::new(""),
-                show::number(yuan::format_grouped(difference)),
-            ]);
-            table.add_row([Cell::new(tr!("the same")), show::number(self.equal)]);
-            for (kind, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
+        match self.output {
+            Output::Json => self.print_json(index),
+            Output::Table => self.print_table(index),
+        }
+        if self.is_balanced() { Exit::Done } else { Exit::Differs }
+    }
+
+    fn print_json(&self, index: u64) {
+        let side = |sum: RowSum| json!({ "rows": sum.rows, "amount": yuan::text(sum.fen) });
+        let mut sums = json!({
+            "balanced": self.is_balanced(),
+            "index": index.to_string(),
+            "book": side(self.book),
+            "ledger": side(self.ledger),
+            "book_minus_ledger": yuan::text(self.book.fen - self.ledger.fen),
+            "equal": self.equal,
+        });
+        for (kind, count) in DifferenceKind::ALL.into_iter().zip(self.differences) {
+            sums[kind.name()] = json!(count);
+        }
+        show::line(json!({ "sums": sums }));
+    }
+
+    fn print_table(&self, index: u64) {
+        let amount = |fen| show::number(yuan::format_grouped(fen));
+        let mut table = show::bare_table();
+        table.add_row([Cell::new(""), show::number(tr!("ROWS")), show::number(tr!("YUAN"))]);
+        table.add_row([Cell::new(tr!("your book")), show::number(self.book.rows), amount(self.book.fen)]);
+        table.add_row([
+            Cell::new(tr!("the ledger")),
+            show::number(self.ledger.rows),
+            amount(self.ledger.fen),
+        ]);
+        table.add_row([
+            Cell::new(tr!("book minus ledger")),
+            Cell::new(""),
+            amount(self.book.fen - self.ledger.fen),
+        ]);
+        table.add_row([Cell::new(tr!("the same")), show::number(self.equal)]);
+        for (kind, count) in DifferenceKind::ALL.into_iter().zip(self.differences) {
+            if count > 0 {
                 table.add_row([Cell::new(kind.label()), show::number(count)]);
             }
-            show::line(show::render(&table));
-            show::line(match is_balanced {
-                true => tr!("the books agree, as of index {index}", index),
-                false => tr!("the books differ, as of index {index}", index),
-            });
         }
-        if is_balanced { Exit::Done } else { Exit::Differs }
+        show::line(show::render(&table));
+
+        if self.is_balanced() {
+            show::line(tr!("the books agree, as of index {index}", index));
+        } else {
+            show::line(tr!("the books differ, as of index {index}", index));
+        }
     }
 }

@@ -1,8 +1,8 @@
-//! `gongji backup log`: archives the log entries behind a backup.
+//! `gongji backup log`: archives the log entries after a backup.
 
 use super::folder::LockedFile;
-use super::nodes::try_each_node;
-use super::{backup_error, next_message, no_answer, server_info};
+use super::nodes::{NodeResult, try_each_node};
+use super::{backup_error, next_message, no_answer};
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::remote::connect::{Connection, Nodes};
 use crate::show;
@@ -24,15 +24,16 @@ pub(super) async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
     let mut result = try_each_node(nodes, async |node| log_from(node, out, &mut gap).await).await;
     if let (Err(_), Some(Gap { cluster, from, until })) = (&result, gap) {
         let after_gap = async |node: &Connection| {
-            let info = server_info(node, "backup log").await?;
-            match info.cluster == cluster {
-                true => archive(node, info, out, until + 1).await,
-                false => log_from(node, out, &mut None).await,
+            let info = node.server_info("backup log").await?;
+            if info.cluster == cluster {
+                archive(node, info, out, until + 1).await
+            } else {
+                log_from(node, out, &mut None).await
             }
         };
         result = try_each_node(nodes, after_gap).await;
-        // With this archive, the next run begins behind the gap by itself.
-        if matches!(result, Ok((Some(_), _))) {
+        // With this archive, the next run begins after the gap by itself.
+        if matches!(result, Ok(NodeResult { value: Some(_), .. })) {
             show::warning(tr!(
                 "no node that answers has log entries {from} to {until}: the archive goes on behind the backup of index {until}",
                 from,
@@ -41,7 +42,7 @@ pub(super) async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
             ));
         }
     }
-    let (archived, freshness) = result?;
+    let NodeResult { value: archived, freshness } = result?;
     show::line(match archived {
         Some((path, head)) => tr!("log entries {} to {}: {}", head.from, head.until, path.display()),
         None => tr!("nothing new"),
@@ -64,7 +65,7 @@ async fn log_from(
     out: &Path,
     gap: &mut Option<Gap>,
 ) -> Result<Option<(PathBuf, ArchiveHead)>, CliError> {
-    let info = server_info(node, "backup log").await?;
+    let info = node.server_info("backup log").await?;
     let folder = BackupFolder::list(out).map_err(from_fault)?;
     let cluster = info.cluster.clone();
     let archived = folder.archived_until(&cluster).ok_or_else(|| {

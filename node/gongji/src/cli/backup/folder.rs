@@ -1,8 +1,8 @@
 //! Writes to the folder of the backups. It may be on a share, and other users may own its files.
 
 use crate::cli_error::CliError;
-use crate::files::{PartialFile, folder_of, io_error, with_suffix};
 use crate::show;
+use files::{PartialFile, folder_of, io_error, with_suffix};
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
 use std::fs::{self, File};
 use std::io;
@@ -24,7 +24,7 @@ impl LockedFile {
     }
 }
 
-/// Renews the time of a file that is still needed. Old backups are deleted by the time of their files.
+/// Updates the modification time of a file that is still needed. Old backups are deleted by the time of their files.
 pub(super) fn touch(path: &Path) {
     // Everybody who may write a file may give it the present time. Only its owner may name a time.
     let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };

@@ -1,4 +1,4 @@
-//! Chooses the node from which a backup is taken. A node that is cut off must not pass for current.
+//! Chooses the node from which a backup is taken. The stale data of a node that is cut off must not count as a fresh backup.
 
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Connection, Nodes, connect, connect_one, host_and_port};
@@ -9,22 +9,25 @@ use proto::v1::{self, Role};
 /// The most log entries that a node may lack to be asked first.
 const MAX_LAG_ENTRIES: u64 = 1_000;
 
-/// Asks one node after the other until one succeeds. Nodes that are least important for payments come first.
-///
-/// Also returns how the command ends. If no node reaches a leader, what they have is saved, and the command fails.
+/// The result of a request to one of the nodes.
+pub(super) struct NodeResult<T> {
+    pub value: T,
+    /// The result of the command. If no node reaches a leader, their data is saved all the same, but this is an error.
+    pub freshness: Result<Exit, CliError>,
+}
+
+/// Tries one node after the other until the request succeeds. Nodes that are least important for payments come first.
 pub(super) async fn try_each_node<T>(
     nodes: &Nodes,
     mut request: impl AsyncFnMut(&Connection) -> Result<T, CliError>,
-) -> Result<(T, Result<Exit, CliError>), CliError> {
+) -> Result<NodeResult<T>, CliError> {
     let (node, status) = connect_to_fresh_node(nodes).await?;
     let mut last_error = None;
     for address in addresses_by_preference(&status, host_and_port(&node.address)) {
         let attempt = async {
-            request(
-                &connect_one(&node.address_like_own(&address), node.keyring.as_ref(), &Purpose::Operate)
-                    .await?,
-            )
-            .await
+            let address = node.address_like_own(&address);
+            let connection = connect_one(&address, node.keyring.as_ref(), &Purpose::Operate).await?;
+            request(&connection).await
         };
         let node_errors = [Exit::Unreachable, Exit::NotFound, Exit::NotAllowed].map(Exit::code);
         match attempt.await {
@@ -33,7 +36,7 @@ pub(super) async fn try_each_node<T>(
                 last_error = Some(error);
             }
             // The other nodes would return the same error.
-            result => return Ok((result?, check_fresh(&status))),
+            result => return Ok(NodeResult { value: result?, freshness: check_fresh(&status) }),
         }
     }
     Err(last_error.unwrap_or_else(|| {
@@ -41,28 +44,31 @@ pub(super) async fn try_each_node<T>(
     }))
 }
 
-/// The addresses to ask, in order: learners that are up to date, followers, the leader, and last
-/// the node that returned this list.
+/// The addresses to try, in order: learners, followers, the leader, nodes that lag, and last the `connected` node if
+/// the list lacks it.
 fn addresses_by_preference(status: &v1::StatusResponse, connected: &str) -> Vec<String> {
-    let mut nodes: Vec<_> = status
-        .nodes
-        .iter()
-        .filter_map(|node| {
-            let rank = match node.role() {
-                _ if node.lag > MAX_LAG_ENTRIES => 3,
-                Role::Learner => 0,
-                Role::Follower | Role::Candidate => 1,
-                Role::Leader => 2,
-                Role::Unspecified | Role::Down | Role::Unreachable => return None,
-            };
-            let address = node.member.as_ref().map(|member| member.api_address.clone())?;
-            (!address.is_empty()).then_some((rank, node.node, address))
-        })
-        .collect();
-    nodes.sort();
-    let is_listed = nodes.iter().any(|(_, _, address)| address == connected);
-    let last = (!is_listed).then(|| connected.to_owned());
-    nodes.into_iter().map(|(_, _, address)| address).chain(last).collect()
+    let mut candidates = Vec::new();
+    for node in &status.nodes {
+        let rank = match node.role() {
+            _ if node.lag > MAX_LAG_ENTRIES => 3,
+            Role::Learner => 0,
+            Role::Follower | Role::Candidate => 1,
+            Role::Leader => 2,
+            Role::Unspecified | Role::Down | Role::Unreachable => continue,
+        };
+        if let Some(member) = &node.member
+            && !member.api_address.is_empty()
+        {
+            candidates.push((rank, node.node, member.api_address.clone()));
+        }
+    }
+    candidates.sort();
+
+    let mut addresses: Vec<String> = candidates.into_iter().map(|(_, _, address)| address).collect();
+    if !addresses.iter().any(|address| address == connected) {
+        addresses.push(connected.to_owned());
+    }
+    addresses
 }
 
 /// The first node that reaches a leader with a quorum, with its list of the nodes. If there is none, the first that answers.

@@ -1,4 +1,4 @@
-//! Puts the exports of a ledger in a row, also across restores.
+//! Orders the exports of a ledger, and checks that they have no gap, also across restores.
 
 use super::line::{CheckLine, check_by_caller};
 use crate::cli_error::{CliError, Exit};
@@ -39,7 +39,8 @@ impl ChainedExport<'_> {
 pub fn check(files: &[PathBuf]) -> Result<Vec<ChainedExport<'_>>, CliError> {
     let exports = files.iter().map(|file| ChainedExport::new(file, check_by_caller(file)?));
     let mut exports = exports.collect::<Result<Vec<_>, _>>()?;
-    // By their names, the exports of lost entries come after the first one of the restored cluster.
+    // The names of the files are no order: exports of entries that a restore has rolled back would come after the
+    // first export of the restored cluster.
     exports.sort_by_key(|export| export.restore.map(|restore| restore.begins));
     let mut limit = u64::MAX;
     for index in (1..exports.len()).rev() {
@@ -58,7 +59,7 @@ pub fn check(files: &[PathBuf]) -> Result<Vec<ChainedExport<'_>>, CliError> {
     let mut last_index = 0;
     for export in exports.iter().filter(|export| export.from <= export.valid_until) {
         let begins = last_index + 1;
-        // No entries lie between the two ends of a restore.
+        // A restore skips indexes, so a gap between its two ends lacks no entries.
         let jumps = |restore: Restore| {
             restore.to <= last_index && (begins..=restore.begins + 1).contains(&export.from)
         };

@@ -2,7 +2,7 @@
 
 use super::line::{CheckLine, Selection};
 use crate::cli_error::CliError;
-use crate::files::{PartialFile, already_exists, folder_of, with_suffix, write_error};
+use files::{PartialFile, already_exists, folder_of, with_suffix, write_error};
 use node::platform::fault::hex;
 use ring::digest::{Context, SHA256};
 use std::fs;
@@ -122,7 +122,7 @@ impl<'a> ExportWriter<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::files::sync_folder;
+    use files::sync_folder;
     use std::os::unix::fs::PermissionsExt;
 
     fn check(until: u64) -> CheckLine {

@@ -24,17 +24,16 @@ pub fn run(files: &[PathBuf], first: &FirstNode) -> Result<Exit, CliError> {
     check_owner(&first.data_dir)?;
     let exports = chain::check(files)?;
     let last = exports.last().ok_or_else(|| CliError::usage(tr!("there is no export")))?;
-    for ChainedExport { file, valid_until: kept, .. } in
-        exports.iter().filter(|export| export.valid_until < export.until)
-    {
-        let file = file.display();
-        show::warning(tr!(
-            "{file}: the ledger was restored to log index {kept}, so later entries are left out",
-            file,
-            kept
-        ));
+    for ChainedExport { file, valid_until, until, .. } in &exports {
+        if valid_until < until {
+            show::warning(tr!(
+                "{file}: the ledger was restored to log index {kept}, so later entries are left out",
+                file.display(),
+                valid_until
+            ));
+        }
     }
-    let founded = create(&first.founder(), |state| -> Result<LogId, OfflineError> {
+    let new_cluster = create(&first.founder(), |state| -> Result<LogId, OfflineError> {
         let mut import = Import::new(state);
         for export in &exports {
             read(export.file, |line| import.add_line(line, export.valid_until))?;
@@ -47,16 +46,16 @@ pub fn run(files: &[PathBuf], first: &FirstNode) -> Result<Exit, CliError> {
         Ok(LogId { index: last.until, ..import.log() })
     })?;
     let last = &last.check;
-    show::line(tr!("imported the ledger of cluster {} up to log index {}", last.cluster, founded.index));
+    show::line(tr!("imported the ledger of cluster {} up to log index {}", last.cluster, new_cluster.index));
     show::line(tr!("  every transaction had the same outcome as in the export"));
-    if founded.digest == last.digest {
+    if new_cluster.digest == last.digest {
         show::line(tr!("  the digest is that of the export, too"));
     }
-    first.print(&founded);
+    first.print(&new_cluster);
     Ok(Exit::Done)
 }
 
-/// An import under way.
+/// A running import.
 struct Import<'a> {
     state: &'a State,
     /// The log index of the entry whose lines are being read.
@@ -100,7 +99,8 @@ impl Import<'_> {
             field: format!("transaction.{}", error.field),
             problem: error.problem,
         })?;
-        // An export leaves out repeated requests. Others take their places, and are repeated as well.
+        // An export leaves out repeated requests, but they had places in the entry. Repetitions of the last done transaction
+        // fill these places, and change nothing either.
         while self.transactions.len() < line.place as usize {
             self.transactions.push(self.last_done.clone().ok_or_else(|| malformed("place"))?);
         }
@@ -145,7 +145,7 @@ fn outcome(answer: &Answer) -> Value {
 /// True if everything in `then` is also in `now`. Events may have got more fields since.
 fn contains_all(actual: &Value, expected: &Value) -> bool {
     match (actual, expected) {
-        // Once, the events named skipped relations without the reason.
+        // Exports of early versions name a skipped relation without the reason.
         (Value::Object(actual), Value::String(relation)) => actual.get("relation") == Some(&json!(relation)),
         (Value::Object(actual), Value::Object(expected)) => expected
             .iter()

@@ -2,15 +2,15 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::json;
-use crate::language::relayed::FIELD;
-use crate::statement::data::day_and_time;
 use client::{Caller, Decision, Entry, Outcome, Refused};
+use language::relayed::FIELD;
 use ledger::Stamp;
 use node::platform::fault::hex;
 use node::wire::json::Malformed;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use statement::data::LocalTime;
 use std::fmt;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -92,8 +92,12 @@ pub fn lines(entry: &Entry, by: Selection) -> Result<String, CliError> {
 
 /// Describes a decision. Returns none if the node has left out a part of it.
 fn line(decision: &Decision, by: Selection) -> Option<ExportLine> {
-    let hidden = (by == Selection::Party && decision.caller == Caller::Node).then_some(Value::Null);
-    let transaction = decision.transaction.as_ref().map(json::without_defaults).or(hidden)?;
+    let transaction = match &decision.transaction {
+        Some(transaction) => json::without_defaults(transaction),
+        // A party may see only the events of the nodes' own transactions.
+        None if by == Selection::Party && decision.caller == Caller::Node => Value::Null,
+        None => return None,
+    };
     let line = ExportLine { caller: caller(&decision.caller), transaction, ..ExportLine::default() };
     Some(match &decision.outcome {
         Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => ExportLine {
@@ -144,15 +148,15 @@ pub fn caller(caller: &Caller) -> String {
 
 /// Formats a ledger time in the scheme's time zone: "2026-10-03T08:00:00.123+08:00".
 pub fn format_stamp(stamp: Stamp) -> String {
-    let (day, time) = day_and_time(stamp);
+    let LocalTime { day, time } = LocalTime::of(stamp);
     format!("{day}T{time}.{:03}+08:00", stamp.0 % 1_000)
 }
 
-/// The problem of a line.
+/// The reason why a line cannot be processed.
 pub enum LineError {
-    /// It is not from an export.
+    /// The line is not from an export.
     Malformed(Malformed),
-    /// It is, and something else went wrong.
+    /// The line is well-formed, but processing it has failed.
     Other(CliError),
 }
 
@@ -184,7 +188,8 @@ pub fn check_by_caller(path: &Path) -> Result<CheckLine, CliError> {
     Ok(check)
 }
 
-/// Passes on every decided transaction of a file, in order. Returns the check line, which fits.
+/// Passes on every decided transaction of a file, in order. Returns the check line, after it has
+/// compared its count and its hash with the lines.
 pub fn read<E: Into<LineError>>(
     path: &Path,
     mut visit: impl FnMut(ExportLine) -> Result<(), E>,

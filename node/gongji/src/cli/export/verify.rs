@@ -3,11 +3,11 @@
 use super::line::{ExportLine, check_by_caller, malformed, read};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
-use crate::language::relayed::CONNECTION;
 use client::Caller;
 use client::proof::tree::TreeHash;
 use client::proof::{check_seal, may_sign, transaction_hash};
 use client::trust::{Authorities, Holder, ledger_of};
+use language::relayed::CONNECTION;
 use node::wire::json::Malformed;
 use prost_types::Timestamp;
 use proto::v1;

@@ -1,13 +1,13 @@
 //! Shows the clearing lines of a month.
 
 use crate::show;
-use crate::statement::data::ClearingLine;
-use crate::yuan;
 use serde_json::Value;
+use spreadsheet::yuan;
+use statement::data::ClearingLine;
 
 /// Reads a month such as `2026-10` or `2026年10月`.
 pub fn month(text: &str) -> Result<String, String> {
-    crate::text::parse_month(text).ok_or_else(|| tr!("write {}", tr!("month such as 2026-10")))
+    spreadsheet::text::parse_month(text).ok_or_else(|| tr!("write {}", tr!("month such as 2026-10")))
 }
 
 /// The lines with what is left for the payee and for the fund, and below them their disputes.

@@ -1,12 +1,14 @@
 //! `gongji query overview`: one page for the questions that a person asks at a counter. All amounts are answers of the ledger.
 
 use super::records::Record;
-use super::{GRANT, PAGE_ROWS, QueryRunner, RelationSide, What, rows, table, with_sums};
-use crate::book::read_key;
+use super::{
+    GRANT, Listing, PAGE_ROWS, QueryResult, QueryRunner, RelationSide, What, rows, table, with_sums,
+};
 use crate::cli::person::parse_identity;
 use crate::cli_error::CliError;
-use crate::language::relayed::FIELD;
+use crate::person_key::read_key;
 use crate::show;
+use language::relayed::FIELD;
 use proto::v1;
 use serde_json::{Map, Value, json};
 use std::io::{self, IsTerminal};
@@ -50,7 +52,8 @@ pub(super) const AID: [&str; 6] = ["payment", "at", "beneficiary", "institution"
 const BOOKING: [&str; 6] = ["at", "kind", "credit_kind", "debit_reason", "amount", "reference"];
 const APPLICATION: [&str; 6] = ["application", "made_at", "relation", "amount", "state", "reason"];
 
-/// Finds the id for an identity number on the standard input. Refuses a number in the place of an id, before a node is asked.
+/// With `--person-key`, reads an identity number from the standard input and fills in its id. Refuses an identity number
+/// in place of an id, so that it never reaches a node.
 pub(super) fn resolve_person(what: &mut What) -> Result<(), CliError> {
     let person = match what {
         What::Overview(OverviewArgs { person, person_key: Some(key), .. }) => {
@@ -95,7 +98,7 @@ pub(super) async fn relations(
     runner: &mut QueryRunner,
     person: &str,
     side: Option<RelationSide>,
-) -> Result<(Value, String), CliError> {
+) -> Result<QueryResult, CliError> {
     let mut header = Value::Null;
     let mut lists = [Vec::new(), Vec::new()];
     for side in side.map_or(vec![RelationSide::Donor, RelationSide::Beneficiary], |side| vec![side]) {
@@ -103,33 +106,38 @@ pub(super) async fn relations(
             let person = person.to_owned();
             let side = side.to_proto();
             let request = v1::ListRelationsRequest { person, side, ended, ..Default::default() };
-            let (newest, more) = pages!(runner.list_relations(request) -> "relations");
-            header = newest;
-            // An older node does not know the question, and lists the present ones again.
-            found.extend(more.into_iter().filter(|entry| entry["finished_at"].is_null() != ended));
+            let listing = pages!(runner.list_relations(request) -> "relations");
+            header = listing.header;
+            // An older node ignores `ended`, and lists the present relations again.
+            found.extend(
+                listing.records.into_iter().filter(|relation| relation["finished_at"].is_null() != ended),
+            );
         }
     }
     let [present, ended] = lists;
     let rendered = table(&present, &RELATION) + &section(&tr!("Relations that have ended"), &ended, &ENDED);
-    Ok((json!({"header": header, "relations": present, "ended": ended}), rendered))
+    Ok(QueryResult {
+        response: json!({"header": header, "relations": present, "ended": ended}),
+        text: rendered,
+    })
 }
 
 /// The whole page, as JSON and as text.
-pub(super) async fn ask(runner: &mut QueryRunner, args: OverviewArgs) -> Result<(Value, String), CliError> {
+pub(super) async fn ask(runner: &mut QueryRunner, args: OverviewArgs) -> Result<QueryResult, CliError> {
     let id = args.person.unwrap_or_default();
     let page_size = args.rows;
     let consistency = runner.consistency;
     let person = || id.clone();
     let institution = args.institution.unwrap_or_default();
-    let first = ask!(runner.get_person(v1::GetPersonRequest { person: person(), consistency }));
-    let now =
+    let person_page = ask!(runner.get_person(v1::GetPersonRequest { person: person(), consistency }));
+    let spendable_page =
         ask!(runner.get_spendable(v1::GetSpendableRequest { person: person(), institution, consistency }));
-    let (related, relations) = relations(runner, &id, None).await?;
+    let relations = relations(runner, &id, None).await?;
     macro_rules! newest {
-        ($method:ident($question:ident { $($field:ident: $value:expr)? })) => {{
+        ($method:ident($request:ident { $($field:ident: $value:expr)? })) => {{
             let person = person();
 let page_token = String::new();
-            ask!(runner.$method(v1::$question { person, page_size, page_token, consistency, $($field: $value)? }))
+            ask!(runner.$method(v1::$request { person, page_size, page_token, consistency, $($field: $value)? }))
         }};
     }
     let pages = [
@@ -144,15 +152,15 @@ let page_token = String::new();
         ("bookings", "bookings", newest!(list_bookings(ListBookingsRequest {}))),
     ];
     let mut overview = json!({
-        "header": now["header"], "person": first["person"], "spendable": now["spendable"],
-        "relations": related["relations"], "ended": related["ended"],
+        "header": spendable_page["header"], "person": person_page["person"], "spendable": spendable_page["spendable"],
+        "relations": relations.response["relations"], "ended": relations.response["ended"],
     });
     overview["more"] = pages.iter().any(|(.., page)| page["next_page_token"] != "").into();
     for (name, field, page) in pages {
         overview[name] = page[field].clone();
     }
-    let rendered = text(&overview, &relations);
-    Ok((overview, rendered))
+    let rendered = text(&overview, &relations.text);
+    Ok(QueryResult { response: overview, text: rendered })
 }
 
 fn text(overview: &Value, relations: &str) -> String {
@@ -160,9 +168,10 @@ fn text(overview: &Value, relations: &str) -> String {
     let list = |name: &str| rows(&overview[name]);
     let [amount, area, refusal] =
         ["amount", "area", "refusal"].map(|field| show::format_value(field, &spendable[field]));
-    let first = match refusal.is_empty() {
-        true => tr!("{amount} yuan would pay a bill in {area} now", amount, area),
-        false => tr!("a bill would be refused now: {refusal}", refusal),
+    let first = if refusal.is_empty() {
+        tr!("{amount} yuan would pay a bill in {area} now", amount, area)
+    } else {
+        tr!("a bill would be refused now: {refusal}", refusal)
     };
     let sources: Vec<Value> = rows(&spendable["sources"]).iter().map(source).collect();
     let payment = |payment: &Value| {
@@ -201,10 +210,13 @@ fn section(heading: &str, found: &[Value], fields: &[&str]) -> String {
 
 /// A record with these fields added or replaced.
 fn merge(record: Value, more: Value) -> Value {
-    let fields = [record, more]
-        .into_iter()
-        .filter_map(|value| if let Value::Object(map) = value { Some(map) } else { None });
-    Value::Object(fields.flatten().collect::<Map<_, _>>())
+    let mut merged = Map::new();
+    for value in [record, more] {
+        if let Value::Object(fields) = value {
+            merged.extend(fields);
+        }
+    }
+    Value::Object(merged)
 }
 
 fn source(source: &Value) -> Value {

@@ -1,33 +1,66 @@
 //! Reads the other side's records, and compares them with the ledger's.
 
-use crate::table::{TableInput, TableReader};
-use crate::text::parse_day;
-use crate::yuan;
+use spreadsheet::text::parse_day;
+use spreadsheet::yuan;
+use spreadsheet::{TableInput, TableReader};
 
-/// The columns with amounts, in the order of [`Parts`].
+/// The columns with amounts, in the order of [`Parts::to_array`].
 pub const AMOUNT_COLUMNS: [&str; 4] = ["psn_part_amt", "acct_pay", "acct_mulaid_pay", "psn_cash_pay"];
 
-/// A personal share and its parts in fen: own account, mutual aid and cash.
+/// A personal share and its parts, in fen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Parts(pub [i128; 4]);
+pub struct Parts {
+    /// The whole personal share.
+    pub amount: i128,
+    /// The part from the person's own account.
+    pub own: i128,
+    /// The part from mutual aid.
+    pub aid: i128,
+    pub cash: i128,
+}
 
 impl Parts {
+    /// The amounts in the order of [`AMOUNT_COLUMNS`].
+    pub fn to_array(self) -> [i128; 4] {
+        [self.amount, self.own, self.aid, self.cash]
+    }
+
+    pub fn from_array([amount, own, aid, cash]: [i128; 4]) -> Parts {
+        Parts { amount, own, aid, cash }
+    }
+
     /// The parts in a file of a hospital. In the national interface, the account's part contains the mutual aid.
-    fn from_hospital(parts: [i128; 4]) -> Parts {
-        let [amount, account, aid, cash] = parts;
+    fn from_hospital([amount, account, aid, cash]: [i128; 4]) -> Parts {
         let contains_aid = amount == account + cash;
-        Parts([amount, if contains_aid { account - aid } else { account }, aid, cash])
+        Parts { amount, own: if contains_aid { account - aid } else { account }, aid, cash }
     }
 
     /// The aid alone, as if it were the whole share. None if there is no aid.
     fn aid(self) -> Option<Parts> {
-        let [_, _, aid, _] = self.0;
-        (aid != 0).then_some(Parts([aid, 0, aid, 0]))
+        (self.aid != 0).then_some(Parts { amount: self.aid, own: 0, aid: self.aid, cash: 0 })
     }
 
-    pub fn plus(mut self, other: Parts) -> Parts {
-        self.0.iter_mut().zip(other.0).for_each(|(one, other)| *one += other);
-        self
+    fn plus(self, other: Parts) -> Parts {
+        Parts {
+            amount: self.amount + other.amount,
+            own: self.own + other.own,
+            aid: self.aid + other.aid,
+            cash: self.cash + other.cash,
+        }
+    }
+}
+
+/// A number of rows, and the sums of their amounts.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RowTotals {
+    pub rows: u64,
+    pub parts: Parts,
+}
+
+impl RowTotals {
+    pub fn add(&mut self, rows: u64, parts: Parts) {
+        self.rows += rows;
+        self.parts = self.parts.plus(parts);
     }
 }
 
@@ -129,6 +162,7 @@ pub struct TheirRows(Vec<TheirRow>);
 #[derive(Clone, Debug)]
 struct TheirRow {
     id: Box<str>,
+    /// The amounts, in the order of [`AMOUNT_COLUMNS`].
     parts: [i64; 4],
     line: u32,
     /// True once it was compared with a row of the ledger.
@@ -142,7 +176,7 @@ impl TheirRow {
     }
 
     fn parts(&self) -> Parts {
-        Parts(self.parts.map(i128::from))
+        Parts::from_array(self.parts.map(i128::from))
     }
 
     /// Reads the current row, whose id is in the column `named`.
@@ -152,11 +186,12 @@ impl TheirRow {
         for (part, column) in parts.iter_mut().zip(AMOUNT_COLUMNS) {
             *part = reader.fen(column)?;
             if part.abs() > yuan::MAX_NUMERIC_FEN {
-                reader.read(column, &tr!("amount such as 1,234.50"), |_| None::<()>)?;
+                return Err(reader.invalid_cell_error(column, &tr!("amount such as 1,234.50")));
             }
         }
         if !is_id(id_column, &id) {
-            reader.read(id_column, &tr!("id such as 1311-0: keep the column as text"), |_| None::<()>)?;
+            let expected = tr!("id such as 1311-0: keep the column as text");
+            return Err(reader.invalid_cell_error(id_column, &expected));
         }
         let flag = |text: &str| match text {
             "" | "0" | "否" => Some(false),
@@ -166,7 +201,7 @@ impl TheirRow {
         let is_refund =
             reader.has(REFUND_COLUMN) && reader.read(REFUND_COLUMN, &tr!("1 for a refund, or 0"), flag)?;
         let sign = if is_refund && parts[0] > 0 { -1 } else { 1 };
-        let parts = Parts::from_hospital(parts).0.map(|fen| sign * fen as i64); // checked above
+        let parts = Parts::from_hospital(parts).to_array().map(|fen| sign * fen as i64); // checked above
         Ok(TheirRow {
             id: gateway::sandbox_position(&id).map_or_else(|| id.into(), Into::into),
             parts,
@@ -180,7 +215,7 @@ impl TheirRows {
     /// Reads a table. An error describes the problem.
     pub fn from_reader(file: impl TableInput) -> Result<TheirRows, String> {
         let mut layouts = ID_COLUMNS.map(|name| [&[name], &AMOUNT_COLUMNS[..]].concat()).to_vec();
-        // A Chinese heading is known only if one of the tables has its column.
+        // A Chinese heading is known only if one of the layouts has its column.
         layouts.push([&layouts[0][..], &[REFUND_COLUMN]].concat());
         let mut reader = TableReader::open(file, &layouts.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
         let id_column = ID_COLUMNS.into_iter().find(|name| reader.has(name)).unwrap_or(ID_COLUMNS[0]);
@@ -192,6 +227,7 @@ impl TheirRows {
             return Err(tr!("it has the headings, but no row below them"));
         }
         rows.sort_unstable_by(|one, other| (one.key(), one.line).cmp(&(other.key(), other.line)));
+        // Only a payment with an id of the ledger must be unique.
         let duplicates = rows.windows(2).filter(|pair| pair[0].key() == pair[1].key()).map(|pair| &pair[1]);
         let duplicates = duplicates
             .filter(|row| row.parts[0] >= 0 && id_column == ID_COLUMNS[0] && log_position(&row.id).is_some());
@@ -205,7 +241,7 @@ impl TheirRows {
     pub fn compare_aid(mut self, max_listed: usize) -> Comparison {
         self.0.retain_mut(|row| {
             let aid = row.parts().aid();
-            row.parts = aid.unwrap_or_default().0.map(|fen| fen as i64); // as it was before
+            row.parts = aid.unwrap_or_default().to_array().map(|fen| fen as i64); // it came from this type
             aid.is_some()
         });
         self.0.sort_unstable_by(|one, other| (one.key(), one.line).cmp(&(other.key(), other.line)));
@@ -214,13 +250,10 @@ impl TheirRows {
 
     /// Starts a comparison that lists at most `max_listed` differences.
     pub fn compare(self, max_listed: usize) -> Comparison {
-        let sum = self.0.iter().fold(Parts::default(), |sum, row| sum.plus(row.parts()));
-        let compared = ComparisonResult {
-            centre: (0, Parts::default()),
-            theirs: (self.0.len() as u64, sum),
-            counts: RowResult::ALL.map(|result| (result, 0)),
-            differences: Vec::new(),
-        };
+        let mut compared = ComparisonResult::default();
+        for row in &self.0 {
+            compared.theirs.add(1, row.parts());
+        }
         Comparison { rows: self.0, max_listed, aid_only: false, compared }
     }
 }
@@ -234,43 +267,51 @@ pub struct Comparison {
 }
 
 /// The result of a comparison.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ComparisonResult {
     /// The number of the ledger's rows, and their sums.
-    pub centre: (u64, Parts),
+    pub centre: RowTotals,
     /// The number of the other side's rows, and their sums.
-    pub theirs: (u64, Parts),
-    /// The number of rows for each result.
-    pub counts: [(RowResult, u64); 4],
+    pub theirs: RowTotals,
+    /// The number of rows for each result, by its code.
+    counts: [u64; RowResult::ALL.len()],
     /// The first differences: the ledger's rows in the order of the log, then the other side's.
     pub differences: Vec<Difference>,
 }
 
 impl Comparison {
-    /// The place of the other side's row for a row of the ledger, if it has one left.
+    /// The index of the other side's row for a row of the ledger, if one is still unmatched.
     pub fn find(&self, row: &DayRow, parts: Parts) -> Option<usize> {
-        let names = [&row.id, &row.own_ids[0], &row.own_ids[1], &row.payment].into_iter();
-        names.chain(&row.cancellations).filter(|name| !name.is_empty()).find_map(|name| {
-            // A sandbox may stand in for the platform.
-            let position = gateway::sandbox_position(name);
-            let name = (position.as_deref().unwrap_or(name), parts.0[0] < 0);
-            let first = self.rows.partition_point(|row| row.key() < name);
-            let same = self.rows[first..].iter().zip(first..).take_while(|(row, _)| row.key() == name);
-            let best = same.filter(|(row, _)| !row.is_matched).min_by_key(|(row, _)| row.parts() != parts);
-            best.map(|(_, place)| place)
-        })
+        let ids = [&row.id].into_iter().chain(&row.own_ids).chain([&row.payment]).chain(&row.cancellations);
+        ids.filter(|id| !id.is_empty()).find_map(|id| self.find_by_id(id, parts))
+    }
+
+    /// The index of an unmatched row with this id and the same sign. A row with the same amounts is preferred.
+    fn find_by_id(&self, id: &str, parts: Parts) -> Option<usize> {
+        // A sandbox may stand in for the platform.
+        let position = gateway::sandbox_position(id);
+        let key = (position.as_deref().unwrap_or(id), parts.amount < 0);
+        let first = self.rows.partition_point(|row| row.key() < key);
+        let with_key = (first..self.rows.len()).take_while(|index| self.rows[*index].key() == key);
+        with_key
+            .filter(|index| !self.rows[*index].is_matched)
+            .min_by_key(|index| self.rows[*index].parts() != parts)
     }
 
     /// Compares a row of the ledger.
-    pub fn add_row(&mut self, add_row: DayRow, parts: Parts) {
-        let Some(parts) = (if self.aid_only { parts.aid() } else { Some(parts) }) else { return };
-        self.compared.centre.0 += 1;
-        self.compared.centre.1 = self.compared.centre.1.plus(parts);
-        let theirs = self.find(&add_row, parts).map(|place| {
-            self.rows[place].is_matched = true;
-            self.rows[place].parts()
-        });
-        self.record(Difference { row: add_row, centre: Some(parts), theirs });
+    pub fn add_row(&mut self, row: DayRow, mut parts: Parts) {
+        if self.aid_only {
+            let Some(aid) = parts.aid() else { return };
+            parts = aid;
+        }
+        self.compared.centre.add(1, parts);
+
+        let mut theirs = None;
+        if let Some(index) = self.find(&row, parts) {
+            self.rows[index].is_matched = true;
+            theirs = Some(self.rows[index].parts());
+        }
+        self.record(Difference { row, centre: Some(parts), theirs });
     }
 
     /// Ends the comparison after the last row of the ledger.
@@ -289,7 +330,7 @@ impl Comparison {
 
     fn record(&mut self, difference: Difference) {
         let result = difference.result();
-        self.compared.counts[usize::from(result.code())].1 += 1;
+        self.compared.counts[usize::from(result.code())] += 1;
         if result != RowResult::Balanced && self.compared.differences.len() < self.max_listed {
             self.compared.differences.push(difference);
         }
@@ -297,6 +338,11 @@ impl Comparison {
 }
 
 impl ComparisonResult {
+    /// Each result, with the number of its rows.
+    pub fn counts(&self) -> impl Iterator<Item = (RowResult, u64)> {
+        RowResult::ALL.into_iter().zip(self.counts)
+    }
+
     /// True if no row differs.
     pub fn is_balanced(&self) -> bool {
         self.differing() == 0
@@ -304,11 +350,11 @@ impl ComparisonResult {
 
     /// The number of rows that differ.
     pub fn differing(&self) -> u64 {
-        self.counts.iter().filter(|(result, _)| *result != RowResult::Balanced).map(|(_, rows)| rows).sum()
+        self.counts().filter(|(result, _)| *result != RowResult::Balanced).map(|(_, rows)| rows).sum()
     }
 }
 
-/// The fewest letters of an id that a platform gives to a settlement.
+/// The fewest characters of an id that a platform gives to a settlement.
 const MIN_PLATFORM_ID_LENGTH: usize = 8;
 
 /// True for an id of the ledger or of an institution, and false for a date that a spreadsheet has made from one.
@@ -323,14 +369,17 @@ fn is_id(column: &str, text: &str) -> bool {
 fn log_position(id: &str) -> Option<(u64, u32)> {
     let (index, place) = id.split_once('-')?;
     let is_plain = |number: &str| number == "0" || !number.starts_with(['0', '+']);
-    Some((index.parse().ok()?, place.parse().ok()?)).filter(|_| is_plain(index) && is_plain(place))
+    if !is_plain(index) || !is_plain(place) {
+        return None;
+    }
+    Some((index.parse().ok()?, place.parse().ok()?))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::golden::fuzz_reader;
-    use crate::saved::check_table;
+    use spreadsheet::testing::check_table;
 
     fn row(id: &str) -> DayRow {
         DayRow { id: id.into(), ..DayRow::default() }
@@ -352,15 +401,15 @@ mod tests {
         let file = "\u{feff}结算号 setl_id,acct_pay,acct_mulaid_pay,psn_cash_pay,个人负担 psn_part_amt\r\n\
                     \"1-0\t\",1.00,2.00,3.00,6.00\r\n\"9-0\t\",0,0,1,1\r\n2-0,0,1,0,1\r\n10-0,0,0,1,1\r\n";
         let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(3);
-        comparison.add_row(row("1-0"), Parts([600, 100, 200, 300]));
-        comparison.add_row(row("2-0"), Parts([100, 100, 0, 0]));
-        comparison.add_row(row("3-0"), Parts([5, 0, 5, 0]));
+        comparison.add_row(row("1-0"), Parts::from_array([600, 100, 200, 300]));
+        comparison.add_row(row("2-0"), Parts::from_array([100, 100, 0, 0]));
+        comparison.add_row(row("3-0"), Parts::from_array([5, 0, 5, 0]));
         let compared = comparison.finish();
         let results = compared.differences.iter().map(|one| (one.row.id.as_str(), one.result().code()));
         assert_eq!(results.collect::<Vec<_>>(), [("2-0", 3), ("3-0", 1), ("9-0", 2)]);
-        assert_eq!(compared.counts.map(|(_, rows)| rows), [1, 1, 2, 1]);
+        assert_eq!(compared.counts, [1, 1, 2, 1]);
         assert_eq!((compared.differing(), compared.is_balanced()), (4, false));
-        assert_eq!((compared.centre.1.0[0], compared.theirs.1.0[0]), (705, 900));
+        assert_eq!((compared.centre.parts.amount, compared.theirs.parts.amount), (705, 900));
     }
 
     #[test]
@@ -368,11 +417,11 @@ mod tests {
         let file = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n\
                     1-0,6,3,2,3\n2-0,6,1,2,3\n3-0,-6,-3,-2,-3\n4-0,2,0,2,2\n";
         let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(9);
-        comparison.add_row(row("1-0"), Parts([600, 100, 200, 300]));
-        comparison.add_row(row("2-0"), Parts([600, 100, 200, 300]));
-        comparison.add_row(row("3-0"), Parts([-600, -100, -200, -300]));
+        comparison.add_row(row("1-0"), Parts::from_array([600, 100, 200, 300]));
+        comparison.add_row(row("2-0"), Parts::from_array([600, 100, 200, 300]));
+        comparison.add_row(row("3-0"), Parts::from_array([-600, -100, -200, -300]));
         // The aid was charged again in cash.
-        comparison.add_row(row("4-0"), Parts([200, 0, 200, 0]));
+        comparison.add_row(row("4-0"), Parts::from_array([200, 0, 200, 0]));
         let compared = comparison.finish();
         let differing: Vec<&str> = compared.differences.iter().map(|one| one.row.id.as_str()).collect();
         assert_eq!(differing, ["4-0"]);
@@ -398,7 +447,7 @@ mod tests {
     fn rows_are_found_by_the_ids_of_the_institution() {
         let paid = |id: &str, own: [&str; 2], fen| {
             let row = DayRow { own_ids: own.map(str::to_owned), is_refund: fen < 0, ..row(id) };
-            (row, Parts([fen, 0, fen, 0]))
+            (row, Parts::from_array([fen, 0, fen, 0]))
         };
         let bill = "410000202610030007";
         let message = "H41010000001202610030915000007";
@@ -446,7 +495,7 @@ mod tests {
         for fen in [900, -200, -100] {
             comparison.add_row(
                 DayRow { own_ids: [String::new(), "B-1".into()], ..row("1-0") },
-                Parts([fen, 0, fen, 0]),
+                Parts::from_array([fen, 0, fen, 0]),
             );
         }
         assert!(comparison.finish().is_balanced());
@@ -462,12 +511,14 @@ mod tests {
             let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(9);
             for (id, fen) in [("14-7", 900), ("15-0", -100), ("16-0", -200)] {
                 let own_ids = [String::new(), "B-2026-17".to_owned()];
-                comparison
-                    .add_row(DayRow { payment: "14-7".into(), own_ids, ..row(id) }, Parts([fen, 0, 0, fen]));
+                comparison.add_row(
+                    DayRow { payment: "14-7".into(), own_ids, ..row(id) },
+                    Parts::from_array([fen, 0, 0, fen]),
+                );
             }
             let compared = comparison.finish();
-            assert_eq!(compared.counts.map(|(_, rows)| rows), [3, 0, 1, 0], "{id}: one row is too many");
-            assert_eq!(compared.theirs.0, 4);
+            assert_eq!(compared.counts, [3, 0, 1, 0], "{id}: one row is too many");
+            assert_eq!(compared.theirs.rows, 4);
         }
     }
 }

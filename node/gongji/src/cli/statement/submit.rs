@@ -5,26 +5,28 @@ mod totals;
 
 use super::super::submit;
 use crate::cli_error::{CliError, Exit, describe_client_error, exit_of};
-use crate::language;
-use crate::language::relayed::FIELD;
 use crate::remote::connect::Nodes;
 use crate::show::{self, Output};
-use crate::statement::data::ClearingLine;
-use crate::statement::marks::{self, Mark, MarkedLine, MarkedLines};
-use crate::statement::words;
-use crate::yuan;
 use client::v1::cluster_client::ClusterClient;
 use client::v1::transaction::Call;
 use client::v1::{self, Transaction};
 use client::{Caller, Client, Error, Outcome, Prepared, Reason, RequestId};
 use comfy_table::Cell;
 use futures::{StreamExt, TryStreamExt, stream};
+use language::relayed::FIELD;
 use node::platform::clock::time_of_day;
 use serde_json::{Value, json};
+use spreadsheet::yuan;
+use statement::data::{ClearingLine, Parties};
+use statement::marks::{self, Mark, MarkedLine, MarkedLines};
+use statement::words;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::SystemTime;
 use totals::Sums;
+
+/// The number of clearing lines in one response.
+const PAGE_ROWS: u32 = 1_000;
 
 /// The number of lines that are checked at once.
 const MAX_CONCURRENT_FORECASTS: usize = 16;
@@ -71,8 +73,8 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     let code = marked.code();
     let place = args.file.display();
     if let Some(approved) = args.approve.as_deref().filter(|approved| *approved != code) {
-        let what = tr!("the marks in {place} are not those with the code {approved}", place, approved);
-        let error = CliError::new(Exit::Differs, what).because(tr!("nothing was sent"));
+        let message = tr!("the marks in {place} are not those with the code {approved}", place, approved);
+        let error = CliError::new(Exit::Differs, message).because(tr!("nothing was sent"));
         return Err(error.next(tr!("gongji statement submit {place}, and compare the list again", place)));
     }
     let caller = Caller::province(marked.province.to_string());
@@ -98,14 +100,14 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     }
     let unknown = states.iter().filter(|state| **state == MarkState::Unknown).count();
     if unknown > 0 {
-        let what = tr!("the outcome of {unknown} lines is unknown", unknown);
+        let message = tr!("the outcome of {unknown} lines is unknown", unknown);
         let next = tr!("the same command again: nothing is done twice");
-        return Err(CliError::new(Exit::Unknown, what).next(next));
+        return Err(CliError::new(Exit::Unknown, message).next(next));
     }
     let refused = refused(&states);
     if refused > 0 {
-        let what = tr!("{refused} of {} marked lines are refused", refused, states.len());
-        let error = CliError::new(Exit::Refused, what);
+        let message = tr!("{refused} of {} marked lines are refused", refused, states.len());
+        let error = CliError::new(Exit::Refused, message);
         let error = if will_send { error } else { error.because(tr!("nothing was sent")) };
         let next = tr!("correct the marks, or build the statement again if the ledger has changed");
         return Err(error.next(next));
@@ -122,21 +124,22 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
 /// Compares the marked lines with the ledger. Returns the state and the amounts of each.
 async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>, Vec<Sums>), CliError> {
     let province = &*marked.province.to_string();
-    let lines = client.clearing(&*marked.month).province(province).page_size(1_000).all().await;
-    let lines = lines.map_err(call_error).map_err(|error| match error.exit == Exit::NotAllowed.code() {
-        true => error
-            .because(tr!("marks are submitted with the certificate of the province {province}", province)),
-        false => error,
+    let lines = client.clearing(&*marked.month).province(province).page_size(PAGE_ROWS).all().await;
+    let lines = lines.map_err(|error| {
+        let error = call_error(error);
+        if error.exit != Exit::NotAllowed.code() {
+            return error;
+        }
+        error.because(tr!("marks are submitted with the certificate of the province {province}", province))
     })?;
-    let lines = lines
-        .iter()
-        .filter_map(|line| ClearingLine::from_proto(line).map(|read| ((read.payer, read.payee), line)));
+    let lines =
+        lines.iter().filter_map(|line| ClearingLine::from_proto(line).map(|parsed| (parsed.parties(), line)));
     let lines: HashMap<_, &v1::ClearingLine> = lines.collect();
-    // This machine's clock may be wrong.
+    // Request ids carry the cluster's time, because this machine's clock may be wrong.
     let info = ClusterClient::new(client.channel()).server_info(v1::ServerInfoRequest {}).await;
     let time = info.ok().and_then(|info| SystemTime::try_from(info.into_inner().time?).ok());
     let time = time.unwrap_or_else(time_of_day);
-    let found = |line: &MarkedLine| lines.get(&(line.payer, line.payee)).copied();
+    let found = |line: &MarkedLine| lines.get(&Parties { payer: line.payer, payee: line.payee }).copied();
     let advanced =
         |line: &MarkedLine| found(line).and_then(ClearingLine::from_proto).map_or(0, |line| line.advanced);
     let sums = marked.lines.iter().map(|line| Sums::of(line, advanced(line))).collect();
@@ -218,7 +221,7 @@ fn transaction(marked: &MarkedLines, line: &MarkedLine, caller: &Caller) -> Tran
     Transaction { caller: Some(caller.into()), call: Some(call), ..Transaction::default() }
 }
 
-/// Sets a payment apart from one of the same amount, which an earlier statement with the same name may have had.
+/// A text that tells a payment from an earlier one of the same amount, which a workbook of the same name may have had.
 fn discriminator(line: &MarkedLine) -> String {
     if line.mark.is_payment() { format!("{} {}", line.outstanding, line.number) } else { String::new() }
 }

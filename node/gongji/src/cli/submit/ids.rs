@@ -14,23 +14,19 @@
 //! file with an old name, so it is not sent.
 
 mod journal;
-mod keys;
 
-pub use keys::{LineKey, LineKeys};
-
+use super::keys::{LineKey, Seed, VERSION};
 use super::lines::{self, MissingIds};
 use crate::cli_error::{CliError, Exit};
-use crate::files::{folder_of, io_error, sync_folder, with_suffix};
 use client::{Caller, Client, Outcome, Reason, Refused, RequestId};
-use keys::{Seed, VERSION};
-use node::platform::clock::time_of_day;
+use files::{folder_of, io_error, sync_folder, with_suffix};
+use load::ClusterClock;
 use proto::v1::ServerInfoResponse;
 use serde_json::{Value, json};
 use std::collections::{HashMap, HashSet};
 use std::fs::{File, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use std::time::{Instant, SystemTime};
 use tokio::sync::mpsc;
 
 /// The known state of a line.
@@ -42,6 +38,13 @@ pub enum LineState {
     Pending(RequestId),
 }
 
+/// A request id with its caller. Each caller has request ids of its own.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct CallerRequest {
+    request_id: RequestId,
+    caller: Option<Caller>,
+}
+
 /// The request ids for the lines of a file.
 #[derive(Debug)]
 pub struct RequestIds {
@@ -50,17 +53,16 @@ pub struct RequestIds {
     /// the same file.
     file: File,
     ledger: String,
-    /// The cluster's time at a certain moment. Seeds use it, so that a wrong clock of this machine
-    /// does no harm.
-    time: (SystemTime, Instant),
+    /// Seeds carry the cluster's time, so that a wrong clock of this machine does no harm.
+    clock: ClusterClock,
     /// The seeds for this ledger, the oldest one first.
     seeds: Vec<Seed>,
     /// The number of seeds from earlier runs.
     earlier_seeds: usize,
-    /// The short names of the lines that were done.
+    /// The short keys of the lines that were done.
     done: HashSet<String>,
     /// The outcomes of ids from earlier seeds, as far as the journal was read.
-    outcomes: HashMap<(RequestId, Option<Caller>), Outcome>,
+    outcomes: HashMap<CallerRequest, Outcome>,
     /// The last log index of the journal that was read.
     journal_index: u64,
 }
@@ -77,8 +79,7 @@ impl RequestIds {
         info: &ServerInfoResponse,
     ) -> Result<RequestIds, CliError> {
         let index = info.applied_index;
-        let time = info.time.and_then(|time| SystemTime::try_from(time).ok());
-        let mut ids = RequestIds::open(file, &info.ledger, index, time.unwrap_or_else(time_of_day))?;
+        let mut ids = RequestIds::open(file, &info.ledger, index, ClusterClock::of(info))?;
         ids.check_lines(file).await?;
         if ids.seeds.len() > 1 {
             // Only the journal has the outcomes of the older seeds' ids.
@@ -87,79 +88,54 @@ impl RequestIds {
         Ok(ids)
     }
 
-    fn open(file: &Path, ledger: &str, index: u64, time: SystemTime) -> Result<RequestIds, CliError> {
+    fn open(file: &Path, ledger: &str, index: u64, clock: ClusterClock) -> Result<RequestIds, CliError> {
         // A symbolic link counts as the same file.
         let file = file.canonicalize().unwrap_or_else(|_| file.to_path_buf());
         let path = with_suffix(&file, ".ids");
-        let place = path.display().to_string();
-        let exists = path.exists();
-        let record_error = |step: &str, why: &io::Error| {
-            let note =
-                tr!("request ids are kept there, so that no line is ever booked twice; nothing was sent");
-            let mut error = io_error(step, &path, why).because(note);
-            error.exit = Exit::InputOutput.code();
-            let file = file.display();
-            error.next(if exists {
-                tr!("make {place} writable for this user; without it, all lines would be booked again", place)
-            } else {
-                tr!("copy {file} to a folder that can be written, and from now on send only the copy", file)
-            })
-        };
-        let opened = File::options().create(true).read(true).append(true).open(&path);
-        let mut record = opened.map_err(|error| record_error("write", &error))?;
-        match record.try_lock() {
-            Ok(()) => {}
-            Err(TryLockError::WouldBlock) => {
-                let what = tr!("{} is being sent by another gongji submit", file.display());
-                return Err(CliError::usage(what).next(tr!("wait for it: fuser -v {place}", place)));
-            }
-            Err(TryLockError::Error(error)) => return Err(record_error("lock", &error)),
-        }
-        let mut text = String::new();
-        record.read_to_string(&mut text).map_err(|error| record_error("read", &error))?;
-        // An incomplete line was never synced, so no transaction was sent with it.
-        let complete_bytes = text.rfind('\n').map_or(0, |end| end + 1);
-        record.set_len(complete_bytes as u64).map_err(|error| record_error("write", &error))?;
-        let mut seeds = Vec::new();
-        let mut done = HashSet::new();
-        for (number, line) in (1..).zip(text[..complete_bytes].lines()) {
-            let line: Value = serde_json::from_str(line).unwrap_or_default();
-            match (Seed::read(&line), line["done"].as_array()) {
-                (Some(seed), _) if line["version"] == VERSION => seeds.push(seed),
-                (None, Some(keys)) if line["version"] == VERSION => {
-                    if line["ledger"] == ledger {
-                        done.extend(keys.iter().filter_map(Value::as_str).map(String::from));
-                    }
-                }
-                _ => {
-                    let cause = tr!("line {number} is not understood; nothing was sent", number);
-                    return Err(CliError::usage(tr!("cannot read {place}", place))
-                        .because(cause)
-                        .next(tr!("head {place}; a newer gongji may have written it", place)));
-                }
-            }
-        }
-        seeds.retain(|seed| seed.ledger == ledger);
-        let earlier_seeds = seeds.len();
-        let read = seeds.first().map_or(index, |seed| seed.index);
-        let ledger = ledger.to_owned();
-        let time = (time, Instant::now());
-        let outcomes = HashMap::new();
+        let (ids_file, text) = lock_and_read(&file, &path)?;
+
         let mut ids = RequestIds {
             path,
-            file: record,
-            ledger,
-            time,
-            seeds,
-            earlier_seeds,
-            done,
-            outcomes,
-            journal_index: read,
+            file: ids_file,
+            ledger: ledger.to_owned(),
+            clock,
+            seeds: Vec::new(),
+            earlier_seeds: 0,
+            done: HashSet::new(),
+            outcomes: HashMap::new(),
+            journal_index: index,
         };
-        if earlier_seeds == 0 {
-            ids.add_seed(index)?;
+        for (number, line) in (1..).zip(text.lines()) {
+            ids.add_stored_line(number, line)?;
+        }
+        ids.earlier_seeds = ids.seeds.len();
+        match ids.seeds.first() {
+            Some(oldest) => ids.journal_index = oldest.index,
+            None => ids.add_seed(index)?,
         }
         Ok(ids)
+    }
+
+    /// Takes in a line of `FILE.ids`: a seed, or keys of lines that were done. Lines of other ledgers are skipped.
+    fn add_stored_line(&mut self, number: usize, line: &str) -> Result<(), CliError> {
+        let line: Value = serde_json::from_str(line).unwrap_or_default();
+        let is_known_version = line["version"] == VERSION;
+        let is_own = line["ledger"] == self.ledger;
+        if is_known_version && let Some(seed) = Seed::read(&line) {
+            if is_own {
+                self.seeds.push(seed);
+            }
+        } else if is_known_version && let Some(keys) = line["done"].as_array() {
+            if is_own {
+                self.done.extend(keys.iter().filter_map(Value::as_str).map(String::from));
+            }
+        } else {
+            let place = self.path.display();
+            return Err(CliError::usage(tr!("cannot read {place}", place))
+                .because(tr!("line {number} is not understood; nothing was sent", number))
+                .next(tr!("head {place}; a newer gongji may have written it", place)));
+        }
+        Ok(())
     }
 
     /// Refuses a file that has some of the lines that were done, but not all of them. Those lines
@@ -169,7 +145,7 @@ impl RequestIds {
             return Ok(());
         }
         let input = File::open(file).map_err(|error| io_error("read", file, &error))?;
-        let (sender, mut lines) = mpsc::channel(1_000);
+        let (sender, mut lines) = mpsc::channel(client::BATCH_MAX);
         let reading = tokio::task::spawn_blocking(move || lines::read(input, MissingIds::Derive, &sender));
         let mut present = 0;
         while let Some(line) = lines.recv().await {
@@ -181,8 +157,8 @@ impl RequestIds {
         if present == 0 || missing == 0 {
             return Ok(());
         }
-        let what = tr!("{} was sent before, with other lines", file.display());
-        Err(CliError::usage(what)
+        let message = tr!("{} was sent before, with other lines", file.display());
+        Err(CliError::usage(message)
             .because(tr!(
                 "{here} lines that were done then are in it, and {gone} are not; nothing was sent",
                 present,
@@ -193,13 +169,13 @@ impl RequestIds {
             )))
     }
 
-    /// Stores the names of lines that were done.
+    /// Stores the keys of lines that were done.
     pub fn record_done<'a>(&mut self, keys: impl Iterator<Item = &'a LineKey>) {
         let new: Vec<String> = keys.map(LineKey::short).filter(|key| self.done.insert(key.clone())).collect();
         if !new.is_empty() {
             let line = json!({ "version": VERSION, "ledger": self.ledger, "done": new });
             let end = self.file.metadata().map(|found| found.len());
-            // Errors are ignored and nothing is synced, because only `check_lines` uses these names.
+            // Errors are ignored and nothing is synced, because only `check_lines` uses these keys.
             if self.file.write_all(format!("{line}\n").as_bytes()).is_err()
                 && let Ok(end) = end
             {
@@ -211,8 +187,7 @@ impl RequestIds {
 
     /// Creates and stores a new seed.
     fn add_seed(&mut self, index: u64) -> Result<(), CliError> {
-        let (time, since) = self.time;
-        let seed = RequestId::at(time + since.elapsed()).uuid();
+        let seed = self.clock.request_id().uuid();
         let seed = Seed { ledger: self.ledger.clone(), seed, index };
         let written = self.file.write_all(seed.line().as_bytes()).and_then(|()| self.file.sync_all());
         let written = written.and_then(|()| sync_folder(folder_of(&self.path)));
@@ -228,21 +203,25 @@ impl RequestIds {
         self.earlier_seeds > 0
     }
 
-    /// The known state of a line.
+    /// The state of a line, as far as earlier runs are known.
     pub fn find(&self, key: &LineKey) -> LineState {
-        let mut open = None;
-        // Only ids of the last seed are still accepted.
+        // Every seed may have decided the line, but only ids of the last seed are still accepted.
+        let mut unused_id = None;
         for seed in &self.seeds {
-            let mut refused = 0;
-            while let Some(outcome) = self.outcomes.get(&(seed.id(key, refused), key.caller.clone())) {
-                match outcome {
-                    Outcome::Refused(no) if !is_withdrawn(no) => refused += 1,
-                    outcome => return LineState::Decided(outcome.clone()),
+            for refusals in 0.. {
+                let request =
+                    CallerRequest { request_id: seed.id(key, refusals), caller: key.caller.clone() };
+                match self.outcomes.get(&request) {
+                    Some(Outcome::Refused(refused)) if !is_withdrawn(refused) => {}
+                    Some(outcome) => return LineState::Decided(outcome.clone()),
+                    None => {
+                        unused_id = Some(request.request_id);
+                        break;
+                    }
                 }
             }
-            open = Some(seed.id(key, refused));
         }
-        LineState::Pending(open.expect("there is a seed"))
+        LineState::Pending(unused_id.expect("there is a seed"))
     }
 
     /// True if a refused line must be sent again with another id. Its old id has expired, or was
@@ -256,7 +235,7 @@ impl RequestIds {
         key: &LineKey,
         refused: &Refused,
     ) -> Result<bool, CliError> {
-        // If an id of this run has expired, this machine's clock is behind.
+        // A refusal of an id from this run stands. If such an id has expired, a clock is wrong, and a new id would not help.
         if !self.is_from_earlier_run(refused.request_id) {
             return Ok(false);
         }
@@ -280,6 +259,42 @@ impl RequestIds {
     }
 }
 
+/// Opens or creates the file of ids at `path`, which belongs to `file`, and locks it. Returns it with its whole lines.
+fn lock_and_read(file: &Path, path: &Path) -> Result<(File, String), CliError> {
+    let place = path.display();
+    let existed = path.exists();
+    let ids_error = |step: &str, error: &io::Error| {
+        let note = tr!("request ids are kept there, so that no line is ever booked twice; nothing was sent");
+        let next = if existed {
+            tr!("make {place} writable for this user; without it, all lines would be booked again", place)
+        } else {
+            tr!(
+                "copy {file} to a folder that can be written, and from now on send only the copy",
+                file.display()
+            )
+        };
+        CliError { exit: Exit::InputOutput.code(), ..io_error(step, path, error).because(note).next(next) }
+    };
+
+    let opened = File::options().create(true).read(true).append(true).open(path);
+    let mut ids_file = opened.map_err(|error| ids_error("write", &error))?;
+    match ids_file.try_lock() {
+        Ok(()) => {}
+        Err(TryLockError::WouldBlock) => {
+            let message = tr!("{} is being sent by another gongji submit", file.display());
+            return Err(CliError::usage(message).next(tr!("wait for it: fuser -v {place}", place)));
+        }
+        Err(TryLockError::Error(error)) => return Err(ids_error("lock", &error)),
+    }
+
+    let mut text = String::new();
+    ids_file.read_to_string(&mut text).map_err(|error| ids_error("read", &error))?;
+    // A torn last line was never synced, so no transaction was sent with it.
+    text.truncate(text.rfind('\n').map_or(0, |end| end + 1));
+    ids_file.set_len(text.len() as u64).map_err(|error| ids_error("write", &error))?;
+    Ok((ids_file, text))
+}
+
 /// True if the request was reversed, so that its line is no longer wanted.
 fn is_withdrawn(refused: &Refused) -> bool {
     refused.reason == Reason::ReversedBeforeArrival || refused.reversed_by.is_some()
@@ -287,6 +302,7 @@ fn is_withdrawn(refused: &Refused) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use super::super::keys::LineKeys;
     use super::super::refusal;
     use super::*;
     use client::Receipt;
@@ -294,7 +310,7 @@ mod tests {
     use proto::v1::transaction::Call;
 
     fn open(file: &Path, ledger: &str) -> RequestIds {
-        RequestIds::open(file, ledger, 5, time_of_day()).expect("a record")
+        RequestIds::open(file, ledger, 5, ClusterClock::of(&ServerInfoResponse::default())).expect("a record")
     }
 
     /// The id with which a line must be sent.
@@ -335,7 +351,8 @@ mod tests {
         let file = folder.path().join("day.jsonl");
         let key = LineKeys::default().next(&credit("1.00"));
         let first = open(&file, "one");
-        let taken = RequestIds::open(&file, "one", 5, time_of_day()).expect_err("two at once");
+        let taken = RequestIds::open(&file, "one", 5, ClusterClock::of(&ServerInfoResponse::default()))
+            .expect_err("two at once");
         assert!(taken.what.contains("another gongji submit"), "{taken}");
         let id = open_id(&first, &key);
         drop(first);
@@ -348,7 +365,9 @@ mod tests {
         assert_eq!(open_id(&open(&file, "one"), &key), id);
         assert_eq!(std::fs::read_to_string(&record).expect("a record").lines().count(), 2);
         std::fs::write(&record, "nonsense\n").expect("written");
-        let error = RequestIds::open(&file, "one", 5, time_of_day()).expect_err("no").to_string();
+        let error = RequestIds::open(&file, "one", 5, ClusterClock::of(&ServerInfoResponse::default()))
+            .expect_err("no")
+            .to_string();
         assert!(error.contains("line 1 is not understood"), "{error}");
     }
 

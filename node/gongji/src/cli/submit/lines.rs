@@ -1,16 +1,18 @@
 //! Reads the lines of the input as transactions.
 
-use super::ids::{LineKey, LineKeys};
+use super::keys::{LineKey, LineKeys};
 use crate::json;
-use crate::text::{TextReader, decode, is_blank};
 use client::v1::Transaction;
 use client::{Prepared, RequestId};
 use node::wire::json::Malformed;
+use spreadsheet::text::{TextReader, decode, is_blank};
 use std::io::{self, BufRead, BufReader, Read};
 use tokio::sync::mpsc;
 
 /// The longest valid line. A transaction has a few hundred bytes.
 const MAX_LINE_BYTES: usize = 64 << 10;
+
+const READ_BUFFER_BYTES: usize = 1 << 20;
 
 /// A line of the input.
 #[derive(Debug)]
@@ -19,7 +21,7 @@ pub struct InputLine {
     pub number: usize,
     /// Its length. The encoded transaction is shorter.
     pub bytes: usize,
-    /// Its transaction, or the problem.
+    /// Its transaction, or the reason why it is malformed.
     pub request: Result<LineRequest, Malformed>,
 }
 
@@ -49,7 +51,7 @@ impl LineRequest {
 /// The rule for lines without a request id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MissingIds {
-    /// Each line is named, so that the file can be sent again.
+    /// The id of each line is derived from its key, so that the file can be sent again.
     Derive,
     /// Each line gets a new id, because nothing is done with it.
     Fresh,
@@ -61,7 +63,7 @@ pub enum MissingIds {
 /// Reads all lines. Ends early if the receiver is gone.
 pub fn read(input: impl Read, missing_ids: MissingIds, sender: &mpsc::Sender<InputLine>) -> io::Result<()> {
     let mut keys = LineKeys::default();
-    let mut input = BufReader::with_capacity(1 << 20, TextReader::new(input)?);
+    let mut input = BufReader::with_capacity(READ_BUFFER_BYTES, TextReader::new(input)?);
     let mut bytes = Vec::new();
     for number in 1.. {
         bytes.clear();
@@ -71,23 +73,22 @@ pub fn read(input: impl Read, missing_ids: MissingIds, sender: &mpsc::Sender<Inp
         }
         let is_complete = bytes.ends_with(b"\n");
         let malformed = |problem| Err(Malformed { field: String::new(), problem });
-        let read = match bytes.len() > MAX_LINE_BYTES {
-            true => {
-                if !is_complete {
-                    input.skip_until(b'\n')?;
-                }
-                malformed(format!("the line is longer than {MAX_LINE_BYTES} bytes"))
+        let request = if bytes.len() > MAX_LINE_BYTES {
+            if !is_complete {
+                input.skip_until(b'\n')?;
             }
-            false => match decode(&bytes).trim_matches(is_blank) {
+            malformed(format!("the line is longer than {MAX_LINE_BYTES} bytes"))
+        } else {
+            match decode(&bytes).trim_matches(is_blank) {
                 // Empty lines are skipped, but they count for the line numbers.
                 "" => continue,
                 text if text.contains(char::REPLACEMENT_CHARACTER) => {
                     malformed("the line is not UTF-8".into())
                 }
                 text => parse_line(text, missing_ids, &mut keys),
-            },
+            }
         };
-        if sender.blocking_send(InputLine { number, bytes: bytes.len(), request: read }).is_err() {
+        if sender.blocking_send(InputLine { number, bytes: bytes.len(), request }).is_err() {
             break;
         }
     }
@@ -121,7 +122,7 @@ fn has_amount(transaction: &Transaction) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::saved::check_text;
+    use spreadsheet::testing::check_text;
 
     const CREDIT: &str = r#"{"credit_account":{"amount":"1.00"}}"#;
 

@@ -2,10 +2,10 @@
 
 use crate::cli_error::Exit;
 use crate::json;
-use crate::language::relayed::FIELD;
-use crate::language::{hint, reason};
 use client::v1::Reason;
 use client::{Error, Outcome, Refused, RequestId};
+use language::relayed::FIELD;
+use language::{hint, reason};
 use serde_json::{Map, Value, json};
 
 /// The most refused lines that are explained to people. The results have all of them.

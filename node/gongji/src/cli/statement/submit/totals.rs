@@ -1,15 +1,15 @@
 //! Adds up marked lines as the signed sheets do: by direction, and by the other province.
 
-use crate::language::half;
 use crate::show;
-use crate::statement::data::{ClearingLine, Owner};
-use crate::statement::marks::{Mark, MarkedLine, MarkedLines};
-use crate::statement::words::{self, Direction};
-use crate::text::english_part;
-use crate::yuan;
 use comfy_table::Cell;
+use language::half;
 use ledger::Province;
 use serde_json::{Value, json};
+use spreadsheet::text::english_part;
+use spreadsheet::yuan;
+use statement::data::{ClearingLine, Owner};
+use statement::marks::{Mark, MarkedLine, MarkedLines};
+use statement::words::{self, Direction};
 use std::collections::BTreeMap;
 
 /// The amounts of one marked line or of several, in fen.
@@ -45,24 +45,37 @@ impl Sums {
     }
 }
 
-/// The sums of each mark and direction: those of each other province, and then those of all.
-fn totals(marked: &MarkedLines, sums: &[Sums]) -> Vec<(Mark, Direction, Option<Province>, Sums)> {
+/// The sums of the lines with one mark and one direction.
+struct Total {
+    mark: Mark,
+    direction: Direction,
+    /// The province at the other end. None for all of them.
+    other: Option<Province>,
+    sums: Sums,
+}
+
+/// The totals of each mark and direction: those of each other province, and then that of all.
+fn totals(marked: &MarkedLines, sums: &[Sums]) -> Vec<Total> {
+    let owner = Owner::from(marked.province);
     let mut totals = Vec::new();
-    for (mark, direction) in
-        Mark::ALL.into_iter().flat_map(|mark| Direction::ALL.map(|direction| (mark, direction)))
-    {
-        let mut provinces = BTreeMap::<Province, Sums>::new();
-        let mut all = Sums::default();
-        for (line, sums) in marked.lines.iter().zip(sums) {
-            if (line.mark, Owner::from(marked.province).direction(line.payer, line.payee))
-                == (mark, direction)
-            {
-                provinces.entry(direction.counterparty(line.payer, line.payee)).or_default().add(sums);
-                all.add(sums);
+    for mark in Mark::ALL {
+        for direction in Direction::ALL {
+            let mut provinces = BTreeMap::<Province, Sums>::new();
+            let mut all = Sums::default();
+            for (line, sums) in marked.lines.iter().zip(sums) {
+                if line.mark == mark && owner.direction(line.payer, line.payee) == direction {
+                    provinces.entry(direction.counterparty(line.payer, line.payee)).or_default().add(sums);
+                    all.add(sums);
+                }
+            }
+
+            for (other, sums) in provinces {
+                totals.push(Total { mark, direction, other: Some(other), sums });
+            }
+            if all.lines > 0 {
+                totals.push(Total { mark, direction, other: None, sums: all });
             }
         }
-        totals.extend(provinces.into_iter().map(|(other, sums)| (mark, direction, Some(other), sums)));
-        totals.extend((all.lines > 0).then_some((mark, direction, None, all)));
     }
     totals
 }
@@ -71,7 +84,7 @@ pub fn table(marked: &MarkedLines, sums: &[Sums]) -> String {
     let headings =
         ["mark", "direction", "other province", "marked lines", "amount", "to the payee", "to the fund"];
     let mut table = show::table(&headings);
-    for (mark, direction, other, sums) in totals(marked, sums) {
+    for Total { mark, direction, other, sums } in totals(marked, sums) {
         let other = other.map_or_else(|| tr!("total of all"), words::full_province);
         let names = [mark.word(), half(direction.word()), &other].map(Cell::new);
         table.add_row(names.into_iter().chain([show::number(sums.lines)]).chain(sums.cells(mark)));
@@ -80,7 +93,7 @@ pub fn table(marked: &MarkedLines, sums: &[Sums]) -> String {
 }
 
 pub fn json(marked: &MarkedLines, sums: &[Sums]) -> Vec<Value> {
-    let total = |(mark, direction, other, sums): (Mark, Direction, Option<Province>, Sums)| {
+    let total = |Total { mark, direction, other, sums }| {
         json!({
             "mark": mark.word(),
             "direction": english_part(direction.word().as_bytes()),

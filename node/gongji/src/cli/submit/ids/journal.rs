@@ -1,15 +1,12 @@
 //! Finds the outcomes of a file's older request ids in the journal.
 
 use super::super::refusal;
-use super::RequestIds;
+use super::{CallerRequest, RequestIds};
 use crate::cli_error::{CliError, Exit};
-use client::{Caller, Client, Decision, Outcome, Reason, Receipt, Refused, RequestId};
+use crate::remote::events::JOURNAL_IDLE_TIMEOUT;
+use client::{Caller, Client, Decision, Outcome, Reason, Receipt, Refused};
 use std::fmt::Display;
-use std::time::Duration;
 use tokio::time::timeout;
-
-/// The longest silence of the journal while entries are still missing.
-const JOURNAL_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl RequestIds {
     pub(super) async fn read_journal(&mut self, client: &Client, until: u64) -> Result<(), CliError> {
@@ -48,7 +45,7 @@ impl RequestIds {
 
     /// Records a decision about one of the old ids, or its reversal.
     pub(super) fn record_outcome(&mut self, caller: Option<&Caller>, outcome: Outcome) {
-        let key = |request| (request, caller.cloned());
+        let key = |request_id| CallerRequest { request_id, caller: caller.cloned() };
         match outcome {
             Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => {
                 let reversed = receipt.reversed().and_then(|reversed| reversed.original.parse().ok());
@@ -73,15 +70,19 @@ impl RequestIds {
     }
 
     /// Records that a caller has reversed a request, before or after it was decided.
-    fn record_reversal(&mut self, original: (RequestId, Option<Caller>), reversal: &Receipt) {
+    fn record_reversal(&mut self, original: CallerRequest, reversal: &Receipt) {
         let by = format!("{}-{}", reversal.index, reversal.place);
         let outcome = match self.outcomes.remove(&original) {
             Some(Outcome::Done(receipt)) => Outcome::Reversed { receipt, by },
             Some(Outcome::Refused(refused)) => Outcome::Refused(Refused { reversed_by: Some(by), ..refused }),
             Some(outcome) => outcome,
             None => {
-                let refused =
-                    refusal(original.0, Reason::ReversedBeforeArrival, reversal.index, reversal.place);
+                let refused = refusal(
+                    original.request_id,
+                    Reason::ReversedBeforeArrival,
+                    reversal.index,
+                    reversal.place,
+                );
                 Outcome::Refused(Refused { repeated: true, reversed_by: Some(by), ..refused })
             }
         };

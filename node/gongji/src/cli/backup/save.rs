@@ -1,0 +1,183 @@
+//! `gongji backup save`: takes a whole backup from a node, or the changes since one.
+
+use super::folder::{LockedFile, quarantine, touch};
+use super::nodes::{NodeResult, try_each_node};
+use super::{backup_error, describe, next_message, no_answer};
+use crate::cli::export::file::Target;
+use crate::cli_error::{CliError, Exit, from_fault};
+use crate::remote::connect::{Connection, Nodes};
+use crate::show;
+use files::{folder_of, with_suffix};
+use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt};
+use node::offline::backup::{BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION};
+use node::state::backup::{self, BackupHead};
+use proto::v1;
+use std::path::{Path, PathBuf};
+use tonic::{Code, Status};
+
+/// A backup in its file.
+struct SavedBackup {
+    path: PathBuf,
+    head: BackupHead,
+    /// False if the folder already had this backup.
+    is_new: bool,
+}
+
+/// The target of a backup. A name without the usual extension must be an existing folder.
+fn target(out: &Path) -> Result<Target, CliError> {
+    let target = Target::new(out)?;
+    let place = out.display().to_string();
+    if matches!(target, Target::File(_)) && !place.ends_with(BACKUP_EXTENSION) {
+        return Err(CliError::usage(tr!(
+            "there is no folder {place}, and a backup's name ends in {BACKUP}",
+            place,
+            BACKUP_EXTENSION
+        ))
+        .next(format!("mkdir -p {place}")));
+    }
+    Ok(target)
+}
+
+pub(super) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError> {
+    let target = target(out)?;
+    if changes && matches!(target, Target::File(_)) {
+        return Err(CliError::usage(tr!("--changes needs the folder of the backups"))
+            .next(format!("gongji backup save --changes --out {}", folder_of(out).display())));
+    }
+    let save = async |node: &Connection| {
+        let base = if changes { newest_whole(node, out).await? } else { None };
+        match base {
+            Some((base, index)) => save_changes(node, &target, &base, index).await,
+            None => save_from(node, &target, None).await,
+        }
+    };
+    let NodeResult { value: SavedBackup { path, head, is_new }, freshness } =
+        try_each_node(nodes, save).await?;
+    let path = path.display();
+    show::line(if is_new {
+        tr!("saved {path}", path)
+    } else {
+        tr!("nothing new: there is already {path}", path)
+    });
+    show::line(describe(&head));
+    show::next_step(format!("gongji backup verify --from {path}"));
+    freshness
+}
+
+/// The file and the log index of the newest whole backup of a node's cluster in a folder.
+async fn newest_whole(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, CliError> {
+    let cluster = node.server_info("backup").await?.cluster;
+    let mut backups = BackupFolder::list(folder).map_err(from_fault)?.backups.into_iter();
+    let newest = backups.rfind(|(_, head)| head.cluster == cluster && head.base.is_none());
+    Ok(newest.map(|(path, head)| (path, head.index)))
+}
+
+/// Takes the changes since a whole backup with this index, or another whole backup if that one is damaged.
+async fn save_changes(
+    node: &Connection,
+    target: &Target,
+    base: &Path,
+    index: u64,
+) -> Result<SavedBackup, CliError> {
+    let saved = save_from(node, target, Some(index)).await;
+    let file_errors = [Exit::Differs, Exit::InputOutput].map(Exit::code);
+    match &saved {
+        Ok(changes) if changes.head.base.is_some() => touch(base),
+        Err(error) if file_errors.contains(&error.exit) => {
+            if let Err(damage) = backup::verify_backup(base) {
+                let whole = save_from(node, target, None).await?;
+                if whole.path != base {
+                    quarantine(base, &from_fault(damage))?;
+                }
+                return Ok(whole);
+            }
+        }
+        _ => {}
+    }
+    saved
+}
+
+/// Asks for the changes since a log index, or for a whole backup.
+async fn request_backup(
+    node: &Connection,
+    since: Option<u64>,
+) -> Result<BoxStream<'static, Result<v1::BackupResponse, Status>>, Status> {
+    if let Some(since) = since {
+        match node.cluster().backup_changes(v1::BackupChangesRequest { since }).await {
+            Ok(pieces) => {
+                return Ok(pieces.into_inner().map_ok(|piece| piece.backup.unwrap_or_default()).boxed());
+            }
+            // An older program does not know the method, and so gives nobody the right to call it.
+            Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {}
+            Err(status) => return Err(status),
+        }
+    }
+    Ok(node.cluster().backup(v1::BackupRequest {}).await?.into_inner().boxed())
+}
+
+/// Takes a backup from one node, or the changes since a log index.
+async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Result<SavedBackup, CliError> {
+    let mut pieces = request_backup(node, since).await.map_err(|status| backup_error(&status, node))?;
+    let bar = show::progress_bar("{wide_bar} {bytes}/{total_bytes}  {eta}");
+    let first = loop {
+        match next_message(&mut pieces, node).await? {
+            Some(piece) if piece.piece.is_empty() => bar.tick(),
+            Some(piece) => break piece,
+            None => return Err(no_answer(node)),
+        }
+    };
+    bar.set_length(first.total_bytes);
+    let head = BackupHead::from_file_start(&first.piece).ok_or_else(|| no_answer(node))?;
+    let (path, temporary) = match target {
+        Target::File(path) => (path.clone(), with_suffix(path, ".part")),
+        Target::Folder(folder) => {
+            let extension = if head.base.is_some() { CHANGES_EXTENSION } else { BACKUP_EXTENSION };
+            (
+                folder.join(format!("{}-{:012}{extension}", head.cluster, head.index)),
+                folder.join("backup.part"),
+            )
+        }
+    };
+    let mut damage = None;
+    if matches!(target, Target::Folder(_)) && path.exists() {
+        match backup::verify_backup(&path) {
+            Ok(head) => {
+                // The node counts a backup only once it was received to its end.
+                while next_message(&mut pieces, node).await?.is_some() {}
+                touch(&path);
+                return Ok(SavedBackup { path, head, is_new: false });
+            }
+            Err(error) => damage = Some(error),
+        }
+    }
+    let mut file = LockedFile::create(temporary)?;
+    file.part.write(&first.piece)?;
+    while let Some(piece) = next_message(&mut pieces, node).await? {
+        file.part.write(&piece.piece)?;
+        bar.inc(piece.piece.len() as u64);
+    }
+    file.part.sync()?;
+    bar.finish_and_clear();
+    // The backup only counts after it was read back. Changes are read together with their whole backup.
+    let head = backup::verify_backup(&file.part.path).map_err(from_fault)?;
+    if let Some(damage) = damage {
+        quarantine(&path, &from_fault(damage))?;
+    }
+    file.part.rename(&path)?;
+    Ok(SavedBackup { path, head, is_new: true })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backup_does_not_take_the_name_of_a_missing_folder() {
+        let place = tempfile::tempdir().expect("a folder");
+        let error = target(&place.path().join("backup")).expect_err("refused");
+        assert!(error.exit == 2 && error.next.starts_with("mkdir -p "), "{error}");
+        assert!(matches!(target(&place.path().join("a.backup")), Ok(Target::File(_))));
+        assert!(matches!(target(place.path()), Ok(Target::Folder(_))));
+    }
+}

@@ -1,0 +1,77 @@
+//! `gongji submit --example`: an example line for each verb.
+
+use crate::cli_error::{CliError, nearest};
+use node::wire::json::POOL;
+use serde_json::{Map, Value, json};
+use std::borrow::Cow;
+
+/// An example of each verb, one a line.
+const EXAMPLES: &str = include_str!("examples.jsonl");
+
+/// The verb of an example, which comes after its caller.
+fn verb(line: &str) -> &str {
+    line.split("},\"").nth(1).and_then(|rest| rest.split('"').next()).unwrap_or_default()
+}
+
+/// The example of a verb, or all of them.
+pub fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
+    if wanted == "all" {
+        return Ok(EXAMPLES.trim_end().into());
+    }
+    if let Some(line) = EXAMPLES.lines().find(|line| verb(line) == wanted) {
+        return Ok(line.into());
+    }
+    if let Some(line) = generated_example(wanted) {
+        return Ok(line.into());
+    }
+
+    let mut error = CliError::usage(tr!("there is no verb {wanted:?}", wanted));
+    if let Some(suggestion) = nearest(wanted, EXAMPLES.lines().map(verb)) {
+        error = error.because(tr!("did you mean {right}?", suggestion));
+    }
+    Err(error.next("gongji submit --example all"))
+}
+
+/// The example of a verb that has no line. Its fields have the values that they have in other examples.
+fn generated_example(wanted: &str) -> Option<String> {
+    let call = POOL.get_message_by_name("gongji.v1.Transaction")?.get_field_by_name(wanted)?;
+    call.containing_oneof().filter(|oneof| oneof.name() == "call")?;
+    let example_value = |name: &str| {
+        let text = EXAMPLES.split_once(&format!("\"{name}\":"))?.1;
+        serde_json::Deserializer::from_str(text).into_iter::<Value>().next()?.ok()
+    };
+    let kind = call.kind();
+    let fields = kind
+        .as_message()?
+        .fields()
+        .map(|field| (field.name().to_owned(), example_value(field.name()).unwrap_or(Value::Null)));
+    let fields: Map<String, Value> = fields.collect();
+    Some(json!({"caller": {"national": {}}, wanted: fields}).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::v1;
+
+    #[test]
+    fn every_verb_of_clients_has_an_example() {
+        let transaction =
+            node::wire::json::POOL.get_message_by_name("gongji.v1.Transaction").expect("the message");
+        let calls = transaction.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
+        let mut verbs: Vec<String> = calls.fields().map(|call| call.name().to_owned()).collect();
+        // These are for the cluster itself.
+        verbs.retain(|verb| !["genesis", "tick"].contains(&verb.as_str()));
+        for verb in verbs {
+            let line = example(&verb).unwrap_or_else(|error| panic!("submit/examples.jsonl: {error}"));
+            let read = crate::json::read::<v1::Transaction>(&line);
+            assert!(read.is_ok() && !line.contains(":null"), "{line}: {read:?}");
+        }
+        let generated = generated_example("settle").expect("a verb");
+        assert!(
+            crate::json::read::<v1::Transaction>(&generated).is_ok_and(|read| read.call.is_some()),
+            "{generated}"
+        );
+        assert!(example("setle").expect_err("no verb").why[0].contains("settle"));
+    }
+}

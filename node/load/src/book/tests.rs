@@ -1,0 +1,154 @@
+use super::cells::PERSON;
+use super::rejects::RejectsWriter;
+use super::*;
+use encoding_rs::GB18030;
+use files::PartialFile;
+use rust_xlsxwriter::Workbook;
+use spreadsheet::testing::check_table;
+use std::fs;
+
+const LAYOUTS: &[&[&str]] = &[&["certno", "balance"]];
+/// A made-up identity number with zeros at its end, and the right check digit.
+const ZEROS: &str = "110101190001190000";
+
+fn book(file: &Path) -> Result<Book, CliError> {
+    Book::open(file, Some(PersonKey::new("made-up-key")), LAYOUTS)
+}
+
+/// The person and the balance of a row, or its error.
+type Row = Result<(String, i64), String>;
+
+fn read(bytes: impl AsRef<[u8]>) -> Result<Vec<Row>, String> {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    fs::write(file.path(), bytes).expect("written");
+    let all = || {
+        let mut rows = book(file.path())?.rows()?;
+        let mut found = Vec::new();
+        while rows.advance()? {
+            found.push(
+                rows.person(PERSON).and_then(|id| Ok((id.to_string(), rows.non_negative_fen("balance")?))),
+            );
+        }
+        Ok(found)
+    };
+    all().map_err(|error: CliError| error.why.join("\n"))
+}
+
+#[test]
+fn a_book_is_the_same_however_it_was_saved() {
+    let sample = "姓名,证件类型,证件号码,余额\n测试甲,01,TEST-ID-000X,1234.50\n测试乙,03,TEST-ID-0002,7.00\n";
+    let first = read(sample).expect("rows").remove(0);
+    assert_eq!(first, Ok(("5477aa43-fad6-86de-8078-92fa4f49a8eb".into(), 123_450)), "the id at the gateway");
+    check_table("load", sample, &|bytes| {
+        let rows = read(bytes)?.into_iter().collect::<Result<Vec<_>, _>>()?;
+        if rows.is_empty() { Err("it has no rows".into()) } else { Ok(format!("{rows:?}")) }
+    });
+    for same in [
+        "certno,balc\ntest-id-000x,1234.5",
+        "身份证号,个人账户余额（元）\nTEST-ID-000X,1234.50\n合计,1234.50",
+    ] {
+        assert_eq!(read(same), Ok(vec![first.clone()]), "{same}");
+    }
+}
+
+#[test]
+fn headings_are_known_in_both_languages() {
+    for (heading, name) in [
+        ("共济人身份证号码", "donor_certno"),
+        ("被授权人证件号", "beneficiary_certno"),
+        ("使用人证件类型", "beneficiary_cert_type"),
+        ("证件号码 certno", "certno"),
+        ("Donor CertNo", "donor_certno"),
+        ("*参保状态（1正常 2暂停）", "status"),
+        ("PSN_CERT_TYPE", "cert_type"),
+        ("未导入原因 reject reason", "reject_reason"),
+        ("共济人姓名", ""),
+    ] {
+        assert_eq!(
+            spreadsheet::naming::book_column(heading.as_bytes()).unwrap_or_default(),
+            name,
+            "{heading}"
+        );
+    }
+}
+
+#[test]
+fn other_units_are_never_read_as_yuan() {
+    for file in [
+        "证件号码,余额（万元）\nTEST-1,1.50\n",
+        "证件号码,余额(分)\nTEST-1,150\n",
+        "余额表,单位：万元\n证件号码,余额\nTEST-1,1.50\n",
+        "证件号码,余额\nTEST-1,1.50\n注：金额单位：万元\n",
+        "证件号码,余额,单位\nTEST-1,1.50,万元\n",
+    ] {
+        for bytes in [file.as_bytes(), &GB18030.encode(file).0[..]] {
+            assert!(read(bytes).expect_err(file).contains("export them in yuan"), "{file}");
+        }
+    }
+    let rows = read("证件号码,余额,姓名\nTEST-1,1.50,张万元\nTEST-2,1.5万元,\n").expect("rows");
+    assert!(rows[0].is_ok() && rows[1].is_err(), "{rows:?}");
+}
+
+#[test]
+fn a_ruined_number_is_named_and_never_repeated() {
+    for number in ["4.1E+17", "4.10102e+17", "110101190001010000", "110101190001011234.00"] {
+        let cause =
+            read(format!("certno,balance\n{number},1\n")).expect("a row").remove(0).expect_err(number);
+        assert!(cause.contains("has rounded") && !cause.contains(number), "{cause}");
+    }
+    assert!(read(format!("certno,balance\n{ZEROS},1\n")).expect("a row")[0].is_ok());
+    let mut sheets = Workbook::new();
+    let sheet = sheets.add_worksheet().write_row(0, 0, ["certno", "balance"]).expect("written");
+    sheet.write_row(1, 0, [ZEROS.parse::<f64>().expect("a number"), 1.0]).expect("written");
+    let rows = read(sheets.save_to_buffer().expect("a workbook")).expect("a row");
+    assert!(rows[0].as_ref().is_err_and(|error| error.contains("has rounded")), "{rows:?}");
+    let masked = read("certno,balance\n110101********0000,1\n").expect("a row").remove(0);
+    assert!(masked.is_err_and(|error| error.contains("whole number") && !error.contains("110101")));
+}
+
+#[test]
+fn a_row_without_an_end_is_not_read_into_memory() {
+    let file = format!("certno,balance\nTEST-1,1\n\"{}", "x".repeat(5 << 20));
+    assert!(read(file).expect_err("no end").contains("below line 2 has no end"));
+}
+
+#[test]
+fn rejected_rows_keep_their_form_and_can_be_read_again() {
+    let text = format!("姓名;证件号码;余额;备注\n测试甲;{ZEROS};-1.50;=1+1\n\"测\"\"试\";=\"00123\";2\n");
+    let utf16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect();
+    let mut sheets = Workbook::new();
+    let sheet = sheets.add_worksheet().write_row(0, 0, ["证件号码", "余额"]).expect("written");
+    sheet
+        .write_row(1, 0, [ZEROS, "=1+1"])
+        .and_then(|sheet| sheet.write_row(2, 0, [1.1e17, 2.5]))
+        .expect("written");
+    let folder = tempfile::tempdir().expect("a folder");
+    let copied = |bytes: &[u8]| {
+        let file = folder.path().join("in");
+        let copy = folder.path().join("out");
+        fs::write(&file, bytes).expect("written");
+        let mut rows = book(&file).and_then(|book| book.rows()).expect("rows");
+        let mut rejects =
+            RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows, false)
+                .expect("begun");
+        while rows.advance().expect("a row") {
+            rejects.add(&rows, "原因").expect("written");
+        }
+        let mut part = rejects.finish().expect("ended");
+        part.sync().expect("synced");
+        fs::read(copy).expect("a copy")
+    };
+    let expected = format!(
+        "\"姓名\";\"证件号码\";\"余额\";\"备注\";\"原行号 source line\";\"未导入原因 reject reason\"\r\n\
+         \"测试甲\";\"{ZEROS}\t\";\"-1.50\";\"'=1+1\";\"2\";\"原因\"\r\n\"测\"\"试\";\"00123\t\";\"2\";\"\";\"3\";\"原因\"\r\n"
+    );
+    let marked = format!("\u{feff}{expected}");
+    assert_eq!(String::from_utf8(copied(text.as_bytes())).as_ref(), Ok(&marked));
+    assert_eq!(copied(&GB18030.encode(&text).0), GB18030.encode(&expected).0.into_owned());
+    assert_eq!(copied(&utf16), marked.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<u8>>());
+    for bytes in [text.into_bytes(), utf16, sheets.save_to_buffer().expect("a workbook")] {
+        let copy = copied(&bytes);
+        assert_eq!(read(&copy), read(&bytes));
+        assert!(copied(&copy) == copy, "the columns of an earlier load are replaced");
+    }
+}

@@ -1,0 +1,134 @@
+//! Recognizes what people write around the rows of a table: units, totals, notes and signatures.
+
+use crate::text::{is_blank, to_half_width};
+use crate::yuan;
+
+/// Units that are not yuan.
+const UNITS: [&str; 4] = ["万元", "千元", "百元", "亿元"];
+const NUMERALS: &str = "一二两三四五六七八九十壹贰叁肆伍陆柒捌玖拾佰仟";
+/// English words for 万元.
+const TEN_THOUSAND_WORDS: [&str; 7] =
+    ["10k", "(10,000", "in10,000", "unit:10,000", "10,000yuan", "10,000cny", "tenthousand"];
+/// Words before the colon of a note or of a signature.
+const NOTE_LABELS: [&str; 18] = [
+    "注",
+    "说明",
+    "制表",
+    "填表",
+    "填报",
+    "审核",
+    "审批",
+    "复核",
+    "经办",
+    "负责人",
+    "主管",
+    "打印",
+    "导出",
+    "单位",
+    "日期",
+    "签",
+    "章",
+    "note",
+];
+
+fn is_chinese(character: char) -> bool {
+    ('\u{4e00}'..='\u{9fff}').contains(&character)
+}
+
+/// Removes the characters that keep spreadsheets from changing a text: `="10-1"`, `'10-1`, spaces and tabs.
+pub fn strip_protection(cell: &str) -> &str {
+    let cell = cell.trim_matches(is_blank);
+    let formula = cell.strip_prefix("=\"").and_then(|cell| cell.strip_suffix('"'));
+    formula.unwrap_or(cell).trim_start_matches(['\'', '`']).trim_matches(is_blank)
+}
+
+/// A text in lower case and half width, without spaces.
+fn normalize(text: &str) -> String {
+    to_half_width(strip_protection(text)).replace(is_blank, "").to_lowercase()
+}
+
+/// True if a cell marks its row as a total.
+pub fn is_total(cell: &str) -> bool {
+    let cell = normalize(cell);
+    ["合计", "总计", "小计", "共计"].iter().any(|word| cell.contains(word)) || cell.starts_with("total")
+}
+
+/// True if the filled cells of a row are a note or signatures: `注：退费为负数`, or `制表人：` `张三`. A row with an id or
+/// an amount is no note. If the row `follows_note`, it may be a further line of that note, which has no label.
+pub fn is_note(cells: &[&str], follows_note: bool) -> bool {
+    // Each further cell has words, or is the value of the label before it.
+    let is_remark = |pair: &[&str]| is_words(pair[1]) || pair[0].ends_with([':', '：']);
+    match cells {
+        [only] if follows_note && is_words(only) => true,
+        [first, ..] => has_note_label(first) && cells.windows(2).all(is_remark),
+        [] => false,
+    }
+}
+
+/// True for a Chinese text that is no amount.
+fn is_words(cell: &str) -> bool {
+    cell.contains(is_chinese) && yuan::parse_lenient(cell).is_none()
+}
+
+fn has_note_label(cell: &str) -> bool {
+    if !cell.contains([':', '：']) {
+        return false;
+    }
+    normalize(cell)
+        .split_once(':')
+        .is_some_and(|(label, _)| NOTE_LABELS.iter().any(|word| label.contains(word)))
+}
+
+/// The unit that a title, a heading or a note names, if it is not yuan. An amount such as `5万元` or a bound such as
+/// `万元以上` names no unit.
+pub fn other_unit(text: &str) -> Option<&'static str> {
+    let original = to_half_width(text);
+    let text = normalize(text).replace(['_', '-', '*'], "");
+
+    if let Some(unit) =
+        UNITS.into_iter().find(|unit| text.matches(unit).count() > count_amounts(&original, unit))
+    {
+        Some(unit)
+    } else if has_phrase(&text, &["(万)", "单位:万"]) || has_phrase(&text, &TEN_THOUSAND_WORDS) {
+        Some("万元")
+    } else if has_phrase(&text, &["(分)", "单位:分", "单位分", "单位为分", "(fen)", "(cents)"]) {
+        Some("分")
+    } else {
+        None
+    }
+}
+
+/// The number of places at which a unit is part of an amount or of a bound.
+fn count_amounts(text: &str, unit: &str) -> usize {
+    let is_numeral = |character: char| character.is_ascii_digit() || NUMERALS.contains(character);
+    let is_amount = |offset: usize| {
+        let before = &text[..offset];
+        let after = &text[offset + unit.len()..];
+        before.ends_with(is_numeral)
+            || ["超过", "不足", "不满"].iter().any(|word| before.ends_with(word))
+            || ["以上", "以下", "以内", "及以上"].iter().any(|word| after.starts_with(word))
+    };
+    text.match_indices(unit).filter(|(offset, _)| is_amount(*offset)).count()
+}
+
+/// True if a text has one of these phrases, and not just as the beginning of a longer Chinese word. 单位 also means an
+/// employer, whose name may begin like a unit: `单位:万州区医院`.
+fn has_phrase(text: &str, phrases: &[&str]) -> bool {
+    let continues = |phrase: &str, rest: &str| phrase.ends_with(is_chinese) && rest.starts_with(is_chinese);
+    phrases.iter().any(|phrase| text.split(phrase).skip(1).any(|rest| !continues(phrase, rest)))
+}
+
+/// The unit that a cell of an ordinary row names, if it is not yuan. It is stricter than [`other_unit`], because the
+/// names of persons and employers may have the same characters.
+pub fn named_unit(cell: &str) -> Option<&'static str> {
+    if cell.contains("单位:") || cell.contains("单位：") {
+        other_unit(cell)
+    } else {
+        UNITS.into_iter().find(|unit| cell == *unit)
+    }
+}
+
+/// The error for a table in another unit.
+pub fn other_unit_error(unit: &str) -> String {
+    tr!("its amounts are in {unit}: export them in yuan, with two decimals", unit)
+}

@@ -1,0 +1,111 @@
+//! Opens a file as a stream of csv, whether it is a text or a workbook, and finds its header.
+
+use crate::header::{HEAD_BYTES, Header, find_sheet};
+use crate::naming::Naming;
+use crate::text::{TextReader, decode, is_blank};
+use crate::workbook::{SheetCsv, Workbook, is_workbook};
+use rustix::fs::{MemfdFlags, memfd_create};
+use std::fs::File;
+use std::io::{self, Chain, Cursor, Read};
+
+/// The bytes of a table.
+pub trait TableInput: Read {
+    /// Their file, if it allows random access. A workbook without one is copied into memory.
+    fn file(&self) -> Option<File> {
+        None
+    }
+}
+
+impl TableInput for &[u8] {}
+
+impl TableInput for File {
+    fn file(&self) -> Option<File> {
+        if self.metadata().ok()?.is_file() { self.try_clone().ok() } else { None }
+    }
+}
+
+/// A reader whose first bytes were read in advance, and are put in front of it again.
+type Peeked<R> = Chain<Cursor<Vec<u8>>, R>;
+
+/// A table as csv.
+pub enum CsvSource<R: Read> {
+    Text(Box<Peeked<TextReader<Peeked<R>>>>),
+    Sheet(Box<SheetCsv>),
+}
+
+impl<R: Read> Read for CsvSource<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self {
+            CsvSource::Text(text) => text.read(buffer),
+            CsvSource::Sheet(sheet) => sheet.read(buffer),
+        }
+    }
+}
+
+/// A table whose header was found. Its csv still begins at the first line.
+pub struct OpenTable<R: Read> {
+    pub csv: CsvSource<R>,
+    pub header: Header,
+    /// The name of the sheet, if the file is a workbook.
+    pub sheet: Option<String>,
+}
+
+/// Opens the table that has all columns of one of these layouts.
+pub fn open<R: TableInput>(
+    mut file: R,
+    layouts: &[&[&str]],
+    namings: &[Naming],
+) -> Result<OpenTable<R>, String> {
+    let start = read_head(&mut file)?;
+    if is_workbook(&start) {
+        let workbook = open_workbook(&start, file)?;
+        let (tab, header) = find_sheet(&workbook, layouts, namings)?;
+        let csv = CsvSource::Sheet(Box::new(workbook.sheet_csv(tab)?));
+        return Ok(OpenTable { csv, header, sheet: Some(workbook.tabs[tab].name.clone()) });
+    }
+
+    let mut text = TextReader::new(Cursor::new(start).chain(file)).map_err(|error| error.to_string())?;
+    let head = read_head(&mut text)?;
+    let header = Header::find(&head, layouts, namings).map_err(|missing| {
+        match decode(&head).trim_start_matches(is_blank).chars().next() {
+            None => tr!("it is empty"),
+            Some('<') => {
+                tr!("it is a web page, not a table: open it in a spreadsheet, and save it as xlsx or csv")
+            }
+            Some(_) => missing.message,
+        }
+    })?;
+    let csv = CsvSource::Text(Box::new(Cursor::new(head).chain(text)));
+    Ok(OpenTable { csv, header, sheet: None })
+}
+
+/// The names of the sheets. None if the file is no workbook.
+pub fn sheet_names(mut file: impl TableInput) -> Result<Option<Vec<String>>, String> {
+    let start = read_head(&mut file)?;
+    if !is_workbook(&start) {
+        return Ok(None);
+    }
+    let workbook = open_workbook(&start, file)?;
+    Ok(Some(workbook.tabs.into_iter().map(|tab| tab.name).collect()))
+}
+
+fn read_head(input: &mut impl Read) -> Result<Vec<u8>, String> {
+    let mut head = Vec::new();
+    input.take(HEAD_BYTES).read_to_end(&mut head).map_err(|error| error.to_string())?;
+    Ok(head)
+}
+
+/// Opens a workbook whose first bytes were read already.
+fn open_workbook(start: &[u8], rest: impl TableInput) -> Result<Workbook, String> {
+    let file = match rest.file() {
+        Some(file) => file,
+        None => copy_into_memory(start.chain(rest)).map_err(|error| error.to_string())?,
+    };
+    Workbook::open(file)
+}
+
+fn copy_into_memory(mut input: impl Read) -> io::Result<File> {
+    let mut copy = File::from(memfd_create("workbook", MemfdFlags::CLOEXEC)?);
+    io::copy(&mut input, &mut copy)?;
+    Ok(copy)
+}
