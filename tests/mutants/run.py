@@ -9,7 +9,6 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import random
 import re
 import subprocess
 import sys
@@ -157,7 +156,6 @@ def is_found(program: str, mutant: Mutant) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", help="the mutants to try; all by default")
-    parser.add_argument("--some", type=int, metavar="SEED", help="try up to four of one program, chosen by this seed")
     parser.add_argument("--check", action="store_true", help="only check that the edits fit the code")
     asked = parser.parse_args()
     tables = tomllib.loads((ROOT / "tests/mutants/bugs.toml").read_text())
@@ -169,9 +167,6 @@ def main() -> int:
         print(f"{len(mutants)} mutants fit the code")
         return 0
     chosen = [mutant for mutant in mutants if mutant.name in asked.names] or mutants
-    if asked.some is not None:
-        random.Random(asked.some).shuffle(chosen)
-        chosen = [mutant for mutant in chosen if mutant.program == chosen[0].program][:4]
     copy_with(kept_apart(texts))
     # `system` builds an unoptimised simulation under the same path, so the optimised one comes last.
     needed = sorted({mutant.program for mutant in chosen}, key=lambda program: program == "sim")

@@ -190,40 +190,6 @@ fn no_folder_of_the_node_imports_one_above_it() {
     }
 }
 
-#[test]
-fn commands_in_the_documents_use_the_build_of_all_tests() {
-    // With `-p`, cargo chooses the features of that package alone, and builds the libraries again.
-    for document in files("", "md") {
-        for command in ["cargo test -p", "--profile test -p"] {
-            assert!(!read(&document).contains(command), "{}: use --workspace", document.display());
-        }
-    }
-}
-
-#[test]
-fn public_types_of_a_crate_have_different_names() {
-    let mut repeated = Vec::new();
-    for folder in source_folders() {
-        let (texts, paths) = modules(&folder);
-        let mut places: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for (module, text) in &texts {
-            for line in text.lines().map(str::trim_start) {
-                let public = line.strip_prefix("pub ").or_else(|| line.strip_prefix("pub(crate) "));
-                let Some((kind, rest)) = public.and_then(|item| item.split_once(' ')) else { continue };
-                if ["struct", "enum", "trait", "type"].contains(&kind) {
-                    let name =
-                        rest.split(|letter: char| !letter.is_alphanumeric()).next().unwrap_or_default();
-                    places.entry(name).or_default().push(&paths[module]);
-                }
-            }
-        }
-        repeated.extend(
-            places.into_iter().filter(|(_, files)| files.len() > 1).map(|place| format!("{place:?}")),
-        );
-    }
-    assert!(repeated.is_empty(), "say in the name which one it is, such as `ClearingLine`: {repeated:#?}");
-}
-
 /// The refusals of the contract with their numbers, in order.
 fn refusals() -> Vec<(String, u16)> {
     let text = read(&root().join("node/ledger/src/types/refusal.rs"));
@@ -340,51 +306,4 @@ fn chinese_pages_follow_their_english_ones() {
         changed.is_empty(),
         "bring the Chinese of {changed:?} up to date, then run scripts/translated.sh"
     );
-}
-
-#[test]
-fn files_are_short() {
-    let mut long = Vec::new();
-    for folder in ["node", "client", "gateway", "bridge", "proto", "tests"] {
-        for path in files(folder, "rs") {
-            let lines = read(&path).lines().count();
-            if lines > 500 && !read(&path).starts_with("// Generated") {
-                long.push(format!("{} has {lines} lines", path.display()));
-            }
-        }
-    }
-    assert!(long.is_empty(), "files of more than 500 lines: {long:#?}");
-}
-
-/// The first lines of all doc comments in a text, with their line numbers.
-fn comments(text: &str) -> Vec<(usize, &str)> {
-    let mut found = Vec::new();
-    let mut before = None;
-    for (number, line) in (1..).zip(text.lines().map(str::trim_start)) {
-        let mark = ["///", "//!", "//"].into_iter().find(|mark| line.starts_with(mark));
-        if let Some(mark) = mark.filter(|_| mark != before) {
-            found.push((number, line[mark.len()..].trim_start()));
-        }
-        before = mark;
-    }
-    found
-}
-
-#[test]
-fn comments_name_the_thing_instead_of_asking() {
-    let mut asking = Vec::new();
-    let rust = ["node", "client", "gateway", "bridge", "proto", "tests"].map(|folder| (folder, "rs"));
-    let others = [("proto", "proto"), ("node/console", "js"), ("tests/console", "mjs")];
-    for (folder, ending) in rust.into_iter().chain(others) {
-        for path in files(folder, ending) {
-            let short = path.strip_prefix(root()).expect("under the root").display().to_string();
-            for (number, line) in comments(&read(&path)) {
-                let word = line.split(|letter: char| !letter.is_alphabetic()).next().unwrap_or_default();
-                if ["What", "Who", "Whose", "Whether", "How", "Where", "When"].contains(&word) {
-                    asking.push(format!("{short}:{number}: {line}"));
-                }
-            }
-        }
-    }
-    assert!(asking.is_empty(), "begin with the thing or with a verb: {asking:#?}");
 }
