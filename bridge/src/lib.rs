@@ -1,7 +1,7 @@
 //! The bridge between the ledger and a province's own book of personal accounts. `docs/bridge.md` is its manual.
 //!
-//! The bridge keeps one promise (rule 5g.2): the ledger never holds more of a person's money than the book has frozen.
-//! So it freezes first and funds second, and it debits first and unfreezes second.
+//! The bridge keeps one promise (rule `outside-changeover`): the ledger never holds more of a person's money than the
+//! book has frozen. So it freezes first and funds second, and it debits first and unfreezes second.
 //!
 //! * [`follow`] reads the feed. For each batch of events, [`plan`] decides what the book must do, and [`store`] does it
 //!   in one transaction, with the rows and the cursor. Only the feed changes the book. An answer of the ledger never

@@ -33,7 +33,7 @@ const TIMEOUT_SECONDS: u32 = 2;
 #[derive(Default)]
 struct Shared {
     applications: AtomicU64,
-    /// The checks of rule 5g.2 during the run.
+    /// The checks of rule `outside-changeover` during the run.
     samples: AtomicU64,
     is_over: AtomicBool,
 }
@@ -142,8 +142,9 @@ async fn spend_at_home(
     }
 }
 
-/// Checks rule 5g.2 while everything runs. All money that the ledger has got for a person must be frozen in the book, or
-/// booked as spent, or known to be debited. The ledger is read first, and the book in one snapshot.
+/// Checks rule `outside-changeover` while everything runs. All money that the ledger has got for a person must be
+/// frozen in the book, or booked as spent, or known to be debited. The ledger is read first, and the book in one
+/// snapshot.
 async fn check_coverage(
     everybody: Everybody,
     settings: DatabaseSettings,

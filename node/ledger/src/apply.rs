@@ -46,7 +46,7 @@ pub fn preview<T>(state: &mut State, at: At, query: impl FnOnce(&State) -> T) ->
 }
 
 /// Decides one transaction. A repeated request gets its remembered answer. A new one is decided by its rule,
-/// and the answer is remembered (rules 5b.3 and 5d.2).
+/// and the answer is remembered (rules `request-once` and `request-window`).
 fn decide(state: &mut State, transaction: &Transaction) -> Answer {
     let position = state.position;
     let identity = (transaction.request, transaction.caller);
@@ -120,7 +120,7 @@ fn apply_rule(state: &mut State, transaction: &Transaction) -> RuleResult {
 
     let mut events = verb.decide(state, caller)?;
     if state.rule_level() >= level::ID_REPLACEMENT {
-        // Events name a person by the current id, even if the request has a former one (rule 5g.8).
+        // Events name a person by the current id, even if the request has a former one (rule `correction-id`).
         let current_id = |id| state.find_person(id).map_or(id, |person| state.current_id(person));
         events.iter_mut().for_each(|event| event.map_persons(current_id));
     }

@@ -35,28 +35,28 @@ pub const IGNORED_SIGNATURES: u16 = 2;
 // Level 3.
 
 /// Undoing a refund of direct aid needs only the money, whatever the donor's limits and status are now (rule
-/// 5e.1).
+/// `reversal-of-refund`).
 pub const UNCONDITIONAL_DIRECT_UNDO: u16 = 3;
 
-/// An undone refund of direct aid counts against the limit of the month of its payment (rule 5e.2).
+/// An undone refund of direct aid counts against the limit of the month of its payment (rule `direct-month`).
 pub const DIRECT_LIMIT_BY_PAYMENT_MONTH: u16 = 3;
 
-/// An expired hold blocks no transfer, move or enrolment, because these release it first (rule 5e.3).
+/// An expired hold blocks no transfer, move or enrolment, because these release it first (rule `hold-blocks-moves`).
 pub const EXPIRED_HOLDS_RELEASED_FIRST: u16 = 3;
 
-/// Direct aid continues while the donor's insurance is stopped or in arrears (rule 5e.4).
+/// Direct aid continues while the donor's insurance is stopped or in arrears (rule `direct-aid`).
 pub const DIRECT_AID_WHILE_STOPPED: u16 = 3;
 
-/// A payment names a donor of direct aid who has reached a limit (rule 5e.5). The records of payments and
+/// A payment names a donor of direct aid who has reached a limit (rule `payment-reasons`). The records of payments and
 /// holds keep the skipped relations.
 pub const SKIPPED_DONORS: u16 = 3;
 
-/// Quota of the first wallet can be imported while the areas are closed (rule 5e.8).
+/// Quota of the first wallet can be imported while the areas are closed (rule `quota-first-wallet`).
 pub const IMPORT_WITHOUT_OPENING: u16 = 3;
 
 // Level 4.
 
-/// A file number may be an official one, such as `豫医保异〔2026〕3号` (rule 5f.1).
+/// A file number may be an official one, such as `豫医保异〔2026〕3号` (rule `correction-case-number`).
 pub const OFFICIAL_FILE_NUMBERS: u16 = 4;
 
 /// Checkpoints need only their pages, and no longer the rows that older programs read. No rule depends on
@@ -65,63 +65,65 @@ pub const PAGED_CHECKPOINTS: u16 = 4;
 
 // Level 5.
 
-/// Credits and debits can be booked under a reference, which counts once (rule 5g.1).
+/// Credits and debits can be booked under a reference, which counts once (rules `account-credit` and `account-debit`).
 pub const BOOKINGS: u16 = 5;
 
 /// A province can keep its accounts outside the ledger, and fund quotas and applications from there (rules
-/// 5g.2 to 5g.4).
+/// `outside-changeover`, `outside-application` and `outside-spending`).
 pub const OUTSIDE_ACCOUNTS: u16 = 5;
 
 /// An agency can act for the persons whom it insures and import their relations, and the nation can enrol
-/// anybody (rules 5g.5 and 5g.6).
+/// anybody (rules `person-enrolment` and `rights-counter`).
 pub const AGENCY_COUNTERS: u16 = 5;
 
-/// The ledger records the areas that a person has left (rule 5g.7).
+/// The ledger records the areas that a person has left (rule `report-areas`).
 pub const MOVE_HISTORY: u16 = 5;
 
-/// A person can get a new id, and events name the current one (rule 5g.8).
+/// A person can get a new id, and events name the current one (rule `correction-id`).
 pub const ID_REPLACEMENT: u16 = 5;
 
-/// A death has a day, the own account pays the last bills, and a false death can be revoked (rule 5g.9).
+/// A death has a day, the own account pays the last bills, and a false death can be revoked (rule `death-last-bills`).
 pub const DEATH_DATES: u16 = 5;
 
-/// The payee's agency can recover a payment (rule 5g.10).
+/// The payee's agency can recover a payment (rule `correction-recovery`).
 pub const RECOVERIES: u16 = 5;
 
 /// A premium is for this year, the next, or one with a tariff. The insured person can refund it only before
-/// its year begins (rule 5g.11).
+/// its year begins (rules `premium-once` and `premium-refund`).
 pub const PREMIUM_YEARS: u16 = 5;
 
-/// No money leaves the ledger for a suspended party, and a suspension records who has imposed it (rule
-/// 5g.12).
+/// No money leaves the ledger for a suspended party, and a suspension records who has imposed it (rules
+/// `suspension-authority`, `suspension-person` and `suspension-institution`).
 pub const SUSPENSION_BLOCKS_MONEY: u16 = 5;
 
-/// A termination records its reason, which a payout for emigration checks (rule 5g.12).
+/// A termination records its reason, which a payout for emigration checks (rule `account-payout`).
 pub const TERMINATION_REASONS: u16 = 5;
 
-/// An institution can move or get a successor, and areas can merge (rule 5g.13).
+/// An institution can move or get a successor, and areas can merge (rules `area-merger`, `institution-move` and
+/// `institution-successor`).
 pub const REORGANISATIONS: u16 = 5;
 
 /// Payouts, payments of clearing lines, payments into a fund and imported quota can be corrected by an
-/// opposite entry (rule 5g.14).
+/// opposite entry (rules `correction-payout`, `correction-import`, `correction-clearing` and `correction-fund`).
 pub const CORRECTIONS: u16 = 5;
 
-/// A donor who cannot set a quota can neither begin a relation nor raise a limit of direct aid (rule 5g.15).
+/// A donor who cannot set a quota can neither begin a relation nor raise a limit of direct aid (rules
+/// `relation-conditions` and `direct-limits`).
 pub const DONOR_STATUS_CHECKS: u16 = 5;
 
 /// A refund is undone from the donor's account if the relation has ended or the quota has expired (rule
-/// 5g.15).
+/// `reversal-of-refund`).
 pub const UNDO_AFTER_QUOTA_ENDED: u16 = 5;
 
 /// A payment that leaves cash names the donors who could give no more. It also names a frozen own account
-/// (rule 5g.15).
+/// (rule `payment-reasons`).
 pub const SHORTFALL_REASONS: u16 = 5;
 
 /// The usage of daily and monthly limits is kept for other periods, in case ledger time is set back (rule
-/// 5g.15).
+/// `time-set-back`).
 pub const LIMIT_USAGE_HISTORY: u16 = 5;
 
-/// The ledger tracks the cancellations that a platform decides (rule 5g.16).
+/// The ledger tracks the cancellations that a platform decides (rule `reversal-cancellation`).
 pub const CANCELLATIONS: u16 = 5;
 
 /// An invoice can carry the class and the day of the institution's own books.

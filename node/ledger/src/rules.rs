@@ -21,7 +21,7 @@
 //! ```
 //!
 //! A rule first checks everything, in the order of [`Refusal`]. Then it writes, and never refuses
-//! after that. `docs/rules.md` lists the rules by number, such as "rule 5b.4" in the comments here.
+//! after that. `docs/rules.md` lists the rules by topic. The comments here cite their ids, such as rule `refund-order`.
 //!
 //! Some files have no verb. They hold steps that several rules share, such as the checks of the caller
 //! (`permissions`), payments (`pay`), refunds (`refunding`), holds (`hold`) and the end of relations
@@ -162,13 +162,13 @@ pub struct Transaction {
 /// The result of a rule: the events that happened, or the reason for a refusal.
 pub(crate) type RuleResult<T = Events> = Result<T, Refusal>;
 
-/// A request with its parameters, its permissions and its rule (rule 5b.26).
+/// A request with its parameters, its permissions and its rule (rule `rights-table`).
 pub(crate) trait Verb {
     /// True if this caller may send the request, as far as the transaction itself shows.
     fn permits(&self, caller: &Caller) -> bool;
 
     /// True for a further caller who may send the request from [`level::AGENCY_COUNTERS`] on. Most are
-    /// agencies that act for a person (rule 5g.6).
+    /// agencies that act for a person (rule `rights-counter`).
     fn also_permits(&self, _caller: &Caller) -> bool {
         false
     }
@@ -331,13 +331,15 @@ fn require_unmerged_area(state: &State, area: Area) -> RuleResult<&AreaRecord> {
     Ok(record)
 }
 
-/// True if no money may go to the institution, because it is suspended (rule 5g.12).
+/// True if no money may go to the institution, because it is suspended (rules `suspension-person` and
+/// `suspension-institution`).
 fn is_payee_blocked(state: &State, institution: Institution) -> bool {
     state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY
         && state.institutions.get(institution).is_some_and(|record| record.suspended.is_some())
 }
 
-/// Refuses to pay out or transfer the money of a suspended person (rule 5g.12).
+/// Refuses to pay out or transfer the money of a suspended person (rules `suspension-person` and
+/// `suspension-institution`).
 fn ensure_money_may_leave(state: &State, person: PersonNo) -> RuleResult<()> {
     let is_blocked =
         state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY && state.persons[person].suspended.is_some();

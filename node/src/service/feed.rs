@@ -1,4 +1,4 @@
-//! Sends each event to everybody whom it concerns, whoever caused it (rule 5g.7).
+//! Sends each event to everybody whom it concerns, whoever caused it (rule `report-areas`).
 //!
 //! The ledger says whom an event concerns. This module checks if the viewer is among them, and redacts
 //! everything that a query would hide from that viewer.

@@ -225,7 +225,7 @@ impl ClearingLine {
         self.amount - self.paid
     }
 
-    /// The part of an advance that has not gone back to the fund. Payments go there first (rule 5b.16).
+    /// The part of an advance that has not gone back to the fund. Payments go there first (rule `fund-advance`).
     pub fn unreturned_advance(advanced: i128, paid: i128) -> i128 {
         (advanced - paid).max(0)
     }

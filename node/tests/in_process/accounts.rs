@@ -3,7 +3,7 @@
 use crate::family::{DAUGHTER, FATHER, SUZHOU, ZHENGZHOU, bind, yuan};
 use crate::feed::Fixture;
 use crate::http::Http;
-use crate::one::{NODE, One, settings};
+use crate::single_node::{NODE, SingleNode, settings};
 use client::v1 as pb;
 use client::{Caller, CreditKind, DebitReason, Error, Insurance, Keeper, Prepared, Reason};
 
@@ -79,7 +79,7 @@ async fn a_list_stays_at_its_index_while_the_ledger_and_its_files_change() {
     let dir = tempfile::tempdir().expect("a folder");
     let mut settings = settings(NODE, dir.path());
     settings.state.memory_bytes = Some(1 << 20);
-    let cluster = One::with(settings).await;
+    let cluster = SingleNode::with(settings).await;
     cluster.register_areas(2).await;
     let jiangsu = cluster.acting_as(Caller::province("32")).within(crate::support::TIMEOUT);
     let person = |number: usize| format!("6f9619ff-8b86-4011-b42d-{number:012}");

@@ -1,8 +1,8 @@
 //! The port for browsers and monitoring.
 
-use crate::family::{FATHER, HOSPITAL, bind, furnish, month, yuan};
+use crate::family::{FATHER, HOSPITAL, bind, populate, month, yuan};
 use crate::nation::{Nation, connect};
-use crate::one::settings;
+use crate::single_node::settings;
 use crate::support::{TIMEOUT, single_node, wait_for};
 use client::{Caller, Outcome};
 use node::console::ConsoleSettings;
@@ -55,7 +55,7 @@ pub async fn get(node: &Node, path: &str) -> HttpResponse {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_ledger_can_be_read_as_json() {
     let (_dir, cluster) = single_node().await;
-    furnish(&cluster, yuan("500.00")).await;
+    populate(&cluster, yuan("500.00")).await;
     bind(&cluster, yuan("200.00")).await;
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
     let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60")).reference("a/b:c")).await;

@@ -2,7 +2,7 @@
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, yuan};
 use crate::feed::Fixture;
-use crate::one::One;
+use crate::single_node::SingleNode;
 use client::v1::{self as pb, transaction::Call};
 use client::{Caller, InstitutionKind, Insurance, Prepared};
 
@@ -10,7 +10,7 @@ const NEW_ID: &str = "6f9619ff-8b86-4011-b42d-00c04fc96477";
 const SUCCESSOR: &str = "H41010000002";
 
 /// Sends a call for which the SDK has no method. It must be done.
-async fn correct(cluster: &One, caller: Caller, call: Call) {
+async fn correct(cluster: &SingleNode, caller: Caller, call: Call) {
     let client = cluster.acting_as(caller);
     let head = client.register_area(SUZHOU).with_request_id(cluster.id()).transaction();
     let prepared = Prepared::new(&pb::Transaction { call: Some(call), ..head }).expect("a request id");
@@ -18,7 +18,7 @@ async fn correct(cluster: &One, caller: Caller, call: Call) {
 }
 
 /// The father pays with his daughter's quota. Returns the payment.
-async fn pay(cluster: &One) -> String {
+async fn pay(cluster: &SingleNode) -> String {
     bind(cluster, yuan("400.00")).await;
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
     let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;

@@ -2,7 +2,7 @@
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, month, today, yuan};
 use crate::feed::Fixture;
-use crate::one::One;
+use crate::single_node::SingleNode;
 use client::v1::ledger_client::LedgerClient;
 use client::v1::query_client::QueryClient;
 use client::v1::{self as pb, ClearingStage, ObstacleKind, PaymentState, ReleaseCause};
@@ -16,7 +16,7 @@ fn hospital() -> String {
     format!("institution/{HOSPITAL}")
 }
 
-async fn pay(cluster: &One, amount: &str) -> String {
+async fn pay(cluster: &SingleNode, amount: &str) -> String {
     let paid = cluster
         .done(cluster.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan(amount)))
         .await;
@@ -101,7 +101,7 @@ async fn a_refund_counts_in_its_own_month_and_payments_are_listed_by_day_and_sta
     let cluster = &scene.cluster;
     let counter = scene.cluster.acting_as(Caller::institution(HOSPITAL));
     // No day ends before the first payments are made.
-    crate::one::set(&cluster.clock, cluster.clock.now().day().next().start().0);
+    crate::single_node::set(&cluster.clock, cluster.clock.now().day().next().start().0);
     bind(cluster, yuan("900.00")).await;
     let payment = pay(cluster, "650.00").await;
     let other = pay(cluster, "10.00").await;

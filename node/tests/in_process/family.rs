@@ -1,6 +1,6 @@
 //! A daughter in Suzhou, her father in Zhengzhou, and the hospital that he goes to.
 
-use crate::one::One;
+use crate::single_node::SingleNode;
 use client::{Caller, InstitutionKind, Insurance, Kinship, Receipt, Yuan};
 use std::time::Duration;
 
@@ -15,20 +15,20 @@ pub fn yuan(text: &str) -> Yuan {
 }
 
 /// The present month by the node's clock.
-pub fn month(one: &One) -> String {
+pub fn month(one: &SingleNode) -> String {
     let month = one.clock.now().month();
     format!("{:04}-{:02}", month.year, month.month)
 }
 
 /// The present day by the node's clock.
-pub fn today(one: &One) -> String {
+pub fn today(one: &SingleNode) -> String {
     let (year, month, date) = one.clock.now().day().civil();
     format!("{year:04}-{month:02}-{date:02}")
 }
 
 /// Two areas that are open, the hospital, the daughter with this much in her account, and her father,
 /// retired.
-pub async fn furnish(one: &One, account: Yuan) {
+pub async fn populate(one: &SingleNode, account: Yuan) {
     let national = one.national();
     for area in [SUZHOU, ZHENGZHOU] {
         one.done(national.register_area(area)).await;
@@ -47,14 +47,14 @@ pub async fn furnish(one: &One, account: Yuan) {
 }
 
 /// The daughter asks to give to her father. Gives the relation, which waits for him.
-pub async fn propose(one: &One) -> String {
+pub async fn propose(one: &SingleNode) -> String {
     let hers = one.acting_as(Caller::person(DAUGHTER));
     let proposed: Receipt = one.done(hers.propose_relation(DAUGHTER, FATHER, Kinship::Parent)).await;
     proposed.relation().expect("a proposal names its relation").to_owned()
 }
 
 /// The daughter gives her father a quota.
-pub async fn bind(one: &One, quota: Yuan) {
+pub async fn bind(one: &SingleNode, quota: Yuan) {
     let relation = propose(one).await;
     one.done(one.acting_as(Caller::person(FATHER)).accept_relation(&relation)).await;
     one.done(one.acting_as(Caller::person(DAUGHTER)).set_quota(&relation, quota)).await;

@@ -1,9 +1,9 @@
 //! The feed: each party gets the events about its own persons and money, whoever caused them, and no others.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, furnish, month, propose, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, populate, month, propose, yuan};
 use crate::http::Http;
 use crate::nation::Nation;
-use crate::one::{One, address, form, settings};
+use crate::single_node::{SingleNode, address, form, settings};
 use crate::support::{TIMEOUT, client_of, single_node};
 use client::v1::event::Kind;
 use client::v1::{self as pb, FeedEvent};
@@ -23,7 +23,7 @@ const HEFEI: &str = "340100";
 /// A node with certificates, and the family in it. Its own client speaks for everybody.
 pub struct Fixture {
     pub nation: Nation,
-    pub cluster: One,
+    pub cluster: SingleNode,
 }
 
 impl Fixture {
@@ -33,8 +33,8 @@ impl Fixture {
         let clock = settings.clock.clone();
         let node = nation.formed_of(vec![settings]).await.remove(0);
         let names = ["province/11", "national", "province/32", "province/34", "province/41", "platform"];
-        let cluster = One { client: nation.client(&node, &names), node, clock };
-        furnish(&cluster, yuan("1000.00")).await;
+        let cluster = SingleNode { client: nation.client(&node, &names), node, clock };
+        populate(&cluster, yuan("1000.00")).await;
         for area in [NANJING, HEFEI] {
             cluster.done(cluster.national().register_area(area)).await;
             cluster
@@ -102,7 +102,7 @@ fn app(person: &str) -> String {
 }
 
 /// The daughter's quota pays in Henan, gets a refund, and ends. Returns the first index of this.
-async fn pay_and_release(cluster: &One) -> u64 {
+async fn pay_and_release(cluster: &SingleNode) -> u64 {
     let hers = cluster.acting_as(Caller::person(DAUGHTER));
     let his = cluster.acting_as(Caller::person(FATHER));
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
@@ -383,7 +383,7 @@ async fn applications_are_between_the_donor_and_her_province() {
 
 /// The server-sent events of a feed, up to the id of this entry.
 async fn sent_events(
-    cluster: &One,
+    cluster: &SingleNode,
     headers: &[(&str, &str)],
     last: u64,
 ) -> Vec<(String, Option<serde_json::Value>)> {
@@ -407,7 +407,7 @@ async fn sent_events(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn over_http_a_feed_goes_on_behind_any_event() {
     let (_dir, cluster) = single_node().await;
-    furnish(&cluster, yuan("500.00")).await;
+    populate(&cluster, yuan("500.00")).await;
     let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
     let credit = |reference| {
         let credit = suzhou.book_credit(DAUGHTER, yuan("1.50"), pb::CreditKind::Interest, reference);

@@ -1,7 +1,7 @@
 //! The status, `/readyz` and the metrics agree on the voters that cannot be counted on.
 
 use crate::console::get;
-use crate::one::{address, member, sent, settings};
+use crate::single_node::{address, member, sent, settings};
 use crate::support::{client_of, form_cluster, single_node, status_of, stop, wait_for};
 use client::Caller;
 use node::Node;
@@ -172,7 +172,7 @@ async fn a_node_that_has_long_had_no_leader_refuses_to_wait_for_news() {
         settings.raft.election = Duration::from_secs(1);
         nodes.push(Node::start(settings).await.expect("it starts"));
     }
-    crate::one::form(&nodes).await;
+    crate::single_node::form(&nodes).await;
     let leader = nodes.iter().position(|node| node.consensus().leads()).unwrap_or(0);
     let leader = nodes.remove(leader);
     let left = nodes.remove(0);

@@ -1,7 +1,7 @@
 //! Fuzzes every method of a node with mutated requests. Each is answered or refused, and the connection stays
 //! open.
 
-use crate::one::One;
+use crate::single_node::SingleNode;
 use ::fuzz::{Decoded, Format};
 use bytes::{Buf, BufMut, Bytes};
 use client::v1::{self as pb, Reason};
@@ -165,7 +165,7 @@ pub async fn call_method(
 fn fuzz_methods() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
-    let cluster = runtime.block_on(One::formed(dir.path()));
+    let cluster = runtime.block_on(SingleNode::formed(dir.path()));
     let methods = methods();
     let channel = cluster.client.channel();
     assert!(methods.len() > 30, "{} methods", methods.len());

@@ -1,6 +1,6 @@
 //! Transactions and queries by HTTP and JSON at the port for clients.
 
-use crate::family::{FATHER, HOSPITAL, bind, furnish, today, yuan};
+use crate::family::{FATHER, HOSPITAL, bind, populate, today, yuan};
 use crate::nation::{Nation, connect};
 use crate::support::{TIMEOUT, form_cluster, single_node};
 use bytes::Bytes;
@@ -70,7 +70,7 @@ fn payment(amount: &str) -> Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payment_is_done_once_however_often_it_is_posted() {
     let (_dir, cluster) = single_node().await;
-    furnish(&cluster, yuan("500.00")).await;
+    populate(&cluster, yuan("500.00")).await;
     bind(&cluster, yuan("200.00")).await;
     let mut http = Http::of(&cluster.node).await;
 

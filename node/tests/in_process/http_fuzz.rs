@@ -1,9 +1,9 @@
 //! Random requests for everything in the node's own description, `/openapi.json`. No answer is an internal
 //! error, and each has the form that the description promises.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, furnish, propose, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, populate, propose, yuan};
 use crate::http::{Http, read};
-use crate::one::One;
+use crate::single_node::SingleNode;
 use client::Caller;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -157,8 +157,8 @@ async fn fuzz_http() {
         .map_or_else(|_| fuzz::fresh_seed(), |seed| seed.parse().expect("a number"));
     println!("replay: FUZZ_SEED={seed} cargo test --workspace --test in_process fuzz_http");
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
-    let cluster = One::formed(dir.path()).await;
-    furnish(&cluster, yuan("500.00")).await;
+    let cluster = SingleNode::formed(dir.path()).await;
+    populate(&cluster, yuan("500.00")).await;
     propose(&cluster).await;
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
     let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;

@@ -1,8 +1,8 @@
 //! A repeated request is answered with the current state of its payment, so that nobody has a reason to pay
 //! twice.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, furnish, today, yuan};
-use crate::one::sent;
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, populate, today, yuan};
+use crate::single_node::sent;
 use crate::support::single_node;
 use client::{Caller, NotDone, Outcome, Payee, Reason};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use std::time::Duration;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reversed_payment_is_reversed_for_whoever_asks_again() {
     let (_dir, cluster) = single_node().await;
-    furnish(&cluster, yuan("500.00")).await;
+    populate(&cluster, yuan("500.00")).await;
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
     let id = cluster.id();
     let payment =

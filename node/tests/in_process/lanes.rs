@@ -1,6 +1,6 @@
 //! Under overload, payments have priority over bulk work, and a node tells its clients when to retry.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, furnish, month, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, populate, month, yuan};
 use crate::http::{Http, read};
 use crate::support::{client_of, form_cluster, single_node, stop, wait_for};
 use client::{Caller, Insurance, Prepared};
@@ -36,7 +36,7 @@ fn fill(node: &Node, length: usize) -> Vec<BoxFuture<'_, Option<ProposeError>>> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payment_is_decided_while_overloaded_lanes_send_retry_after() {
     let (_dir, cluster) = single_node().await;
-    furnish(&cluster, yuan("500.00")).await;
+    populate(&cluster, yuan("500.00")).await;
     bind(&cluster, yuan("200.00")).await;
     let held = (fill(&cluster.node, 1_000), fill(&cluster.node, 64));
     cluster
@@ -115,7 +115,7 @@ async fn a_follower_keeps_the_lane_of_the_payments_that_it_gathers() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_long_message_keeps_its_order_over_several_entries() {
     let (_dir, cluster) = single_node().await;
-    furnish(&cluster, yuan("500.00")).await;
+    populate(&cluster, yuan("500.00")).await;
     let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
     let persons: Vec<String> =
         (0..1_100).map(|number| uuid::Uuid::from_u128(number + 1).to_string()).collect();

@@ -14,7 +14,7 @@ mod http_fuzz;
 mod idempotency;
 mod lanes;
 mod nation;
-mod one;
+mod single_node;
 mod permissions;
 mod postings;
 mod promises;

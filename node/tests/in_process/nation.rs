@@ -1,6 +1,6 @@
 //! A nation with its authority, and nodes with certificates.
 
-use crate::one::{member, settings};
+use crate::single_node::{member, settings};
 use crate::support::TIMEOUT;
 use client::Client;
 use client::trust::{Keyring, Name, NodeConnector, Purpose};

@@ -1,8 +1,8 @@
 //! The postings of a random history explain every account after every entry, and never change afterwards.
 
-use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, furnish, yuan};
+use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, populate, yuan};
 use crate::feed::{events, kind};
-use crate::one::{NODE, One, settings};
+use crate::single_node::{NODE, SingleNode, settings};
 use client::v1::event::Kind;
 use client::v1::{self as pb, FeedEvent, PostingKind};
 use client::{
@@ -29,7 +29,7 @@ fn person(number: usize) -> String {
 
 /// A random history, and the ids that it has brought forth.
 struct History<'a> {
-    cluster: &'a One,
+    cluster: &'a SingleNode,
     rng: StdRng,
     relations: Vec<Relation>,
     waiting: Vec<Waiting>,
@@ -251,8 +251,8 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
     println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test in_process postings::");
     let dir = tempfile::tempdir().expect("a folder");
     let cluster =
-        One::with(Settings { tick_interval: Duration::from_millis(20), ..settings(NODE, dir.path()) }).await;
-    furnish(&cluster, yuan("1.00")).await;
+        SingleNode::with(Settings { tick_interval: Duration::from_millis(20), ..settings(NODE, dir.path()) }).await;
+    populate(&cluster, yuan("1.00")).await;
     let national = cluster.national();
     let soon = cluster.now() + Duration::from_secs(60);
     cluster.done(national.register_area(AREAS[1])).await;

@@ -1,7 +1,7 @@
 //! Decisions that are proved with the signatures of the nodes, and checked without them.
 
 use crate::nation::{HOSPITAL, Nation};
-use crate::one::{NODE, One, member, settings};
+use crate::single_node::{NODE, SingleNode, member, settings};
 use crate::support::{TIMEOUT, client_of, damage, form_cluster, peer_header, status_of, stop, wait_for};
 use client::proof::{Proof, Proved, WitnessPolicy};
 use client::{Caller, Client, Error, InstitutionKind};
@@ -72,7 +72,7 @@ async fn every_node_proves_exactly_the_decisions_that_clients_get() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restarted_node_continues_what_it_has_signed_and_repairs_its_tree() {
     let dir = tempfile::tempdir().expect("a folder");
-    let One { node, client, .. } = One::formed(dir.path()).await;
+    let SingleNode { node, client, .. } = SingleNode::formed(dir.path()).await;
     let witnesses = policy(std::slice::from_ref(&node)).await;
     let register = async |client: &Client, area: u32| {
         let sent = client.acting_as(Caller::National).register_area(area.to_string()).send().await;
@@ -99,7 +99,7 @@ async fn a_node_that_joined_by_a_snapshot_proves_what_came_since() {
     let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
     let mut first = settings(NODE, dirs[0].path());
     first.raft.keep_entries = 5;
-    let cluster = One::with(first).await;
+    let cluster = SingleNode::with(first).await;
     cluster.register_areas(40).await;
     let mut stub = ClusterClient::new(cluster.client.channel());
     stub.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot");

@@ -1,7 +1,7 @@
 //! Plays a family's year through the SDK, and checks every query about it.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, furnish, month, propose, today, yuan};
-use crate::one::{NODE, One, settings};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, populate, month, propose, today, yuan};
+use crate::single_node::{NODE, SingleNode, settings};
 use client::{
     Caller, Consistency, Error, InsuranceStatus, KinshipScope, Outcome, Payee, Premium, Reason, Side,
     SuspensionReason,
@@ -15,16 +15,16 @@ use tempfile::TempDir;
 const DAY_SECONDS: u64 = 86_400;
 
 /// A cluster of one that ticks often, with the family in it.
-async fn open() -> (TempDir, One) {
+async fn open() -> (TempDir, SingleNode) {
     let dir = tempfile::tempdir().expect("a folder");
     let tick_interval = Duration::from_millis(100);
-    let cluster = One::with(Settings { tick_interval, ..settings(NODE, dir.path()) }).await;
-    furnish(&cluster, yuan("500.00")).await;
+    let cluster = SingleNode::with(Settings { tick_interval, ..settings(NODE, dir.path()) }).await;
+    populate(&cluster, yuan("500.00")).await;
     (dir, cluster)
 }
 
 /// The daughter binds her father, with a quota of 200 yuan.
-async fn bind(cluster: &One) -> String {
+async fn bind(cluster: &SingleNode) -> String {
     let hers = cluster.acting_as(Caller::person(DAUGHTER));
     let his = cluster.acting_as(Caller::person(FATHER));
     let relation = propose(cluster).await;

@@ -1,6 +1,6 @@
 //! A node restarts with damaged files.
 
-use crate::one::{NODE, One, settings};
+use crate::single_node::{NODE, SingleNode, settings};
 use crate::support::{status_of, wait_for};
 use node::{Node, Settings};
 use proto::v1 as pb;
@@ -18,7 +18,7 @@ fn short_log(dir: &Path) -> Settings {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_that_the_log_was_purged_behind_is_written_again() {
     let dir = tempfile::tempdir().expect("a folder");
-    let cluster = One::with(short_log(dir.path())).await;
+    let cluster = SingleNode::with(short_log(dir.path())).await;
     let mut stub = ClusterClient::new(cluster.client.channel());
     cluster.register_areas(20).await;
     let older = stub.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot").into_inner().index;

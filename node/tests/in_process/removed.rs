@@ -1,6 +1,6 @@
 //! A node that was removed from its cluster, but still runs.
 
-use crate::one::{address, settings};
+use crate::single_node::{address, settings};
 use crate::support::{client_of, form_cluster, stop, wait_for};
 use client::{Caller, Client, Consistency};
 use node::{Node, Settings};

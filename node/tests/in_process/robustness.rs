@@ -1,6 +1,6 @@
 //! Requests that must not stop a node.
 
-use crate::one::settings;
+use crate::single_node::settings;
 use crate::support::{TIMEOUT, form_cluster, peer_header, single_node, stop, wait_for};
 use ledger::rules::Tick;
 use ledger::{Call, Caller, RequestId, Transaction, codec};

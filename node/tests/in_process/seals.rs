@@ -1,7 +1,7 @@
 //! Messages that their senders have signed, and transactions that a node has invented.
 
 use crate::nation::{HOSPITAL, NODE, Nation, name};
-use crate::one;
+use crate::single_node;
 use crate::support::{TIMEOUT, damage, peer_header, status_of, stop, wait_for};
 use client::proof::{check_seal, may_sign, transaction_hash};
 use client::trust::{Authorities, Keyring, NodeConnector, Purpose};
@@ -161,7 +161,7 @@ async fn a_tree_is_repaired_although_its_senders_certificates_have_a_new_authori
         keyring: Some(keyring("new-node", &format!("node/{NODE}"))),
         seals_from: Some(1),
         expected: Default::default(),
-        ..one::settings(NODE, &nation.path("data"))
+        ..single_node::settings(NODE, &nation.path("data"))
     };
     let node = Node::start(settings).await.expect("it starts");
     let keyring = keyring("new-national", "national");

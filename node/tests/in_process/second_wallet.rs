@@ -1,8 +1,8 @@
 //! The rules of October 2026 through the SDK: terms of areas and provinces, direct aid, and payments
 //! that are found by their references.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, furnish, propose, yuan};
-use crate::one::One;
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, populate, propose, yuan};
+use crate::single_node::SingleNode;
 use crate::support::{single_node, wait_for};
 use client::{Caller, Insurance, Kinship, Outcome, Reason, Refused};
 use ledger::Policy;
@@ -14,16 +14,16 @@ use tempfile::TempDir;
 const MOTHER: &str = "6f9619ff-8b86-4011-b42d-00c04fc96401";
 
 /// A cluster of one with the family and the policy of October 2026.
-async fn open() -> (TempDir, One) {
+async fn open() -> (TempDir, SingleNode) {
     let (dir, cluster) = single_node().await;
-    furnish(&cluster, yuan("500.00")).await;
+    populate(&cluster, yuan("500.00")).await;
     let policy = wire::policy_to_proto(&Policy::OCTOBER_2026);
     cluster.done(cluster.national().set_policy(soon(&cluster), policy)).await;
     cluster.later(Duration::from_secs(2));
     (dir, cluster)
 }
 
-fn soon(cluster: &One) -> std::time::SystemTime {
+fn soon(cluster: &SingleNode) -> std::time::SystemTime {
     cluster.now() + Duration::from_secs(1)
 }
 

@@ -1,6 +1,6 @@
 //! A node on a slow link catches up, with log entries and with a snapshot.
 
-use crate::one::{One, member, settings};
+use crate::single_node::{SingleNode, member, settings};
 use crate::support::{client_of, status_of, stop, wait_for};
 use client::{Caller, Client};
 use node::Node;
@@ -77,9 +77,9 @@ async fn fill(client: &Client, entries: usize) {
 
 async fn joins(snapshot: bool) {
     let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
-    let mut first = settings(crate::one::NODE, dirs[0].path());
+    let mut first = settings(crate::single_node::NODE, dirs[0].path());
     first.raft.keep_entries = 5;
-    let cluster = One::with(first).await;
+    let cluster = SingleNode::with(first).await;
     fill(&cluster.client, 12).await;
     let mut stub = ClusterClient::new(cluster.client.channel());
     if snapshot {

@@ -1,8 +1,8 @@
 //! For random families and obstacles, a person's page has the amount that a forecast would pay, and every
 //! payment in cash has its reasons.
 
-use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, furnish, month, yuan};
-use crate::one::One;
+use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, populate, month, yuan};
+use crate::single_node::SingleNode;
 use client::v1::{self as pb, ObstacleKind, ReleaseCause};
 use client::{Caller, InstitutionKind, Insurance, InsuranceStatus, Kinship, Outcome, Reason};
 use client::{SuspensionReason, Termination, Yuan};
@@ -101,7 +101,7 @@ struct Family {
 }
 
 struct Country<'a> {
-    cluster: &'a One,
+    cluster: &'a SingleNode,
     rng: StdRng,
     persons: usize,
 }
@@ -199,8 +199,8 @@ impl Country<'_> {
 }
 
 /// Areas, hospitals, direct aid, and a hard stop at a fund that is too small.
-async fn populate_more(cluster: &One, own_account_first: bool) {
-    furnish(cluster, yuan("1.00")).await;
+async fn populate_more(cluster: &SingleNode, own_account_first: bool) {
+    populate(cluster, yuan("1.00")).await;
     let national = cluster.national();
     let soon = cluster.now() + Duration::from_secs(60);
     for area in [HEFEI, SHENZHEN] {
@@ -223,7 +223,7 @@ async fn populate_more(cluster: &One, own_account_first: bool) {
 }
 
 /// The answer that a hospital would get for a bill now.
-async fn forecast(cluster: &One, patient: &str, hospital: &str, amount: Yuan) -> Result<pb::Settled, Reason> {
+async fn forecast(cluster: &SingleNode, patient: &str, hospital: &str, amount: Yuan) -> Result<pb::Settled, Reason> {
     let call = cluster.acting_as(Caller::institution(hospital)).settle(patient, hospital, amount);
     match call.with_request_id(cluster.id()).forecast().await.expect("a forecast").value {
         Outcome::Done(receipt) => Ok(receipt.settled().expect("a payment").clone()),
@@ -233,7 +233,7 @@ async fn forecast(cluster: &One, patient: &str, hospital: &str, amount: Yuan) ->
 }
 
 /// Compares the page of a patient with the forecasts of each hospital.
-async fn compare(cluster: &One, family: &Family) {
+async fn compare(cluster: &SingleNode, family: &Family) {
     let Family { patient, home, relatives, .. } = family;
     for (institution, hospital) in [
         (None, home.hospital),
@@ -271,7 +271,7 @@ async fn compare(cluster: &One, family: &Family) {
 }
 
 /// Pays a large bill, and checks the reasons for its cash. They stay when the relations end later.
-async fn pay(cluster: &One, family: &Family) -> bool {
+async fn pay(cluster: &SingleNode, family: &Family) -> bool {
     let Family { patient, home: Home { hospital, .. }, is_frozen, relatives } = family;
     let call = cluster.acting_as(Caller::institution(*hospital)).settle(patient, *hospital, yuan(LARGE));
     let Outcome::Done(receipt) = cluster.send(call).await else { return false };
@@ -300,7 +300,7 @@ async fn the_page_has_what_a_forecast_would_pay_and_all_cash_has_its_reasons() {
     let seed = std::env::var("GONGJI_TEST_SEED").map_or(SEED, |seed| seed.parse().expect("a number"));
     println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test in_process spendable::");
     let dir = tempfile::tempdir().expect("a folder");
-    let cluster = One::formed(dir.path()).await;
+    let cluster = SingleNode::formed(dir.path()).await;
     let mut country = Country { cluster: &cluster, rng: StdRng::seed_from_u64(seed), persons: 0 };
     populate_more(&cluster, country.rng.random_bool(0.5)).await;
     let mut families = Vec::new();

@@ -1,6 +1,6 @@
 //! Starts, queries and stops the nodes of a test.
 
-use crate::one::{One, address, form, settings};
+use crate::single_node::{SingleNode, address, form, settings};
 use client::Client;
 use node::Node;
 use proto::v1 as pb;
@@ -26,9 +26,9 @@ pub async fn wait_for<T>(what: &str, mut probe: impl AsyncFnMut() -> Option<T>) 
 }
 
 /// A cluster of one node in a folder of its own.
-pub async fn single_node() -> (TempDir, One) {
+pub async fn single_node() -> (TempDir, SingleNode) {
     let dir = tempfile::tempdir().expect("a folder");
-    let cluster = One::formed(dir.path()).await;
+    let cluster = SingleNode::formed(dir.path()).await;
     (dir, cluster)
 }
 

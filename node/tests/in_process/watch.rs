@@ -1,6 +1,6 @@
 //! A watch with transactions returns them as the journal has them.
 
-use crate::one::sent;
+use crate::single_node::sent;
 use crate::support::single_node;
 use client::v1::transaction::Call;
 use client::{Outcome, Reason, Watch};

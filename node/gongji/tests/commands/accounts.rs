@@ -1,6 +1,6 @@
 //! `gongji accounts`, with a province's certificate.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, furnish, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, populate, yuan};
 use crate::program::Secured;
 use client::{Caller, Insurance};
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ use std::fs;
 async fn a_book_is_compared_as_of_its_index_and_every_difference_is_named() {
     let secured = Secured::new().await;
     let one = &secured.one;
-    furnish(one, yuan("500.00")).await;
+    populate(one, yuan("500.00")).await;
     bind(one, yuan("200.00")).await;
     let index = one.index().to_string();
     let list = secured.run("32", &["accounts", "list"]).await.done("");

@@ -1,7 +1,7 @@
 //! `gongji audit`, over a running node and over the files of a stopped one.
 
-use crate::family::{DAUGHTER, furnish, yuan};
-use crate::one::{NODE, One, address, sent, settings};
+use crate::family::{DAUGHTER, populate, yuan};
+use crate::single_node::{NODE, SingleNode, address, sent, settings};
 use crate::program::{HANG_TIMEOUT, gongji, one, text};
 use client::v1::{self, audit_response::Kind};
 use client::{Insurance, Reason};
@@ -29,7 +29,7 @@ fn forge(data: &Path) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_running_node_is_audited() {
     let (_dir, one) = one().await;
-    furnish(&one, yuan("500.00")).await;
+    populate(&one, yuan("500.00")).await;
     let index = one.index();
     let output = one.gongji(["audit"]).await.done("all 19 invariants hold\n");
     assert!(output.out.starts_with(&format!("state of {NODE} 江苏 at index {index}, digest ")), "{output:?}");
@@ -49,7 +49,7 @@ async fn a_running_node_is_audited() {
 async fn a_stopped_node_is_audited_from_its_files_and_what_is_wrong_is_found() {
     let (dir, one) = one().await;
     let data = dir.path().join("node");
-    furnish(&one, yuan("500.00")).await;
+    populate(&one, yuan("500.00")).await;
     let index = one.index();
     let busy = gongji(["audit", "--data-dir", text(&data)]).await;
     assert!(busy.err.contains("in use"), "{busy:?}");
@@ -79,7 +79,7 @@ async fn a_stopped_node_is_audited_from_its_files_and_what_is_wrong_is_found() {
 }
 
 /// A state of some thousand records.
-async fn enrol_many(one: &One) {
+async fn enrol_many(one: &SingleNode) {
     let agency = one.client.acting_as(client::Caller::agency("320500"));
     sent(one.national().register_area("320500")).await.done().expect("done");
     for _ in 0..8 {

@@ -1,7 +1,7 @@
 //! `gongji backup`: changes, damaged files, and gaps in the archived log.
 
-use crate::family::{furnish, yuan};
-use crate::one::{NODE, One, sent};
+use crate::family::{populate, yuan};
+use crate::single_node::{NODE, SingleNode, sent};
 use crate::program::{gongji, one, text, with_addresses};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ async fn changes_are_restored_with_their_backup_and_keep_it_from_growing_old() {
     let base = one.index();
     let month_ago = SystemTime::now() - Duration::from_secs(30 * 86_400);
     File::open(&whole).and_then(|file| file.set_modified(month_ago)).expect("made old");
-    furnish(&one, yuan("500.00")).await;
+    populate(&one, yuan("500.00")).await;
     save().await.done(".changes\n");
     sent(one.national().register_area("320600")).await.done().expect("done");
     save().await.done(&format!("only the changes since the backup of log index {base}\n"));
@@ -64,7 +64,7 @@ async fn a_damaged_backup_is_replaced_and_never_passes_for_fresh() {
     fs::create_dir(&folder).expect("a folder");
     let save =
         async |more: &[&str]| one.gongji([&["backup", "save", "--out", text(&folder)], more].concat()).await;
-    furnish(&one, yuan("500.00")).await;
+    populate(&one, yuan("500.00")).await;
     save(&[]).await.done("saved ");
     save(&[]).await.done("nothing new");
     for (more, areas) in [(&[][..], 0), (&["--changes"][..], 0), (&["--changes"][..], 1)] {
@@ -90,10 +90,10 @@ async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
     let folder = dir.path().join("backups");
     let data = dir.path().join("node");
     let settings = with_addresses(NODE, &data);
-    let one = One::with(settings.clone()).await;
+    let one = SingleNode::with(settings.clone()).await;
     fs::create_dir(&folder).expect("a folder");
-    let backup = async |one: &One, word: &str| one.gongji(["backup", word, "--out", text(&folder)]).await;
-    let register = async |one: &One, area: &str| one.done(one.national().register_area(area)).await.index;
+    let backup = async |one: &SingleNode, word: &str| one.gongji(["backup", word, "--out", text(&folder)]).await;
+    let register = async |one: &SingleNode, area: &str| one.done(one.national().register_area(area)).await.index;
     backup(&one, "save").await.done("saved ");
     register(&one, "320100").await;
     backup(&one, "log").await.done("log entries ");
@@ -102,7 +102,7 @@ async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
     one.node.shutdown().await;
     fs::remove_dir_all(data.join("journal")).expect("removed");
 
-    let one = One::restart(settings).await;
+    let one = SingleNode::restart(settings).await;
     register(&one, "320300").await;
     backup(&one, "log").await.failed(4, "gongji backup save into the same folder");
     backup(&one, "save").await.done("saved ");

@@ -1,6 +1,6 @@
 //! `gongji cert`.
 
-use crate::one::{NODE, settings};
+use crate::single_node::{NODE, settings};
 use crate::program::gongji;
 use client::trust::Keyring;
 use node::{Node, Settings};

@@ -1,6 +1,6 @@
 //! Clocks that are skewed by days, and messages with terms and stamps far in the future.
 
-use crate::one::{address, form, settings};
+use crate::single_node::{address, form, settings};
 use crate::program::{gongji, shutdown, text, wait_until};
 use client::{Caller, Client, Outcome, Reason};
 use ledger::codec;

@@ -1,6 +1,6 @@
 //! `gongji debug bundle`.
 
-use crate::one::{address, form, settings};
+use crate::single_node::{address, form, settings};
 use crate::program::{Secured, gongji, shutdown, text};
 use node::Node;
 use std::collections::BTreeMap;

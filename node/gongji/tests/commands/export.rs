@@ -1,7 +1,7 @@
 //! `gongji ledger export`, from a real node to real files.
 
-use crate::family::{FATHER, HOSPITAL, bind, furnish, yuan};
-use crate::one::{NODE, address, form, sent, settings};
+use crate::family::{FATHER, HOSPITAL, bind, populate, yuan};
+use crate::single_node::{NODE, address, form, sent, settings};
 use crate::program::{HANG_TIMEOUT, Secured, gongji, one, shutdown, text};
 use client::trust::Keyring;
 use client::v1;
@@ -287,7 +287,7 @@ async fn an_interrupted_export_keeps_what_it_has_and_says_how_to_go_on() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_by_party_has_what_others_did_with_our_money_and_says_so() {
     let secured = Secured::new().await;
-    furnish(&secured.one, yuan("500.00")).await;
+    populate(&secured.one, yuan("500.00")).await;
     bind(&secured.one, yuan("200.00")).await;
     let hospital = secured.one.acting_as(client::Caller::institution(HOSPITAL));
     secured.one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;

@@ -1,6 +1,6 @@
 //! `gongji feed`, with a province's certificate.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, furnish, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, populate, yuan};
 use crate::program::{Secured, spawn, wait_until};
 use client::Caller;
 use std::fs;
@@ -9,7 +9,7 @@ use std::fs;
 async fn a_file_gets_every_event_once_through_a_kill() {
     let secured = Secured::new().await;
     let one = &secured.one;
-    furnish(one, yuan("500.00")).await;
+    populate(one, yuan("500.00")).await;
     bind(one, yuan("200.00")).await;
     let pay = async |amount| {
         one.done(one.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan(amount))).await

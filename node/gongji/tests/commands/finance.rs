@@ -1,8 +1,8 @@
 //! The finance staff of two provinces, a city and a hospital, each with its own certificate. They know nothing but
 //! what their sheets say.
 
-use crate::family::{FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, furnish, month, today, yuan};
-use crate::one::set;
+use crate::family::{FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, populate, month, today, yuan};
+use crate::single_node::set;
 use crate::program::{Secured, gongji};
 use calamine::{Data, Range, Reader, Xlsx, open_workbook};
 use client::{Caller, InstitutionKind};
@@ -31,7 +31,7 @@ async fn spend(secured: &Secured) -> (String, String) {
     one.done(national.register_area(LUOYANG)).await;
     one.done(national.set_area_open(LUOYANG, one.now() + Duration::from_secs(60))).await;
     one.later(Duration::from_secs(120));
-    furnish(one, yuan("5000.00")).await;
+    populate(one, yuan("5000.00")).await;
     bind(one, yuan("2000.00")).await;
     let henan = one.acting_as(Caller::province("41"));
     one.done(henan.register_institution(CLINIC, InstitutionKind::Hospital, LUOYANG, true)).await;

@@ -3,7 +3,7 @@
 mod process;
 
 use crate::family::HOSPITAL;
-use crate::one::{One, address};
+use crate::single_node::{SingleNode, address};
 use process::{
     GatewayProcess, Identity, PRIVATE, TIMEOUT, command, configure, platform, post, section, send, signed,
     signed_at,
@@ -19,9 +19,9 @@ const TLS: &str =
     "tls_cert_file = 'door.crt'\ntls_key_file = 'door.key'\nupstream_ca_file = 'platform-ca.crt'\n";
 
 /// A folder, and a ledger in it.
-async fn ledger() -> (tempfile::TempDir, One) {
+async fn ledger() -> (tempfile::TempDir, SingleNode) {
     let folder = tempfile::tempdir().expect("a folder");
-    let one = One::formed(&folder.path().join("node")).await;
+    let one = SingleNode::formed(&folder.path().join("node")).await;
     (folder, one)
 }
 

@@ -18,8 +18,8 @@ mod finance;
 mod gateway;
 mod load;
 mod members;
-#[path = "../../../tests/in_process/one.rs"]
-mod one;
+#[path = "../../../tests/in_process/single_node.rs"]
+mod single_node;
 mod overview;
 mod person;
 mod program;

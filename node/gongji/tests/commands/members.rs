@@ -1,7 +1,7 @@
 //! Membership changes: a leader transfers its leadership before it leaves, a voter is demoted before it is
 //! removed, and no change may cost the cluster its quorum.
 
-use crate::one::{address, form, member, settings};
+use crate::single_node::{address, form, member, settings};
 use crate::program::{CommandOutput, HANG_TIMEOUT, gongji, shutdown, wait_until};
 use node::Node;
 use proto::v1 as pb;

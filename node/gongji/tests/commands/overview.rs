@@ -1,6 +1,6 @@
 //! `gongji query overview`: the page of a person, who is found by an identity number.
 
-use crate::family::{DAUGHTER, HOSPITAL, SUZHOU, ZHENGZHOU, furnish, yuan};
+use crate::family::{DAUGHTER, HOSPITAL, SUZHOU, ZHENGZHOU, populate, yuan};
 use crate::program::{Secured, gongji};
 use client::{Caller, Insurance, InsuranceStatus, Kinship};
 use gateway::PersonKey;
@@ -15,7 +15,7 @@ async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_ca
     let secured = Secured::new().await;
     let one = &secured.one;
     let father = PersonKey::new(KEY).person("01", NUMBER);
-    furnish(one, yuan("5000.00")).await;
+    populate(one, yuan("5000.00")).await;
     let suzhou = one.acting_as(Caller::agency(SUZHOU));
     let hospital = one.acting_as(Caller::institution(HOSPITAL));
     one.done(one.acting_as(Caller::agency(ZHENGZHOU)).enrol_person(&father, Insurance::Resident, ZHENGZHOU))

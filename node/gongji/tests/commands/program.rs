@@ -1,6 +1,6 @@
 //! Runs the program, and checks its output.
 
-use crate::one::{NODE, One, address, settings};
+use crate::single_node::{NODE, SingleNode, address, settings};
 use client::trust::Name;
 use client::{Client, Keyring};
 use node::trust::issue::{self, Authority};
@@ -62,14 +62,14 @@ pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> 
     }
 }
 
-impl One {
+impl SingleNode {
     /// Starts the only voter of a cluster that has its data already.
-    pub async fn restart(settings: Settings) -> One {
+    pub async fn restart(settings: Settings) -> SingleNode {
         let settings = Settings { expected: node::offline::data_dir::Expected::Existing, ..settings };
         let clock = settings.clock.clone();
         let node = Node::start(settings).await.expect("it starts");
         let client = Client::connect([address(&node)]).await.expect("a client");
-        One { node, clock, client }
+        SingleNode { node, clock, client }
     }
 
     /// The address for clients.
@@ -85,9 +85,9 @@ impl One {
 }
 
 /// A cluster of one node in the folder `node`, and the folder that contains it.
-pub async fn one() -> (tempfile::TempDir, One) {
+pub async fn one() -> (tempfile::TempDir, SingleNode) {
     let dir = tempfile::tempdir().expect("a folder");
-    let one = One::formed(&dir.path().join("node")).await;
+    let one = SingleNode::formed(&dir.path().join("node")).await;
     (dir, one)
 }
 
@@ -125,7 +125,7 @@ pub async fn shutdown(nodes: impl IntoIterator<Item = Node>) {
 pub struct Secured {
     pub dir: tempfile::TempDir,
     /// Its client may do everything.
-    pub one: One,
+    pub one: SingleNode,
 }
 
 impl Secured {
@@ -161,7 +161,7 @@ impl Secured {
             .await
             .done("");
         let client = Client::connect_with(&Keyring::open(path("certs")).expect("a keyring"), [address]).await;
-        Secured { one: One { node, clock, client: client.expect("a client") }, dir }
+        Secured { one: SingleNode { node, clock, client: client.expect("a client") }, dir }
     }
 
     /// The path of a file in the folder.

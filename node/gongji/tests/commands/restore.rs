@@ -1,6 +1,6 @@
 //! Exports, watches and feeds across a restore.
 
-use crate::one::{NODE, One, address, member, settings};
+use crate::single_node::{NODE, SingleNode, address, member, settings};
 use crate::program::{CommandOutput, HANG_TIMEOUT, gongji, one, text, wait_until, with_addresses};
 use client::{Client, Error, Reason, v1};
 use node::{Node, Settings};
@@ -14,23 +14,23 @@ async fn create(node: &Settings, command: &[&str]) -> CommandOutput {
 }
 
 /// Creates a cluster in the folder with the name of its node, and starts it.
-async fn start(dir: &Path, node: u64, command: &[&str]) -> One {
+async fn start(dir: &Path, node: u64, command: &[&str]) -> SingleNode {
     let node = with_addresses(node, &dir.join(node.to_string()));
     create(&node, command).await.done("new cluster ");
-    One::restart(node).await
+    SingleNode::restart(node).await
 }
 
 /// Registers an area. Returns the log index.
-async fn register(one: &One, area: &str) -> u64 {
+async fn register(one: &SingleNode, area: &str) -> u64 {
     one.done(one.national().register_area(area)).await.index
 }
 
-async fn export(one: &One, from: u64, out: &Path) -> CommandOutput {
+async fn export(one: &SingleNode, from: u64, out: &Path) -> CommandOutput {
     one.gongji(["ledger", "export", "--from", &from.to_string(), "--out", text(out)]).await
 }
 
 /// Saves a backup. Returns its file.
-async fn save(one: &One, dir: &Path) -> PathBuf {
+async fn save(one: &SingleNode, dir: &Path) -> PathBuf {
     let backup = dir.join("a.backup");
     one.gongji(["backup", "save", "--out", text(&backup)]).await.done("saved ");
     backup

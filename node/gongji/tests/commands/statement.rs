@@ -1,8 +1,8 @@
 //! A finance clerk's month, with the program against a node: statements of an open and of a closed month,
 //! their comparison between provinces, the reconciliation of a day, and the report.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, furnish, yuan};
-use crate::one::{NODE, One, set, settings};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, populate, yuan};
+use crate::single_node::{NODE, SingleNode, set, settings};
 use crate::program::{CommandOutput, gongji, text};
 use client::{Caller, DebitReason, Kinship};
 use node::Settings;
@@ -17,20 +17,20 @@ const OCTOBER: u64 = 1_790_992_800_000;
 const NOVEMBER: u64 = 1_793_581_200_000;
 
 /// A cluster of one in October 2026.
-async fn open(dir: &Path) -> One {
+async fn open(dir: &Path) -> SingleNode {
     // No tick may come between two builds of a statement, because its check page names the index of the read.
     let settings = Settings { tick_interval: Duration::from_secs(3_600), ..settings(NODE, dir) };
     set(&settings.clock, OCTOBER);
-    One::with(settings).await
+    SingleNode::with(settings).await
 }
 
-async fn gongji_json(one: &One, arguments: &[&str], code: i32) -> Value {
+async fn gongji_json(one: &SingleNode, arguments: &[&str], code: i32) -> Value {
     one.gongji([arguments, &["-o", "json"]].concat()).await.json(code)
 }
 
 /// Makes three payments and a refund, and returns their ids in the order of the log.
-async fn spend(one: &One) -> Vec<String> {
-    furnish(one, yuan("5000.00")).await;
+async fn spend(one: &SingleNode) -> Vec<String> {
+    populate(one, yuan("5000.00")).await;
     bind(one, yuan("2000.00")).await;
     let hospital = one.acting_as(Caller::institution(HOSPITAL));
     let mut ids = Vec::new();
@@ -125,7 +125,7 @@ async fn a_month_is_stated_closed_and_compared() {
 async fn a_hospital_behind_a_gateway_reconciles_its_aid_by_the_platforms_ids() {
     let dir = tempfile::tempdir().expect("a folder");
     let one = open(&dir.path().join("node")).await;
-    furnish(&one, yuan("5000.00")).await;
+    populate(&one, yuan("5000.00")).await;
     bind(&one, yuan("2000.00")).await;
     let hospital = one.acting_as(Caller::institution(HOSPITAL));
     let mut ids = Vec::new();
@@ -220,7 +220,7 @@ async fn a_day_is_reconciled_and_the_report_is_printed() {
 async fn a_month_of_a_province_with_its_own_book_adds_up() {
     let dir = tempfile::tempdir().expect("a folder");
     let one = open(&dir.path().join("node")).await;
-    furnish(&one, yuan("50.00")).await;
+    populate(&one, yuan("50.00")).await;
     let jiangsu = one.acting_as(Caller::province("32"));
     let hers = one.acting_as(Caller::person(DAUGHTER));
     one.done(jiangsu.set_account_keeping("32", one.now() + Duration::from_secs(30), true)).await;

@@ -1,6 +1,6 @@
 //! `gongji submit` of a file without request ids, interrupted in every way and sent again: nothing is booked twice.
 
-use crate::one::One;
+use crate::single_node::SingleNode;
 use crate::program::{CommandOutput, one, text};
 use client::v1::{StatusRequest, cluster_client::ClusterClient};
 use serde_json::Value;
@@ -27,7 +27,7 @@ fn credit(amount: &str) -> String {
 
 /// A cluster with a person, and a file to send.
 struct Fixture {
-    one: One,
+    one: SingleNode,
     file: PathBuf,
     _dir: tempfile::TempDir,
 }

@@ -1,6 +1,6 @@
 //! `gongji start` as a service of systemd.
 
-use crate::one::{address, member, settings};
+use crate::single_node::{address, member, settings};
 use node::Node;
 use node::offline::data_dir::Expected;
 use proto::v1 as pb;

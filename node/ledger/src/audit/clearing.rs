@@ -83,7 +83,7 @@ fn add_refund_part(
     }
 }
 
-/// Adds a payment, as it is now, to the statistics (rule 5b.15).
+/// Adds a payment, as it is now, to the statistics (rules `report-count` and `report-scope`).
 fn add_to_tallies(tallies: &mut Tallies, record: &PaymentRecord) {
     let beneficiary_province = record.home.province();
     let mut largest: Option<(Fen, Province)> = None;

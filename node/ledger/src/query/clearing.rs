@@ -77,7 +77,7 @@ pub struct ProvinceLine {
     pub disputed: u32,
 }
 
-/// The share of its prepayment fund that a province needs for a month (rule 5b.16).
+/// The share of its prepayment fund that a province needs for a month (rule `fund-usage`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FundUsage {
     /// The province's debts to others. A closed month counts by its lines, and an open one by

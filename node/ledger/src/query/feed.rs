@@ -1,4 +1,4 @@
-//! The feed: the parties of each event, and its postings to their accounts (rule 5g.7).
+//! The feed: the parties of each event, and its postings to their accounts (rule `report-areas`).
 //!
 //! An event names only a relation or a payment, and the records tell which persons belong to it. Only fields
 //! that never change are read from them. So the result is the same on every node, however much later it is

@@ -29,7 +29,7 @@ pub enum MovementKind {
     /// A refund was undone.
     Undoing,
     /// The account has moved to another area since the payment, so refunded money belongs to
-    /// that one. The area that had paid owes it (rule 4.7). If such a refund is undone, it owes
+    /// that one. The area that had paid owes it (rule `refund-after-move`). If such a refund is undone, it owes
     /// less again.
     Portability,
 }

@@ -68,7 +68,7 @@ pub struct Report {
     pub institution: ReportLine,
     /// 定点零售药店.
     pub pharmacy: ReportLine,
-    /// 居民医保等个人缴费, which are 390 and 410 (rule 4.44).
+    /// 居民医保等个人缴费, which are 390 and 410 (rule `report-lines`).
     pub premium: ReportLine,
     /// Unknown kinds of service.
     pub other: ReportLine,
@@ -198,7 +198,7 @@ pub struct Hundredths(
 );
 
 impl Hundredths {
-    /// The value in this unit, rounded half up (rule 4.31).
+    /// The value in this unit, rounded half up (rule `report-lines`).
     fn of(value: i128, unit: i128) -> Hundredths {
         let grain = unit / 100; // both units can be divided by 100
         Hundredths((value + grain / 2).div_euclid(grain))

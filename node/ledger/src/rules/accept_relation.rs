@@ -9,7 +9,7 @@ use crate::id::RelationId;
 use crate::state::{RelationState, State};
 use serde::{Deserialize, Serialize};
 
-/// The other party accepts a proposal. All conditions are checked again (rule 5b.17). The new donor
+/// The other party accepts a proposal. All conditions are checked again (rule `relation-proposal`). The new donor
 /// comes last in the order of deduction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AcceptRelation {

@@ -8,7 +8,7 @@ use crate::state::{CaseState, State};
 use serde::{Deserialize, Serialize};
 
 /// The new agency accepts the transfer. The deadlines count working days from the next day on (rule
-/// 4.30).
+/// `transfer-deadlines`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AcceptTransfer {
     /// The case.

@@ -1,5 +1,5 @@
 //! Applications (共济申请): requests for quota that wait for a province which keeps the account outside (rule
-//! 5g.3).
+//! `outside-application`).
 //!
 //! An application ends exactly once: it is funded, it is declined, or it lapses. The province relies on that,
 //! because the final event tells it whether the money stays frozen in its book.

@@ -12,7 +12,7 @@ use crate::state::{Booked, State};
 use serde::{Deserialize, Serialize};
 
 /// Credits money to a personal account, once for each reference, whatever the status of the insurance (rule
-/// 5g.1). If a transfer is under way, the money is added to the balance in transit.
+/// `account-reference`). If a transfer is under way, the money is added to the balance in transit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BookCredit {
     /// The account's owner.

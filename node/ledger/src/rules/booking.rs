@@ -1,5 +1,5 @@
 //! Books the entries of an account that are recorded one by one: debits, fundings, and credits with a
-//! reference (rule 5g.1).
+//! reference (rule `account-reference`).
 
 use crate::command::DebitReason;
 use crate::decision::{Event, Refusal};
@@ -104,7 +104,7 @@ pub(super) fn debit(
 }
 
 /// Returns the available money to the province's book, before the account leaves an area that keeps it
-/// outside. That book still has the money frozen, so it must not reach another one (rules 5g.4 and 5g.5).
+/// outside. That book still has the money frozen, so it must not reach another one (rule `outside-leaving`).
 pub(super) fn return_to_province(state: &mut State, person: PersonNo) -> Option<Event> {
     let available = state.persons[person].account?.available;
     let must_return = state.is_outside(person) && !available.is_zero();

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 /// Recalls the payment that the payer's province has asked for, so that the amount is outstanding again. The
 /// money that reached the payee is recalled first. If that is not enough, the fund advances again what had
-/// refilled it (rule 5g.14).
+/// refilled it (rule `correction-clearing`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmRecall {
     /// The month.

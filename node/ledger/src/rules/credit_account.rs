@@ -40,7 +40,7 @@ impl Verb for CreditAccount {
 }
 
 /// Checks a credit and carries it out. An account that is kept outside gets money by funding only
-/// (rule 5g.2).
+/// (rule `outside-money-in`).
 pub(super) fn credit(
     state: &mut State,
     id: Person,

@@ -10,7 +10,7 @@ use crate::state::{Death, State};
 use serde::{Deserialize, Serialize};
 
 /// Corrects the day of a death that [`RegisterDeath`](super::RegisterDeath) has registered. The last bills
-/// are those of treatment up to that day (rule 5g.9). Payments that were made since then stay.
+/// are those of treatment up to that day (rule `death-last-bills`). Payments that were made since then stay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DateDeath {
     /// The person.

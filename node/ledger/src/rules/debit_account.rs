@@ -10,7 +10,7 @@ use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Debits available money, whatever the status of the insurance. Frozen and held money is never taken
-/// (rule 5g.1).
+/// (rule `account-debit`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DebitAccount {
     /// The account's owner.

@@ -9,7 +9,7 @@ use crate::state::{ApplicationState, State};
 use serde::{Deserialize, Serialize};
 
 /// The agency that keeps the donor's account declines an application, with a reason for the donor
-/// (rule 5g.3).
+/// (rule `outside-application`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeclineApplication {
     /// The application.

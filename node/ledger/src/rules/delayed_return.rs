@@ -1,5 +1,5 @@
 //! Delayed returns. In some areas, the unused quota of an ended relation returns to the donor at the end of
-//! the next month (rule 5c.7). It stays frozen until then, and belongs to no quota.
+//! the next month (rule `quota-late-return`). It stays frozen until then, and belongs to no quota.
 
 use crate::decision::{Event, Events};
 use crate::money::Fen;

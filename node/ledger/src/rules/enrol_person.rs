@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 /// Enrols a person. Insurance 310 comes with a personal account. A person has one insurance at a
-/// time (rule 5b.22). For a known person, this changes the kind or the area, or begins again after a
-/// termination. From `level::AGENCY_COUNTERS` on, the national agency may enrol, too (rule 5g.5).
+/// time (rule `person-one-insurance`). For a known person, this changes the kind or the area, or begins again after a
+/// termination. From `level::AGENCY_COUNTERS` on, the national agency may enrol, too (rules `person-enrolment` and
+/// `outside-leaving`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrolPerson {
     /// The person.
@@ -81,7 +82,7 @@ impl EnrolPerson {
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
         ensure(!self.is_barred_by(record, areas), Refusal::PersonEnrolled)?;
         let expired_holds = ensure_no_open_hold(state, number)?;
-        // Money of an account that is kept outside stays in that book (rule 5g.5).
+        // Money of an account that is kept outside stays in that book (rules `person-enrolment` and `outside-leaving`).
         let leaves_money = self.leaves_money(record, areas);
         let previous_areas = record.areas();
         let may_leave_money = || state.is_outside(number) && release::all_end_at_once(state, number);
@@ -110,7 +111,7 @@ impl EnrolPerson {
         record.area = area;
         record.status = InsuranceStatus::Normal;
         // The person is insured again, so a failed transfer is no longer a reason for a
-        // payout (rule 4.39).
+        // payout (rule `account-payout`).
         record.failed_transfer = None;
         record.retired = retired;
         record.change_life(|life| life.termination = None);

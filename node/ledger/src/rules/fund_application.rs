@@ -11,7 +11,7 @@ use crate::state::{ApplicationRecord, ApplicationState, State};
 use serde::{Deserialize, Serialize};
 
 /// The agency that keeps the donor's account has frozen the amount in its own book. The ledger credits and
-/// freezes it in one entry. All conditions are checked again, except the hours (rule 5g.3).
+/// freezes it in one entry. All conditions are checked again, except the hours (rule `outside-application`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FundApplication {
     /// The application.

@@ -8,7 +8,7 @@ use crate::money::{Fen, Sum};
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// The province pays into its fund, up to the agreed size (rule 5b.16).
+/// The province pays into its fund, up to the agreed size (rule `fund-size`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FundPrepayment {
     /// The province.

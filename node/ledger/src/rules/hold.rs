@@ -18,7 +18,8 @@ pub(super) fn require_open(state: &State, hold: HoldId) -> RuleResult<HoldNo> {
 }
 
 /// Refuses if the person is party to an open hold. Returns the person's expired holds that no tick has
-/// released yet. The rule must pass them to [`release_expired`] before it changes anything else (rule 5e.3).
+/// released yet. The rule must pass them to [`release_expired`] before it changes anything else (rule
+/// `hold-blocks-moves`).
 pub(super) fn ensure_no_open_hold(state: &State, person: PersonNo) -> RuleResult<Vec<HoldNo>> {
     let mut open_count = state.persons[person].holds;
     let mut expired_holds = Vec::new();
@@ -65,7 +66,7 @@ pub(super) struct Resolved {
 }
 
 /// Pays `amount` from the first parts of a hold, in the order of deduction, and releases the rest. Released
-/// money returns to the quota if it can take it, and otherwise to the donor's account (rule 4.10).
+/// money returns to the quota if it can take it, and otherwise to the donor's account (rule `hold-release`).
 pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state: HoldState) -> Resolved {
     let record = state.holds[hold].clone();
     let mut remaining = amount;

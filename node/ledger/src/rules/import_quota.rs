@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// Imports the quota that a donor had set in the first wallet (医保钱包 1.0). The agency that keeps the donor's
 /// account does this, once for each relation. The limits for new quotas do not apply. This part of the quota
-/// pays first, and is shown apart (历史额度, rule 5c.8).
+/// pays first, and is shown apart (历史额度, rule `quota-first-wallet`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportQuota {
     /// The relation.
@@ -53,7 +53,7 @@ pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleRes
     ensure_none(&[donor.why_not_insured(), beneficiary.why_not_insured(), record.why_cannot_add(amount)])?;
     ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
     ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
-    // Imported quota needs no open areas (rule 5e.8).
+    // Imported quota needs no open areas (rule `quota-first-wallet`).
     let is_open = state.rule_level() >= level::IMPORT_WITHOUT_OPENING
         || state.is_open_between(donor.area, beneficiary.area);
     ensure(is_open, Refusal::AreaClosed)?;

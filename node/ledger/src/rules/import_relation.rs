@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// The donor's agency imports a relation with its date. Both parties agreed to it then, so it is active at
 /// once, even if the donor could not begin one today. Wallets open, unless their owners have closed them
-/// (rule 5g.6).
+/// (rule `relation-import`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportRelation {
     /// The donor.

@@ -1,5 +1,5 @@
 //! Finds payments and holds by the references and bill numbers of their institutions, so that a bill is paid
-//! once (rule 5c.10).
+//! once (rules `payment-bill-once` and `payment-reference`).
 
 use super::{RuleResult, ensure};
 use crate::command::{Invoice, Spend};
@@ -23,7 +23,7 @@ pub(super) fn earlier_claim(state: &State, spend: &Spend) -> Option<Position> {
 }
 
 /// The last payment of the same bill, if one of its cancellations is in force. A late retry of the settlement
-/// must not pay the bill again (rule 5g.16).
+/// must not pay the bill again (rule `reversal-cancellation`).
 fn cancelled_payment(state: &State, spend: &Spend) -> Option<Position> {
     if state.rule_level() < level::CANCELLATIONS {
         return None;
@@ -38,7 +38,7 @@ fn cancelled_payment(state: &State, spend: &Spend) -> Option<Position> {
 }
 
 /// The claims on a bill: open holds, and payments that are not refunded in full. Each code has one at most.
-/// There are several only if codes had the same bill before one succeeded the other (rule 5g.13).
+/// There are several only if codes had the same bill before one succeeded the other (rule `institution-successor`).
 pub(crate) fn claims(
     state: &State,
     institution: Institution,

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 /// Lifts a suspension. The journal keeps the file number of the decision. One that was imposed from
 /// `level::SUSPENSION_BLOCKS_MONEY` on is lifted only by the caller who imposed it, or by the nation
-/// (rule 5g.12).
+/// (rule `suspension-authority`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiftSuspension {
     /// The person or institution.

@@ -10,7 +10,7 @@ use crate::state::{MergerRecord, State};
 use serde::{Deserialize, Serialize};
 
 /// From the first day of a month on, the persons and institutions of an area count as the pool's, and so do
-/// later refunds. The pool's openings, terms and tariffs apply to them (rule 5g.13). Until then, the merger
+/// later refunds. The pool's openings, terms and tariffs apply to them (rule `area-merger`). Until then, the merger
 /// can be changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MergeArea {

@@ -9,7 +9,7 @@ use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Moves an institution. The new area is paid from now on. Earlier payments and holds, and their refunds,
-/// stay with the old one (rule 5g.13).
+/// stay with the old one (rule `institution-move`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveInstitution {
     /// Its code.

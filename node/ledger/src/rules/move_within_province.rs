@@ -1,5 +1,5 @@
 //! A person moves within one province. Everything stays, and the new area pays from then on (rule
-//! 5b.8).
+//! `move-within-province`).
 
 use super::hold::{ensure_no_open_hold, release_expired};
 use super::{RuleResult, Verb, delayed_return, ensure, ensure_none, is_agency, is_insurer_of};

@@ -1,5 +1,5 @@
-//! Offers: quotas that wait for the beneficiary, if the policy requires it (rules 4.14, 5b.2 and 5b.9). The
-//! money is frozen in the donor's account from the beginning.
+//! Offers: quotas that wait for the beneficiary, if the policy requires it (rules `pilot-offer`, `pilot-offer-return`
+//! and `pilot-offer-limits`). The money is frozen in the donor's account from the beginning.
 //!
 //! Offers are deprecated. Only the policy of the pilot of 2024 has them.
 

@@ -100,7 +100,7 @@ pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
 }
 
 /// The purpose of a payment at this kind of institution for this kind of service. Unknown kinds of
-/// service are `Other` (rule 4.44).
+/// service are `Other` (rule `report-lines`).
 pub(crate) fn usage(kind: InstitutionKind, med_type: MedType) -> Use {
     // The national classes of services: outpatient, inpatient and deferred care, and medicine from a
     // pharmacy.
@@ -121,7 +121,7 @@ pub(crate) fn require_spender(state: &State, person: Person) -> RuleResult<Perso
 }
 
 /// The patient's number, if the patient may spend, or if this is one of the last bills of a deceased patient
-/// (rule 5g.9).
+/// (rule `death-last-bills`).
 fn require_patient(state: &State, person: Person, treated: Option<Day>) -> RuleResult<PersonNo> {
     let person = state.require_person(person)?;
     let record = &state.persons[person];
@@ -138,7 +138,7 @@ fn require_patient(state: &State, person: Person, treated: Option<Day>) -> RuleR
     Ok(person)
 }
 
-/// Finds money for the bill. If there is none, the plan is to pay everything in cash (rule 5b.24).
+/// Finds money for the bill. If there is none, the plan is to pay everything in cash (rule `payment-cash`).
 pub(crate) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
     let own_account = own_account(state, bill);
     let own_first = state.policy.own_account_first && !bill.quota_first;
@@ -205,7 +205,7 @@ fn own_account(state: &State, bill: &Bill) -> OwnAccount {
     OwnAccount { spendable: account.available, skipped: None }
 }
 
-/// A relation that could not give enough. The answer names it only if cash is left (rule 5g.15).
+/// A relation that could not give enough. The answer names it only if cash is left (rule `payment-reasons`).
 struct Shortfall {
     relation: RelationNo,
     reason: Refusal,
@@ -299,7 +299,7 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
         return donor.why_cannot_pay();
     }
 
-    // Under the first rules, direct aid pauses while the donor could not set a quota (rule 5e.4).
+    // Under the first rules, direct aid pauses while the donor could not set a quota (rule `earlier-direct-aid`).
     if state.rule_level() < level::DIRECT_AID_WHILE_STOPPED
         && let Some(refusal) = donor.why_cannot_give(&state.policy)
     {
@@ -318,7 +318,7 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
 }
 
 /// True if a quota may pay this bill under the terms of the beneficiary's `home`. Inside one province,
-/// quotas pay at every institution (rules 5c.5 and 5c.6).
+/// quotas pay at every institution (rules `payment-quota-terms` and `premium-payment`).
 fn terms_allow(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
     let terms = state.area_terms(home);
     let province = home.province();
@@ -331,7 +331,7 @@ fn terms_allow(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
 }
 
 /// True if the prepayment fund of the donor's province covers this part. The running month and
-/// the parts already planned count against it. A province without a fund has no limit (rule 4.37).
+/// the parts already planned count against it. A province without a fund has no limit (rule `fund-hard-stop`).
 fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen) -> bool {
     let province = area.province();
     if !state.policy.hard_stop || province == payee.province() {
@@ -466,7 +466,7 @@ pub(super) fn book(
 ) -> Event {
     let payment = PaymentId(state.position);
 
-    // The own account is money of the area that keeps it, so it counts too (rule 5b.1).
+    // The own account is money of the area that keeps it, so it counts too (rule `clearing-obligations`).
     post::charge(state, record.own.area, record.area, record.usage, record.own.amount);
     for leg in &record.legs {
         post::charge(state, leg.area, record.area, record.usage, leg.amount);

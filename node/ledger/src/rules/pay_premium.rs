@@ -20,7 +20,7 @@ pub struct PayPremium {
     /// The kind of premium.
     pub premium: Premium,
     /// The year of the premium. From `level::PREMIUM_YEARS` on, it is this one, the next, or one with a
-    /// tariff (rule 5g.11).
+    /// tariff (rule `premium-once`).
     pub year: u16,
     /// The amount.
     pub amount: Fen,

@@ -1,4 +1,4 @@
-//! A balance is paid out to a bank account. Money becomes cash in no other way (rule 5b.23).
+//! A balance is paid out to a bank account. Money becomes cash in no other way (rule `account-payout`).
 
 use super::{RuleResult, Verb, done, ensure, ensure_money_may_leave, is_agency, keeps_account_of};
 use crate::command::{Caller, Insurance, InsuranceStatus, PayoutReason, Termination};
@@ -55,7 +55,7 @@ impl Verb for Payout {
 fn is_allowed(person: &PersonRecord, reason: PayoutReason) -> bool {
     match reason {
         PayoutReason::Estate => person.status == InsuranceStatus::Deceased,
-        // The reason of a termination is kept from `level::TERMINATION_REASONS` on (rule 5g.12).
+        // The reason of a termination is kept from `level::TERMINATION_REASONS` on (rule `account-payout`).
         PayoutReason::Emigration => {
             person.status == InsuranceStatus::Terminated
                 && person.life().termination != Some(Termination::Other)

@@ -1,4 +1,4 @@
-//! Checks of the caller that verbs share: whether a person, an area or a record belongs to it (rule 5b.26).
+//! Checks of the caller that verbs share: whether a person, an area or a record belongs to it (rule `rights-table`).
 //!
 //! A missing record gives the same answer as a record of somebody else, so that callers cannot find out which
 //! records exist. The exception is an id that the log has not reached. It reveals nothing, so it passes these
@@ -19,7 +19,7 @@ pub(super) fn insures(caller: &Caller, area: Area) -> bool {
     *caller == Caller::Agency(area) || *caller == Caller::Province(area.province())
 }
 
-/// True if the caller insures people in this area, or in the pool into which it was merged (rule 5g.13).
+/// True if the caller insures people in this area, or in the pool into which it was merged (rule `area-merger`).
 pub(super) fn insures_now(state: &State, caller: &Caller, area: Area) -> bool {
     insures(caller, state.effective_area(area))
 }

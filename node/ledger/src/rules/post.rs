@@ -12,13 +12,13 @@ pub(super) fn charge(state: &mut State, payer: Area, payee: Area, usage: Use, am
     post(state, payer, payee, usage, amount, false);
 }
 
-/// Posts a refund. It counts in the month of the refund, not in that of the payment (rule 4.8).
+/// Posts a refund. It counts in the month of the refund, not in that of the payment (rule `refund-month`).
 pub(super) fn refund(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen) {
     post(state, payer, payee, usage, amount, true);
 }
 
 fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is_refund: bool) {
-    // Old payments name areas that may have been merged since (rule 5g.13).
+    // Old payments name areas that may have been merged since (rule `area-merger`).
     let payer = state.effective_area(payer);
     let payee = state.effective_area(payee);
     if payer == payee || amount.is_zero() {

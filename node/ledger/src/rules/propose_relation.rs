@@ -17,7 +17,7 @@ use thin_vec::ThinVec;
 
 /// One party proposes a relation, which the other one accepts or declines. All conditions of an
 /// acceptance are checked already now. If the policy lets donors bind alone, a donor's proposal
-/// begins the relation at once and opens both wallets (rule 5c.1).
+/// begins the relation at once and opens both wallets (rule `relation-binding`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposeRelation {
     /// The donor (共济人).
@@ -164,7 +164,7 @@ pub(super) fn check_parties(
     let beneficiary = &state.persons[parties.beneficiary];
 
     let why_barred = if binds_alone { PersonRecord::why_barred } else { PersonRecord::why_cannot_act };
-    // Under the first rules, only a donor who binds alone must be able to give (rule 5g.15).
+    // Under the first rules, only a donor who binds alone must be able to give (rule `relation-conditions`).
     let must_give = binds_alone || state.rule_level() >= level::DONOR_STATUS_CHECKS;
     let cannot_give = if must_give { donor.why_cannot_give(&state.policy) } else { None };
     let wallet_closed = beneficiary.wallet_closed.then_some(Refusal::WalletInactive);
@@ -186,7 +186,7 @@ pub(super) fn check_kinship(
     ensure(donor != beneficiary, Refusal::SamePerson)?;
     ensure(donor_record.insurance == Insurance::Employee, Refusal::DonorNotEligible)?;
     ensure(scope(state, donor_record, beneficiary_record)?.includes(kinship), Refusal::KinshipOutOfScope)?;
-    // Only an active relation or a pending proposal can contradict (rule 5b.18).
+    // Only an active relation or a pending proposal can contradict (rule `relation-pair`).
     let reverse = release::find_between(state, beneficiary, donor).map(|reverse| &state.relations[reverse]);
     let contradicts =
         reverse.is_some_and(|reverse| reverse.is_live(state.now) && reverse.kinship != kinship.reversed());
@@ -194,7 +194,7 @@ pub(super) fn check_kinship(
 }
 
 /// The scope of relatives: the province's own one inside a province, and the national one otherwise
-/// (rule 4.17).
+/// (rule `relation-kinship`).
 fn scope(state: &State, donor: &PersonRecord, beneficiary: &PersonRecord) -> RuleResult<KinshipScope> {
     let province = donor.area.province();
     if province != beneficiary.area.province() {

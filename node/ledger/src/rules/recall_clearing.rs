@@ -13,7 +13,7 @@ use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
 /// Asks to take back what was paid of a line, or a part. Nothing moves until the payee's province confirms
-/// it. This replaces an earlier request for the line (rule 5g.14).
+/// it. This replaces an earlier request for the line (rule `correction-clearing`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallClearing {
     /// The month.

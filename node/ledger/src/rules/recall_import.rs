@@ -10,7 +10,7 @@ use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Returns unused quota of the first wallet to the donor, also where quotas are final. If all of it returns,
-/// the relation may import the right amount (rule 5g.14).
+/// the relation may import the right amount (rule `correction-import`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallImport {
     /// The relation.

@@ -9,7 +9,7 @@ use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Takes money out of the fund, as far as it is not advanced. The agreed size stays (rule 5g.14).
+/// Takes money out of the fund, as far as it is not advanced. The agreed size stays (rule `correction-fund`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallPrepayment {
     /// The province.

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// Refunds a payment. The institution that was paid does this, or its successor, or the beneficiary for a
 /// premium. From `level::PREMIUM_YEARS` on, the beneficiary may do so only before the year of the premium
-/// begins (rule 5g.11).
+/// begins (rule `premium-refund`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refund {
     /// The payment.

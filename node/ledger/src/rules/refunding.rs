@@ -1,7 +1,7 @@
 //! Decides and books the refund of a payment, in part or in full. Refunds, reversals, recoveries and
 //! cancellations all come here.
 //!
-//! Cash is refunded first, and then the part that was deducted last (rule 5b.11). So a smaller payment
+//! Cash is refunded first, and then the part that was deducted last (rule `refund-order`). So a smaller payment
 //! remains, with the same order of deduction.
 
 use super::{RuleResult, ensure, post, tally, transfer};
@@ -17,7 +17,7 @@ use crate::state::{
 use alloc::vec::Vec;
 use smallvec::SmallVec;
 
-/// The policy's time limit for refunds. It does not apply to reversals of requests (rule 5b.5).
+/// The policy's time limit for refunds. It does not apply to reversals of requests (rule `reversal-request`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RefundWindow {
     Enforced,
@@ -74,7 +74,7 @@ pub(super) fn refund_payment(
     if let Payee::Premium(premium, year) = record.payee
         && record.unrefunded().is_zero()
     {
-        // The premium can be paid again (rule 5b.21).
+        // The premium can be paid again (rule `premium-once`).
         state.premiums.remove((record.beneficiary, premium, year));
     }
     if !legs.is_empty() {
@@ -170,14 +170,14 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
 }
 
 /// Returns money to the quota if it can take it, and otherwise to the donor's account. In that
-/// case, the relation's figures stay as they were (rule 5b.12).
+/// case, the relation's figures stay as they were (rule `refund-destination`).
 fn refund_leg(state: &mut State, record: &PaymentRecord, leg: &Leg, amount: Fen) -> Destination {
     let quota = &state.relations[leg.relation];
     let donor = quota.donor;
     let accepts_refunds =
         quota.accepts_refunds(&state.persons[donor], &state.persons[record.beneficiary], state.now);
     // The used quota may be too small: a leg that an undoing has taken from the account is not a part of it
-    // (rule 5g.15).
+    // (rule `reversal-of-refund`).
     if !accepts_refunds || quota.used < amount {
         state.relations[leg.relation].uncount_direct_use(amount, record.authorised.month());
         return refund_to_account(state, record.usage, leg.area, donor, amount);
@@ -189,7 +189,7 @@ fn refund_leg(state: &mut State, record: &PaymentRecord, leg: &Leg, amount: Fen)
 
 /// Returns money to an account, whatever the status of its owner. If the account is in transit to another
 /// province, the money is added to the balance of that transfer, and the end of the transfer posts the debt
-/// of the `paying_area` (rules 5b.13 and 5b.14).
+/// of the `paying_area` (rules `refund-during-transfer` and `death-estate`).
 fn refund_to_account(
     state: &mut State,
     usage: Use,
@@ -207,7 +207,7 @@ fn refund_to_account(
 }
 
 /// Corrects the obligations between areas. The payee's area owes the money to the area that had paid. If
-/// another area keeps the account now, the area that had paid owes it to that one (rules 4.7 and 5b.1).
+/// another area keeps the account now, the area that had paid owes it to that one (rule `refund-after-move`).
 fn post_refund(state: &mut State, record: &PaymentRecord, paying_area: Area, amount: Fen, to: Destination) {
     post::refund(state, paying_area, record.area, record.usage, amount);
     match to {

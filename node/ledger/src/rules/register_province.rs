@@ -10,7 +10,7 @@ use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
 
 /// A province joins the scheme, or changes the scope of relatives for relations inside it. A
-/// narrower scope does not end existing relations (rule 4.17).
+/// narrower scope does not end existing relations (rule `relation-kinship`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterProvince {
     /// The province.

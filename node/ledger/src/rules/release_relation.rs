@@ -9,7 +9,7 @@ use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Either party, or its agency, ends the relation at once. The other party need not agree. The unused quota
-/// returns to the donor (rules 4.10 and 4.11).
+/// returns to the donor (rules `quota-return` and `relation-release`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReleaseRelation {
     /// The relation.

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Gives a person a new id. Everything stays with the person, and all former ids still lead there
-/// (rule 5g.8).
+/// (rules `correction-id` and `correction-join`).
 ///
 /// If the new id is enrolled, the two records are joined. One of them must be idle, and the insurance of the
 /// other one goes on. If both are idle, that of `person` does. The caller must insure both, or be the nation.

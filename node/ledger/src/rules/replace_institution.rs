@@ -10,7 +10,7 @@ use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Names the successor of a code, which stops accepting the wallet. The successor may refund its payments,
-/// and a bill is paid once under both codes (rule 5g.13).
+/// and a bill is paid once under both codes (rule `institution-successor`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplaceInstitution {
     /// The old code.

@@ -9,7 +9,8 @@ use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Puts money that was paid out into the account again, whatever the status of the insurance (rule 5g.14).
+/// Puts money that was paid out into the account again, whatever the status of the insurance (rule
+/// `correction-payout`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReturnPayout {
     /// The account's owner.

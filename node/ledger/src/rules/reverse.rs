@@ -1,4 +1,4 @@
-//! An earlier request is reversed (冲正), whatever its result was (rule 5b.5).
+//! An earlier request is reversed (冲正), whatever its result was (rule `reversal-request`).
 
 use super::hold::resolve;
 use super::refunding::{RefundWindow, refund_payment};

@@ -12,7 +12,7 @@ use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
 /// Refunds what is left of the institution's payment with this reference. If nothing is left, the answer
-/// says so, and no money moves (rule 5c.10).
+/// says so, and no money moves (rule `reversal-by-reference`).
 ///
 /// It is refused if it might reach the wrong payment. So a repeated reversal does not reverse a later
 /// payment with the same reference.

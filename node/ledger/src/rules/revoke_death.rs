@@ -9,7 +9,7 @@ use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// The province revokes a false death. The person is insured as before, with what is in the account.
-/// Relations and a transfer stay ended (rule 5g.9).
+/// Relations and a transfer stay ended (rule `correction-death`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokeDeath {
     /// The person.

@@ -8,7 +8,7 @@ use crate::state::{CaseState, State};
 use serde::{Deserialize, Serialize};
 
 /// The old agency sends the balance. No part of it may still be frozen. A province that keeps its accounts
-/// outside sends no money through the ledger (rule 5g.4).
+/// outside sends no money through the ledger (rule `outside-leaving`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SendTransfer {
     /// The case.

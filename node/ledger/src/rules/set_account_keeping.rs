@@ -10,7 +10,7 @@ use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
 
-/// Sets whether a province keeps its accounts outside the ledger, from a date on (rule 5g.2).
+/// Sets whether a province keeps its accounts outside the ledger, from a date on (rule `outside-changeover`).
 ///
 /// This is not a field of [`ProvinceTerms`](crate::command::ProvinceTerms), because these are set as a whole.
 /// A client that did not know the field would move the accounts back into the ledger, and money could be

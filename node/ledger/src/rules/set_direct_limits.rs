@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 /// Sets how much a beneficiary may draw on the donor's account. Payments of this month count against a new
 /// limit. From `level::DONOR_STATUS_CHECKS` on, a donor who could not set a quota can only lower the limits
-/// (rule 5g.15).
+/// (rule `direct-limits`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetDirectLimits {
     /// The relation.

@@ -35,7 +35,7 @@ impl Verb for SetInsuranceStatus {
         record.status = status;
         if status == InsuranceStatus::Normal {
             // The person is insured again, so a failed transfer is no longer a reason
-            // for a payout (rule 4.39).
+            // for a payout (rule `account-payout`).
             record.failed_transfer = None;
         }
         done(Event::InsuranceStatusSet { person: id, status })

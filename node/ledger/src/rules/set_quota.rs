@@ -12,9 +12,9 @@ use crate::state::{PersonRecord, RelationNo, State};
 use serde::{Deserialize, Serialize};
 
 /// The donor freezes more money for a relation. It becomes quota at once, or an offer if the policy requires
-/// that. If the parties live in different provinces, both areas must be open (rule 5b.4). A relation may
+/// that. If the parties live in different provinces, both areas must be open (rule `quota-open-areas`). A relation may
 /// exist without that, but gets no money. If the account is kept outside, this makes an application instead
-/// (rule 5g.3).
+/// (rule `outside-application`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetQuota {
     /// The relation.

@@ -10,7 +10,8 @@ use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
 /// Suspends a person or an institution, who can spend and offer nothing new. Refunds and releases stay
-/// possible. From `level::SUSPENSION_BLOCKS_MONEY` on, no money leaves for the party either (rule 5g.12).
+/// possible. From `level::SUSPENSION_BLOCKS_MONEY` on, no money leaves for the party either (rules `suspension-person`
+/// and `suspension-institution`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Suspend {
     /// The person or institution.

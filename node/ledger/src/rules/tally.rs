@@ -1,5 +1,5 @@
 //! Keeps the statistics up to date. Each payment and refund changes a limited number of records
-//! (rule 5b.15).
+//! (rules `report-count` and `report-scope`).
 //!
 //! The money of a leg counts in the scope of that leg and in its donor's province. The count (人次)
 //! of a whole payment is in one record.

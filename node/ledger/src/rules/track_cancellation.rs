@@ -1,4 +1,4 @@
-//! The ledger tracks a cancellation (撤销) of a payment that a platform decides (rule 5g.16).
+//! The ledger tracks a cancellation (撤销) of a payment that a platform decides (rule `reversal-cancellation`).
 //!
 //! A cancellation may reach the platform several times, from retries or from several gateways. Each attempt
 //! is a copy. Its sender reports it here before sending it, and again with the platform's answer.

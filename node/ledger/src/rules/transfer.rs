@@ -43,7 +43,7 @@ pub(super) fn in_transit(state: &State, person: PersonNo) -> Option<CaseNo> {
 }
 
 /// Adds money to a balance that is in transit. For a refund, `refunded_leg` is the area that had paid and the
-/// use. The end of the case posts that area's debt (rule 5b.13).
+/// use. The end of the case posts that area's debt (rule `refund-during-transfer`).
 pub(super) fn add_in_transit(
     state: &mut State,
     case: CaseNo,

@@ -1,5 +1,5 @@
-//! Undoes a refund (rule 5b.5). The money is taken back from the quotas and accounts to which it went, if all
-//! of it is still there.
+//! Undoes a refund (rule `reversal-of-refund`). The money is taken back from the quotas and accounts to which it went,
+//! if all of it is still there.
 
 use super::refunding::{leg_refunded, link_next_refund};
 use super::{RuleResult, ensure, invoice, is_payee_blocked, pay, post, quota, tally, transfer};
@@ -131,7 +131,7 @@ fn take_back_leg(state: &mut State, record: &PaymentRecord, part: &RefundPart) -
     let quota = is_in_quota(state, record, part).then_some(leg.relation);
     let donor = state.relations[leg.relation].donor;
 
-    // Direct aid counts against a monthly limit again (rule 5e.2).
+    // Direct aid counts against a monthly limit again (rule `direct-month`).
     if state.rule_level() >= level::DIRECT_LIMIT_BY_PAYMENT_MONTH {
         state.relations[leg.relation].recount_direct_use(part.amount, record.authorised.month());
     } else {
@@ -144,7 +144,7 @@ fn take_back_leg(state: &mut State, record: &PaymentRecord, part: &RefundPart) -
 }
 
 /// True if a donor's part must be taken from the quota. Once the relation has ended or the quota has expired,
-/// it is taken from the account instead (rule 5g.15).
+/// it is taken from the account instead (rule `reversal-of-refund`).
 fn is_in_quota(state: &State, record: &PaymentRecord, part: &RefundPart) -> bool {
     if !matches!(part.to, Destination::Quota(_)) {
         return false;
@@ -178,7 +178,7 @@ fn unswept_quotas(state: &State, record: &PaymentRecord, refund: &RefundRecord) 
 /// once the transfer has ended.
 ///
 /// Refunds of direct aid went to the donor's account. Below [`level::UNCONDITIONAL_DIRECT_UNDO`], its limits
-/// and the donor's status must also allow the same payment again (rule 5e.1).
+/// and the donor's status must also allow the same payment again (rule `earlier-direct-aid`).
 fn can_take_back(state: &State, record: &PaymentRecord, refund: &RefundRecord) -> bool {
     let beneficiary = &state.persons[record.beneficiary];
     let mut needed_by_account: BTreeMap<PersonNo, Fen> = BTreeMap::new();

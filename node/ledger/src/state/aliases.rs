@@ -1,4 +1,4 @@
-//! The ids of a person, and records of persons that were joined (rule 5g.8).
+//! The ids of a person, and records of persons that were joined (rules `correction-id` and `correction-join`).
 //!
 //! A record keeps its first id as its key, and later ids are aliases. If two records are joined, one of them
 //! survives, and the other one points to it. Old payments and relations still name the record that they had,

@@ -6,7 +6,7 @@ use crate::money::Fen;
 use crate::stamp::Stamp;
 use serde::{Deserialize, Serialize};
 
-/// A donor's request for quota. It spends nothing until the province funds it (rule 5g.3).
+/// A donor's request for quota. It spends nothing until the province funds it (rule `outside-application`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApplicationRecord {
     /// The relation.
@@ -26,7 +26,7 @@ pub struct ApplicationRecord {
 }
 
 impl ApplicationRecord {
-    /// True if it can still be answered. A late one cannot, even before a tick closes it (rule 5b.7).
+    /// True if it can still be answered. A late one cannot, even before a tick closes it (rule `time-expiry`).
     pub fn is_open(&self, now: Stamp) -> bool {
         self.state == ApplicationState::Open && now < self.lapses
     }

@@ -29,7 +29,7 @@ pub enum Booked {
     Debit(DebitReason),
 }
 
-/// A debit, a funding, or a credit with a reference (rule 5g.1).
+/// A debit, a funding, or a credit with a reference (rule `account-reference`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BookingRecord {
     /// The account's owner.
@@ -53,7 +53,7 @@ pub struct Areas {
     pub account: Area,
 }
 
-/// A change of a person's areas. Events belong to the areas of their moment (rule 5g.7), so the old ones are
+/// A change of a person's areas. Events belong to the areas of their moment (rule `report-areas`), so the old ones are
 /// kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveRecord {

@@ -35,7 +35,7 @@ pub struct CaseRecord {
     /// True for steps that missed their deadline: sending, then completing.
     pub overdue: [bool; 2],
     /// Refunds that arrived after the balance was sent, by the area and the use of their legs.
-    /// These areas will owe the money to the area that gets the balance (rule 5b.13).
+    /// These areas will owe the money to the area that gets the balance (rule `refund-during-transfer`).
     pub waiting: Vec<(Area, Use, Fen)>,
 }
 

@@ -36,7 +36,7 @@ impl Use {
     }
 }
 
-/// The distance between the donor's area and the beneficiary's (rule 5b.15).
+/// The distance between the donor's area and the beneficiary's (rule `report-scope`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum Scope {
@@ -143,7 +143,7 @@ pub struct ClearingRecord {
     pub recall: Option<Box<Recall>>,
 }
 
-/// A pending request to recall a payment of a clearing line (rule 5g.14).
+/// A pending request to recall a payment of a clearing line (rule `correction-clearing`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recall {
     /// The amount.

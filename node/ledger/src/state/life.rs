@@ -11,18 +11,18 @@ use serde::{Deserialize, Serialize};
 /// The optional details of a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Life {
-    /// The changes of the id, each with the position of its transaction, the oldest first (rule 5g.8).
+    /// The changes of the id, each with the position of its transaction, the oldest first (rule `correction-id`).
     pub ids: Vec<(Position, Person)>,
     /// All records that were joined to this one, or to one of them.
     pub joined: Vec<PersonNo>,
-    /// Other days on which the person set quotas under a daily limit, with the number of times (rule 5g.15).
+    /// Other days on which the person set quotas under a daily limit, with the number of times (rule `time-set-back`).
     pub raises: Vec<(Day, u16)>,
     /// The position of the join and the surviving record, if this record was joined to another one. No rule
     /// changes it after that.
     pub joined_to: Option<(Position, PersonNo)>,
-    /// The reason for which the insurance is terminated (rule 5g.12).
+    /// The reason for which the insurance is terminated (rule `account-payout`).
     pub termination: Option<Termination>,
-    /// The death (rule 5g.9).
+    /// The death (rule `death-last-bills`).
     pub death: Option<Death>,
 }
 

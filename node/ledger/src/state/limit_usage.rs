@@ -1,7 +1,7 @@
 //! Keeps the usage of a daily or monthly limit for other periods than the latest one.
 //!
 //! Ledger time may be set back into any month that is not closed. The limit must then count what was already
-//! used in that period (rule 5g.15).
+//! used in that period (rule `time-set-back`).
 
 use crate::limits::USAGE_PERIODS_MAX;
 use alloc::vec::Vec;

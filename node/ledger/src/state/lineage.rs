@@ -1,4 +1,4 @@
-//! The predecessors and successors of an institution's code (rule 5g.13).
+//! The predecessors and successors of an institution's code (rule `institution-successor`).
 
 use super::{InstitutionRecord, State};
 use crate::id::Institution;

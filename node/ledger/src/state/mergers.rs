@@ -1,4 +1,4 @@
-//! Areas that are merged into others (rule 5g.13).
+//! Areas that are merged into others (rule `area-merger`).
 //!
 //! A merger changes no person and no institution. Their records keep the old area, and every reader looks up
 //! its effective area: the pool into which it was merged. A merger begins with a month in which nothing was

@@ -70,7 +70,7 @@ pub struct PaymentRecord {
     pub last_refund: Option<RefundNo>,
 }
 
-/// The cancellations of a payment (rule 5g.16).
+/// The cancellations of a payment (rule `reversal-cancellation`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cancellations {
     /// The refund that they have made. It is undone when none of them is in force.
@@ -230,7 +230,7 @@ pub struct HoldRecord {
 
 impl HoldRecord {
     /// True if it can still be confirmed or voided. An expired hold cannot, even before a tick
-    /// releases it (rule 5b.7).
+    /// releases it (rule `time-expiry`).
     pub fn is_open(&self, now: Stamp) -> bool {
         self.state == HoldState::Held && now < self.expires
     }
@@ -285,7 +285,7 @@ pub struct RefundRecord {
     pub previous: Option<RefundNo>,
 }
 
-/// The grounds of a refund that the payee's agency has made (追回, rules 5g.10 and 5g.11).
+/// The grounds of a refund that the payee's agency has made (追回, rules `correction-recovery` and `premium-refund`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recovery {
     /// The area or the province.
@@ -305,7 +305,7 @@ pub struct RefundPart {
     pub to: Destination,
 }
 
-/// The destination of refunded money (rules 4.6, 4.7 and 5b.13).
+/// The destination of refunded money (rules `refund-destination`, `refund-after-move` and `refund-during-transfer`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Destination {
     /// The quota that had paid. This area keeps the donor's account.

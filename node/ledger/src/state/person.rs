@@ -107,7 +107,7 @@ impl PersonRecord {
         self.why_not_insured().or(self.suspended.as_ref().map(|_| Refusal::PersonSuspended))
     }
 
-    /// The reason for which a donor cannot freeze more money (rules 4.25 and 5b.6).
+    /// The reason for which a donor cannot freeze more money (rule `person-status`).
     pub(crate) fn why_cannot_give(&self, policy: &Policy) -> Option<Refusal> {
         self.why_not_insured().or(match self.status {
             InsuranceStatus::Arrears => Some(Refusal::InArrears),
@@ -117,7 +117,7 @@ impl PersonRecord {
         })
     }
 
-    /// The reason for which this donor's quotas are skipped now (rules 5b.20 and 5d.8).
+    /// The reason for which this donor's quotas are skipped now (rule `payment-skipped-donors`).
     pub(crate) fn why_cannot_pay(&self) -> Option<Refusal> {
         let frozen = (self.status == InsuranceStatus::Frozen).then_some(Refusal::AccountFrozen);
         let resident = (self.insurance != Insurance::Employee).then_some(Refusal::DonorNotEligible);
@@ -125,7 +125,7 @@ impl PersonRecord {
     }
 
     /// True unless the account is frozen. For a deceased person, whose last bills are still paid, the status
-    /// before the death counts (rule 5g.9).
+    /// before the death counts (rule `death-last-bills`).
     pub(crate) fn can_use_own_account(&self) -> bool {
         self.life().death.map_or(self.status, |death| death.before) != InsuranceStatus::Frozen
     }

@@ -91,7 +91,7 @@ pub struct End {
     pub at: Stamp,
 }
 
-/// The agencies that have acted for the parties of a relation at their service counters (rule 5g.6).
+/// The agencies that have acted for the parties of a relation at their service counters (rule `rights-counter`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counter {
     /// The day on which an imported relation began in the books of its province.
@@ -178,7 +178,7 @@ impl RelationRecord {
     }
 
     /// True for a proposal that can still be answered. A lapsed one cannot, even before a tick
-    /// closes it (rule 5b.7).
+    /// closes it (rule `time-expiry`).
     pub fn is_pending(&self, now: Stamp) -> bool {
         matches!(self.state, RelationState::Proposed { lapses, .. } if now < lapses)
     }
@@ -189,12 +189,12 @@ impl RelationRecord {
     }
 
     /// True if the quota has expired. It is unusable from that moment, even before a tick
-    /// releases it (rule 5b.7).
+    /// releases it (rule `time-expiry`).
     pub fn is_expired(&self, now: Stamp) -> bool {
         self.expires.is_some_and(|expires| expires <= now)
     }
 
-    /// True if refunded money can return to the quota (rule 4.6). `donor` and `beneficiary` are
+    /// True if refunded money can return to the quota (rule `refund-destination`). `donor` and `beneficiary` are
     /// the relation's parties.
     pub(crate) fn accepts_refunds(
         &self,
@@ -254,7 +254,7 @@ impl RelationRecord {
     // Nothing below can overflow, because the parts of the limit never exceed it.
 
     /// The refusal if this much more would exceed the largest amount. This can happen although
-    /// the donor has the money. Refunds to the account still count as used (rule 5b.12), and
+    /// the donor has the money. Refunds to the account still count as used (rule `refund-destination`), and
     /// their money can be frozen again.
     pub(crate) fn why_cannot_add(&self, more: Fen) -> Option<Refusal> {
         (more > self.headroom()).then_some(Refusal::AmountOverflow)
@@ -400,7 +400,7 @@ pub struct OfferRecord {
 
 impl OfferRecord {
     /// True if it can still be answered. An expired offer cannot, even before a tick returns it
-    /// (rule 5b.7).
+    /// (rule `time-expiry`).
     pub(crate) fn is_open(&self, now: Stamp) -> bool {
         self.state == OfferState::Open && now < self.returns
     }

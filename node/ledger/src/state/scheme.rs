@@ -25,7 +25,7 @@ pub(super) fn in_force<T: Copy>(versions: &[(Stamp, T)], at: Stamp) -> Option<T>
 
 impl State {
     /// True if money may move between two areas now. Within a province it always may, and
-    /// otherwise both areas must be open (rule 5b.4).
+    /// otherwise both areas must be open (rule `payment-across-provinces`).
     pub(crate) fn is_open_between(&self, one: Area, other: Area) -> bool {
         let is_open = |area| {
             self.areas.get(self.effective_area(area)).is_some_and(|record| record.is_open_at(self.now))
@@ -43,7 +43,7 @@ impl State {
         self.provinces.get(province).map(|record| record.terms_at(self.now)).unwrap_or_default()
     }
 
-    /// True if the accounts of an area are kept outside the ledger at this moment (rule 5g.2).
+    /// True if the accounts of an area are kept outside the ledger at this moment (rule `outside-changeover`).
     pub fn keeps_outside(&self, area: Area, at: Stamp) -> bool {
         self.provinces.get(area.province()).is_some_and(|record| record.keeping_at(at).outside)
     }
@@ -66,7 +66,7 @@ impl State {
     }
 
     /// True if a beneficiary may draw on a donor's account directly: the accounts belong to one province,
-    /// which allows it, and the ledger keeps them (rules 5c.9 and 5g.4).
+    /// which allows it, and the ledger keeps them (rules `direct-aid` and `outside-spending`).
     pub(crate) fn allows_direct(&self, donor: PersonNo, beneficiary: PersonNo) -> bool {
         let province = self.persons[donor].paying_area().province();
         province == self.persons[beneficiary].area.province()
@@ -125,7 +125,7 @@ pub struct ProvinceRecord {
 }
 
 impl ProvinceRecord {
-    /// The scope in force at this moment. Without one, it is narrow (rule 5b.25).
+    /// The scope in force at this moment. Without one, it is narrow (rule `relation-kinship`).
     pub fn scope_at(&self, at: Stamp) -> KinshipScope {
         in_force(&self.scopes, at).unwrap_or(KinshipScope::Narrow)
     }
@@ -201,7 +201,8 @@ pub struct Suspension {
     pub file: FileNumber,
     /// The moment at which it began.
     pub since: Stamp,
-    /// The nation or the province that imposed it, from `level::SUSPENSION_BLOCKS_MONEY` on (rule 5g.12).
+    /// The nation or the province that imposed it, from `level::SUSPENSION_BLOCKS_MONEY` on (rule
+    /// `suspension-authority`).
     #[serde(with = "codec::later")]
     pub by: Option<Caller>,
 }

@@ -10,7 +10,7 @@ pub use super::parameters::{AreaTerms, FundLevel, Keeping, Policy, ProvinceTerms
 use crate::id::{Area, Institution, Person, Province};
 use serde::{Deserialize, Serialize};
 
-/// The party that sends a request (rule 5b.26).
+/// The party that sends a request (rule `rights-table`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Caller {
     /// The national agency.

@@ -167,9 +167,10 @@ pub enum Event {
         /// The part that is left for cash.
         cash: Fen,
         /// Relations with money that were skipped while something was left to pay. Either
-        /// an area was not open, or the donor may not pay now (rules 5b.4 and 5b.20).
+        /// an area was not open, or the donor may not pay now (rules `payment-across-provinces` and
+        /// `payment-skipped-donors`).
         skipped: Vec<Skipped>,
-        /// The reason for which the own account was skipped while something was left to pay (rule 5g.4).
+        /// The reason for which the own account was skipped while something was left to pay (rule `outside-spending`).
         #[serde(with = "codec::later")]
         own_skipped: Option<Refusal>,
     },
@@ -185,7 +186,7 @@ pub enum Event {
         legs: Legs<LegRefunded>,
         /// The part that returned to the beneficiary's own account.
         own: Fen,
-        /// True if the payment is more than a year old (rule 4.9).
+        /// True if the payment is more than a year old (rule `refund-deadline`).
         late: bool,
     },
     /// A refund was undone: the money was taken again from where it had gone.

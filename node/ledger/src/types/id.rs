@@ -99,7 +99,7 @@ impl Hash for Person {
 }
 
 impl fmt::Debug for Person {
-    /// Shows the last two bytes only, so that no log ever identifies a person (rule 4.45).
+    /// Shows the last two bytes only, so that no log ever identifies a person (rule `person-privacy`).
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Person(..{:02x}{:02x})", self.0[14], self.0[15])
     }
@@ -221,7 +221,7 @@ pub struct RefundId(pub Position);
 pub struct CaseId(pub Position);
 
 /// The number of a case file that is kept elsewhere, for a suspension or a dispute. It must not contain a
-/// name or an identity number, so it has one of two forms (rule 5f.1):
+/// name or an identity number, so it has one of two forms (rule `correction-case-number`):
 ///
 /// * A plain number has 1 to 24 ASCII letters, digits and hyphens. It is stored in 24 bytes.
 /// * An official number (发文字号) names the office, the year and the document: `豫医保异〔2026〕3号`. It is stored in

@@ -59,8 +59,7 @@ pub enum InstitutionKind {
     Pharmacy = 2,
 }
 
-/// The status of a person's insurance (`psn_insu_stas`), as the person's agency reports it (rule
-/// 5b.6).
+/// The status of a person's insurance (`psn_insu_stas`), as the person's agency reports it (rule `person-status`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum InsuranceStatus {
@@ -89,7 +88,7 @@ pub enum Termination {
     Other = 2,
 }
 
-/// A step of a cancellation that a platform decides (rule 5g.16).
+/// A step of a cancellation that a platform decides (rule `reversal-cancellation`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum CancellationStep {
@@ -105,7 +104,7 @@ pub enum CancellationStep {
     Reversed = 5,
 }
 
-/// The kind of a credit (rule 5g.1).
+/// The kind of a credit (rules `account-credit` and `account-debit`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum CreditKind {
@@ -119,7 +118,7 @@ pub enum CreditKind {
     Correction = 4,
 }
 
-/// The reason for a debit (rule 5g.1).
+/// The reason for a debit (rules `account-credit` and `account-debit`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum DebitReason {
@@ -131,7 +130,7 @@ pub enum DebitReason {
     Returned = 3,
 }
 
-/// The reason for which a province declines an application (rule 5g.3).
+/// The reason for which a province declines an application (rule `outside-application`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum DeclineReason {
@@ -147,7 +146,7 @@ pub enum DeclineReason {
     Other = 5,
 }
 
-/// The reason for paying out a balance. Money becomes cash in no other way (rule 5b.23).
+/// The reason for paying out a balance. Money becomes cash in no other way (rule `account-payout`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum PayoutReason {
@@ -238,7 +237,7 @@ pub enum DisputeReason {
     Other = 4,
 }
 
-/// The change to a quota's expiry when money is added. A relation has one expiry (rule 5b.10).
+/// The change to a quota's expiry when money is added. A relation has one expiry (rule `quota-expiry`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Expiry {
     /// The expiry stays as it is.
@@ -271,7 +270,7 @@ pub struct Invoice {
     pub total: Option<Fen>,
     /// The part that the insurance fund paid (`fund_pay_sumamt`).
     pub fund: Option<Fen>,
-    /// The last day of the treatment. A bill of somebody who has died needs it (rule 5g.9).
+    /// The last day of the treatment. A bill of somebody who has died needs it (rule `death-last-bills`).
     #[serde(with = "crate::codec::later")]
     pub treated_on: Option<Day>,
     /// The class in which the institution's books count the payment.

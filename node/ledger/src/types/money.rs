@@ -19,7 +19,7 @@ impl TryFrom<u64> for Fen {
 impl Fen {
     /// Zero.
     pub const ZERO: Fen = Fen(0);
-    /// The largest amount: numeric(16,2) of the national interface (rule 4.32).
+    /// The largest amount: numeric(16,2) of the national interface (rule `account-amounts`).
     pub const MAX: Fen = Fen(9_999_999_999_999_999);
 
     /// The amount, if it is not above [`Fen::MAX`].

@@ -82,7 +82,7 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// The national parameters of 2026: no caps, no closed hours and no offers (rule 5b.9).
+    /// The national parameters of 2026: no caps, no closed hours and no offers (rule `pilot-caps`).
     pub const NATIONAL_2026: Policy = Policy {
         request_window_ms: crate::stamp::DAY_MS,
         request_ahead_ms: crate::stamp::HOUR_MS,
@@ -160,7 +160,7 @@ impl Policy {
             && self.days_for_last_bills() <= LAST_BILL_DAYS_MAX
     }
 
-    /// The days after a death in which its last bills are paid (rule 5g.9).
+    /// The days after a death in which its last bills are paid (rule `death-last-bills`).
     pub(crate) fn days_for_last_bills(&self) -> u16 {
         self.last_bill_days.unwrap_or(Policy::DEFAULT_LAST_BILL_DAYS)
     }
@@ -182,8 +182,8 @@ impl Policy {
     }
 }
 
-/// The terms that one pooling area sets for quotas, with a date from which they apply (rules 5c.3 and
-/// 5c.5 to 5c.7).
+/// The terms that one pooling area sets for quotas, with a date from which they apply (rules `quota-floor`,
+/// `payment-quota-terms`, `premium-payment` and `quota-late-return`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AreaTerms {
     /// The amount that a donor's account must keep when money is frozen for a relation
@@ -213,20 +213,20 @@ impl Default for AreaTerms {
     }
 }
 
-/// The terms that one province sets for its donors, with a date from which they apply (rule 5c.4).
+/// The terms that one province sets for its donors, with a date from which they apply (rule `quota-caps`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProvinceTerms {
     /// Replaces [`Policy::raises_per_day`].
     pub raises_per_day: Option<u16>,
     /// Replaces [`Policy::raise_max`].
     pub raise_max: Option<Fen>,
-    /// True if relatives inside the province may draw on a donor's account directly (家庭共济, rule
-    /// 5c.9). Default: false.
+    /// True if relatives inside the province may draw on a donor's account directly (家庭共济, rule `direct-aid`). Default:
+    /// false.
     pub direct_aid: bool,
 }
 
-/// The setting of where a province's accounts are kept: in the ledger, or outside in its own book (rules 5g.2
-/// and 5g.3).
+/// The setting of where a province's accounts are kept: in the ledger, or outside in its own book (rules
+/// `outside-changeover` and `outside-application`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keeping {
     /// True if the province keeps the accounts in its own book. Default: false.

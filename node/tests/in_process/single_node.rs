@@ -63,24 +63,24 @@ pub async fn form(nodes: &[Node]) -> Client {
 }
 
 /// A cluster of one node, its clock, and a client of it.
-pub struct One {
+pub struct SingleNode {
     pub node: Node,
     pub clock: Clock,
     pub client: Client,
 }
 
-impl One {
+impl SingleNode {
     /// Starts a node with the default settings, and forms a cluster of it.
-    pub async fn formed(data_dir: &Path) -> One {
-        One::with(settings(NODE, data_dir)).await
+    pub async fn formed(data_dir: &Path) -> SingleNode {
+        SingleNode::with(settings(NODE, data_dir)).await
     }
 
     /// Starts a node with these settings, and forms a cluster of it.
-    pub async fn with(settings: Settings) -> One {
+    pub async fn with(settings: Settings) -> SingleNode {
         let clock = settings.clock.clone();
         let node = Node::start(settings).await.expect("a fresh node starts");
         let client = form(std::slice::from_ref(&node)).await;
-        One { node, clock, client }
+        SingleNode { node, clock, client }
     }
 
     /// A client that acts as this caller.
