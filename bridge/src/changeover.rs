@@ -39,10 +39,6 @@ pub enum StartingPoint {
     Again,
 }
 
-fn yuan(fen: i64) -> String {
-    format!("{}.{:02}", fen / 100, fen % 100)
-}
-
 /// Waits until the accounts are outside the ledger, or inside. Fails if no such change is scheduled.
 async fn wait_for_keeper(bridge: &Bridge, outside: bool) -> Result<LedgerStatus> {
     let wanted = if outside { "outside" } else { "inside" };
@@ -109,7 +105,7 @@ struct HeldTotal {
 async fn held_total(bridge: &Bridge) -> Result<HeldTotal> {
     let sql = "SELECT COUNT(*), CONCAT(COALESCE(SUM(amount), 0)) FROM gongji_accounts WHERE amount > 0";
     let row = bridge.database().await?.row(sql, &[]).await?;
-    Ok(HeldTotal { accounts: row.number(0)?, sum: yuan(row.number(1)?) })
+    Ok(HeldTotal { accounts: row.number(0)?, sum: proto::amount::format_signed(row.number(1)?) })
 }
 
 /// Follows the feed until everything up to an index is booked and debited.

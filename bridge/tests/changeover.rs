@@ -202,7 +202,8 @@ impl Story<'_> {
 fn a_province_takes_its_accounts_over_and_goes_back() {
     run(async |seed| {
         let (nation, provinces) = Province::start_both(1).await;
-        let (nation, families) = (&nation, &nation.families(seed, 6, 100_000, 40_000).await);
+        let families = &nation.families(seed, 6, 100_000, 40_000).await;
+        let nation = &nation;
         let stories = provinces.iter().enumerate().map(async |(index, province)| {
             let [rich, poor, unknown] = [0, 2, 4].map(|number| &families[number + index]);
             let story = Story { nation, province, rich, poor, unknown };

@@ -1,7 +1,8 @@
 //! Amounts of money.
 
+use proto::amount;
 use rust_decimal::Decimal;
-use std::fmt::{self, Write};
+use std::fmt;
 use std::str::FromStr;
 
 /// An amount in yuan. It is stored in whole fen and written with two decimals ("98.60").
@@ -45,17 +46,7 @@ impl Yuan {
 
 impl fmt::Display for Yuan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let whole = self.0 / 100;
-        let decimals = self.0 % 100;
-        match (f.width(), f.precision()) {
-            // Every payment has an amount, and this is faster than `write!`.
-            (None, None) => {
-                f.write_str(itoa::Buffer::new().format(whole))?;
-                f.write_char('.')?;
-                f.write_str(&itoa::Buffer::new().format(100 + decimals)[1..])
-            }
-            _ => f.pad(&format!("{whole}.{decimals:02}")),
-        }
+        f.pad(&amount::format(self.0))
     }
 }
 
@@ -63,19 +54,8 @@ impl FromStr for Yuan {
     type Err = NotYuan;
 
     fn from_str(text: &str) -> Result<Yuan, NotYuan> {
-        let (whole, decimals) = text.split_once('.').ok_or(NotYuan)?;
-        let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-        let has_leading_zero = whole.len() > 1 && whole.starts_with('0');
-        if !is_digits(whole)
-            || !is_digits(decimals)
-            || decimals.len() != 2
-            || whole.len() > 14
-            || has_leading_zero
-        {
-            return Err(NotYuan);
-        }
-        let number = |part: &str| part.parse::<u64>().map_err(|_| NotYuan);
-        Yuan::from_fen(number(whole)? * 100 + number(decimals)?).ok_or(NotYuan)
+        let fen = amount::parse(text).map_err(|_| NotYuan)?;
+        u64::try_from(fen).ok().and_then(Yuan::from_fen).ok_or(NotYuan)
     }
 }
 

@@ -159,8 +159,7 @@ impl Fields {
 
 /// Writes an amount in yuan with two decimals.
 pub fn yuan(fen: i64) -> String {
-    let sign = if fen < 0 { "-" } else { "" };
-    format!("{sign}{}.{:02}", fen.unsigned_abs() / 100, fen.unsigned_abs() % 100)
+    proto::amount::format_signed(fen)
 }
 
 /// Reads an amount that is a whole number of fen.

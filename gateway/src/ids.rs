@@ -85,18 +85,13 @@ pub fn has_hash(request_id: &str, hash: &MessageHash) -> bool {
     request_id.get(TIMESTAMP_LENGTH..) == request(hash, UNIX_EPOCH).to_string().get(TIMESTAMP_LENGTH..)
 }
 
-/// Writes bytes in hex.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// A text as the ledger can keep it: the text itself, or else its hash.
 fn name(text: &str, max_length: usize) -> String {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
     if is_plain && text.len() <= max_length {
         return text.to_owned();
     }
-    format!("sha256:{}", hex(&digest::digest(&digest::SHA256, text.as_bytes()).as_ref()[..16]))
+    format!("sha256:{}", hex::encode(&digest::digest(&digest::SHA256, text.as_bytes()).as_ref()[..16]))
 }
 
 /// The reference in the ledger for a message's id.

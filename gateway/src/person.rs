@@ -1,7 +1,6 @@
 //! Persons: the ledger knows them by opaque ids, which follow from their identity documents.
 
 use crate::fields::Fields;
-use crate::ids::hex;
 use crate::signature::hmac_sm3;
 use parking_lot::RwLock;
 use std::collections::HashMap;
@@ -26,7 +25,7 @@ impl PersonKey {
     /// A short text that is the same for the same key, and tells nothing else of it. With it, two offices can
     /// compare their keys.
     pub fn fingerprint(&self) -> String {
-        hex(&hmac_sm3(&self.0, &[b"fingerprint"])[..4])
+        hex::encode(&hmac_sm3(&self.0, &[b"fingerprint"])[..4])
     }
 
     /// The id of a person in the ledger: HMAC-SM3 over the type of the identity document, a zero byte and the

@@ -5,6 +5,7 @@
 //! a reason into a gRPC status.
 #![deny(missing_docs)]
 
+pub mod amount;
 pub mod catalogue;
 pub mod checked;
 pub mod counted;

@@ -63,14 +63,14 @@ test('every text is used, and every used one exists', () => {
 });
 
 test('names and reasons are those of the program', () => {
-  const rows = read('node/gongji/src/areas.txt')
+  const rows = read('node/provinces/src/areas.txt')
     .split('\n')
     .filter(line => /^\d/.test(line));
   assert.deepEqual(
     [...areas].map(([area, name]) => `${area} ${name.zh}`),
     rows,
   );
-  const provinces = [...read('node/gongji/src/provinces.rs').matchAll(/p\((\d\d), "(.+?)", "(.+?)"/g)];
+  const provinces = [...read('node/provinces/src/lib.rs').matchAll(/entry\((\d\d), "(.+?)", "(.+?)"/g)];
   assert.deepEqual(
     places.map(place => [place.code, place.en, place.zh]),
     provinces.map(([, ...province]) => province),

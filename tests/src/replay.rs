@@ -103,7 +103,7 @@ impl ReferenceLedger {
 
     /// The ledger's digest, as in a node's status.
     pub fn digest(&self) -> String {
-        self.state.digest.iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(self.state.digest)
     }
 
     /// Violations that the ledger's own audit finds.
@@ -147,10 +147,6 @@ mod tests {
         journal(script, StateSettings::default())
     }
 
-    fn hex(digest: [u8; 32]) -> String {
-        digest.iter().map(|byte| format!("{byte:02x}")).collect()
-    }
-
     #[test]
     fn a_good_journal_makes_the_same_ledger_at_every_index() {
         let script = script();
@@ -159,7 +155,7 @@ mod tests {
             let replayed = replay_data(folder.path(), until, |_, _| {}).expect("replayed");
             assert_eq!(replayed.violations, Vec::<String>::new());
             assert_eq!(replayed.audit(), Vec::<String>::new());
-            assert_eq!(replayed.digest(), hex(script.step(until).digest), "at {until}");
+            assert_eq!(replayed.digest(), hex::encode(script.step(until).digest), "at {until}");
             assert_eq!(content_digest(&replayed.state), script.step(until).content, "at {until}");
         }
     }

@@ -33,12 +33,8 @@ fn golden_json(name: &str, expected: &Value) {
     assert_eq!(known, *expected, "{name}");
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 fn hexes(hashes: &[TreeHash]) -> Value {
-    hashes.iter().map(|hash| hex(hash)).collect()
+    hashes.iter().map(hex::encode).collect()
 }
 
 /// The leaves of the test vectors of Certificate Transparency.
@@ -62,8 +58,8 @@ fn the_tree_is_that_of_rfc_6962() {
     let hashes: Vec<TreeHash> = leaves.iter().map(|leaf| leaf_hash(leaf)).collect();
     let root = |size: usize| root(&hashes[..], size as u64).expect("in memory");
     // These are published with Certificate Transparency.
-    assert_eq!(hex(&root(1)), "6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d");
-    assert_eq!(hex(&root(8)), "5dc9da79a70659a9ad559cb701ded9a2ab9d823aad2f4960cfe370eff4604328");
+    assert_eq!(hex::encode(root(1)), "6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d");
+    assert_eq!(hex::encode(root(8)), "5dc9da79a70659a9ad559cb701ded9a2ab9d823aad2f4960cfe370eff4604328");
     let mut inclusion = Vec::new();
     let mut consistency = Vec::new();
     for size in 1..=leaves.len() as u64 {
@@ -78,12 +74,12 @@ fn the_tree_is_that_of_rfc_6962() {
     }
     let entry = EntryLeaf { index: 1311, time_ms: 1_790_994_120_000, decisions: 8, root: root(8) };
     let vectors = json!({
-        "leaves": leaves.iter().map(|leaf| hex(leaf)).collect::<Vec<_>>(),
-        "roots": (0..=leaves.len()).map(|size| hex(&root(size))).collect::<Vec<_>>(),
+        "leaves": leaves.iter().map(hex::encode).collect::<Vec<_>>(),
+        "roots": (0..=leaves.len()).map(|size| hex::encode(root(size))).collect::<Vec<_>>(),
         "inclusion": inclusion,
         "consistency": consistency,
-        "entry": { "index": 1311, "time_ms": 1_790_994_120_000_u64, "decisions": 8, "root": hex(&root(8)), "hash": hex(&entry.hash()) },
-        "empty_entry": { "index": 1312, "hash": hex(&EntryLeaf::empty(1312).hash()) },
+        "entry": { "index": 1311, "time_ms": 1_790_994_120_000_u64, "decisions": 8, "root": hex::encode(root(8)), "hash": hex::encode(entry.hash()) },
+        "empty_entry": { "index": 1312, "hash": hex::encode(EntryLeaf::empty(1312).hash()) },
     });
     golden_json("tree.json", &vectors);
 }
@@ -142,10 +138,10 @@ fn the_text_that_a_sender_signs_is_the_same_in_all_languages() {
             ..Default::default()
         });
     let sent: Vec<String> =
-        transactions.iter().map(|transaction| hex(&transaction.encode_to_vec())).collect();
+        transactions.iter().map(|transaction| hex::encode(transaction.encode_to_vec())).collect();
     transactions.iter_mut().for_each(proto::defaults::fill);
     let signed: Vec<String> =
-        transactions.iter().map(|transaction| hex(&transaction.encode_to_vec())).collect();
+        transactions.iter().map(|transaction| hex::encode(transaction.encode_to_vec())).collect();
     let hashes = transactions.each_ref().map(transaction_hash);
     let vectors = json!({ "sent": sent, "with_defaults": signed, "text": seal::signed_text(&hashes) });
     golden_json("seal.json", &vectors);

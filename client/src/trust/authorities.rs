@@ -5,7 +5,6 @@ use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, DistinguishedName, OtherError};
 use std::collections::BTreeMap;
-use std::fmt::Write;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use webpki::{
@@ -249,10 +248,7 @@ impl Authorities {
             Err(webpki::Error::CertExpired { not_after, .. }) => not_after.as_secs(),
             _ => u64::from(u32::MAX),
         };
-        let serial = end_entity.serial().iter().fold(String::new(), |mut text, byte| {
-            _ = write!(text, "{byte:02x}");
-            text
-        });
+        let serial = hex::encode(end_entity.serial());
         Ok(Holder { names, serial, until: SystemTime::UNIX_EPOCH + Duration::from_secs(until) })
     }
 

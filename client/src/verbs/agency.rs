@@ -19,6 +19,8 @@ impl Client {
     }
 
     /// Books contributions or interest of a month ("2026-10") to a personal account.
+    ///
+    /// Deprecated: [`pb::BookCredit`] has a reference, so that a credit that is sent twice counts once.
     pub fn credit_account(
         &self,
         person: impl Into<String>,

@@ -74,11 +74,15 @@ impl Client {
     }
 
     /// Accepts an offer, which becomes quota.
+    ///
+    /// Deprecated: only the policy of the pilot of 2024 has offers. Use [`pb::SetQuota`].
     pub fn accept_offer(&self, offer: impl Into<String>) -> Call<pb::AcceptOffer> {
         Call::new(self, pb::AcceptOffer { offer: offer.into() })
     }
 
     /// Declines an offer, or withdraws it as the donor.
+    ///
+    /// Deprecated: only the policy of the pilot of 2024 has offers. Use [`pb::SetQuota`].
     pub fn decline_offer(&self, offer: impl Into<String>) -> Call<pb::DeclineOffer> {
         Call::new(self, pb::DeclineOffer { offer: offer.into() })
     }

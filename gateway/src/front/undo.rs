@@ -27,7 +27,7 @@ struct TrackedCancellation {
 impl TrackedCancellation {
     /// The name of a cancellation. Two patients' messages may have the same id.
     fn name(ledger: &LedgerClient, msgid: &str) -> String {
-        format!("{}/{}", ids::reference(msgid), ids::hex(&ledger.hash("cancel", msgid)[..4]))
+        format!("{}/{}", ids::reference(msgid), hex::encode(&ledger.hash("cancel", msgid)[..4]))
     }
 
     fn new(ledger: &LedgerClient, payment: &Payment, msgid: &str) -> TrackedCancellation {

@@ -10,7 +10,6 @@ pub use csb::Csb;
 pub use tif::Tif;
 pub use x_ca::XCa;
 
-use crate::ids::hex;
 use axum::http::HeaderMap;
 use hmac::{Hmac, KeyInit, Mac};
 use ring::digest;

@@ -1,7 +1,7 @@
 //! TIF: a hash over the time, a token and a nonce. It does not cover the body, so it needs a private network
 //! or TLS in front of the gateway.
 
-use super::{Family, Headers, Key, constant_time_eq, hex, parse_seconds, text};
+use super::{Family, Headers, Key, constant_time_eq, parse_seconds, text};
 use crate::clock;
 use axum::http::HeaderMap;
 use ring::digest;
@@ -18,7 +18,7 @@ pub struct Tif;
 
 fn signature(time: &str, token: &str, nonce: &str) -> String {
     let text = [time, token, nonce, time].concat();
-    hex(digest::digest(&digest::SHA256, text.as_bytes()).as_ref())
+    hex::encode(digest::digest(&digest::SHA256, text.as_bytes()).as_ref())
 }
 
 impl Family for Tif {

@@ -1,6 +1,6 @@
 //! x-ca: HMAC-SM3 over the time and the body.
 
-use super::{Family, Headers, Key, constant_time_eq, hex, hmac_sm3, parse_seconds, text};
+use super::{Family, Headers, Key, constant_time_eq, hmac_sm3, parse_seconds, text};
 use crate::clock;
 use axum::http::HeaderMap;
 use std::time::SystemTime;
@@ -16,7 +16,7 @@ pub struct XCa;
 fn signature(secret: &str, time: &str, body: &[u8]) -> String {
     format!(
         "{time}:{}",
-        hex(&hmac_sm3(secret.as_bytes(), &[time.as_bytes(), b"\n", body])).to_ascii_uppercase()
+        hex::encode(hmac_sm3(secret.as_bytes(), &[time.as_bytes(), b"\n", body])).to_ascii_uppercase()
     )
 }
 

@@ -17,7 +17,6 @@
 //! ```
 
 use language::tr;
-use platform::fault::hex;
 use program::{CliError, Exit};
 use ring::digest::{Context, SHA256};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
@@ -178,7 +177,7 @@ impl Draft {
     /// Syncs the file.
     pub fn finish(&mut self) -> Result<WrittenFile, CliError> {
         self.part.sync()?;
-        let sha256 = hex(self.hash.clone().finish().as_ref());
+        let sha256 = hex::encode(self.hash.clone().finish().as_ref());
         Ok(WrittenFile { name: self.name.clone(), bytes: self.bytes, sha256 })
     }
 }
@@ -217,7 +216,7 @@ pub fn publish(dir: &Path, manifest: &str, drafts: Vec<Draft>) -> Result<Vec<Mov
 
     for Draft { name, mut part, hash, .. } in drafts {
         let path = dir.join(&name);
-        let manifest_line = |hash: Context| format!("{}  {name}", hex(hash.finish().as_ref()));
+        let manifest_line = |hash: Context| format!("{}  {name}", hex::encode(hash.finish().as_ref()));
         let new_line = manifest_line(hash);
 
         let is_ours =

@@ -7,7 +7,7 @@ pub use program::{CliError, Exit, describe_client_error, exit_of};
 use language::relayed::{FAULT, ISSUE};
 use language::{chinese, is_chinese};
 use node::platform::cause::Cause;
-use node::platform::fault::{Fault, hex};
+use node::platform::fault::Fault;
 use node::trust::issue::IssueError;
 use std::path::Path;
 
@@ -75,8 +75,8 @@ fn translate_fault(fault: &Fault) -> Option<String> {
             tr!(
                 "state differs at index {index}: ours {}, theirs {}",
                 index,
-                hex(&ours[..8]),
-                hex(&theirs[..8])
+                hex::encode(&ours[..8]),
+                hex::encode(&theirs[..8])
             )
         }
         Fault::Overruled { index } => tr!(

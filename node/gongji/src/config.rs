@@ -12,11 +12,11 @@ pub mod memory;
 pub use program::settings::value;
 
 use crate::cli_error::{CliError, nearest};
-use crate::provinces::province;
 use keys::{KEYS, Key, ValueKind};
 use language::chinese;
 use program::log::{LogFormat, parse_filter};
 use program::settings::{given_twice, invalid_value};
+use provinces::province;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;

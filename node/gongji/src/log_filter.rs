@@ -7,6 +7,9 @@ use program::settings::invalid_value;
 
 /// The modules that log under another path than their name in the settings.
 const MOVED: &[(&str, &str)] = &[
+    ("gateway::door", "gateway::handler"),
+    ("gateway::front::keeping", "gateway::front::double_spending"),
+    ("gongji::cli::start::again", "gongji::cli::start::restart"),
     ("gongji::log", "program::log"),
     ("node::admin_log", "node::health::admin_log"),
     ("node::certificate", "node::trust::certificate"),
@@ -17,7 +20,29 @@ const MOVED: &[(&str, &str)] = &[
     ("node::last_backup", "node::health::last_backup"),
     ("node::platform", "platform"),
     ("node::promise_check", "node::tasks::promise_check"),
+    ("node::raft::consensus::clocks", "node::raft::consensus::validation"),
+    ("node::raft::consensus::usefulness", "node::raft::consensus::step_down"),
+    ("node::server::stored", "node::server::recovery"),
+    ("node::service::node_status", "node::service::revocations"),
+    ("node::service::peer::collect", "node::service::peer::fetch_parts"),
+    ("node::service::room", "node::service::disk_space"),
     ("node::state", "state"),
+    ("node::state::incoming", "state::snapshot::serve"),
+    ("node::state::indexes", "state::recovery::indexes"),
+    ("node::state::inner", "state::checkpoint"),
+    ("node::state::inner", "state::snapshot::install"),
+    ("node::state::keys", "state::store::keys"),
+    ("node::state::load", "state::recovery::load"),
+    ("node::state::mending", "state::repair"),
+    ("node::state::renewal", "state::recovery::salvage"),
+    ("state::incoming", "state::snapshot::serve"),
+    ("state::indexes", "state::recovery::indexes"),
+    ("state::inner", "state::checkpoint"),
+    ("state::inner", "state::snapshot::install"),
+    ("state::keys", "state::store::keys"),
+    ("state::load", "state::recovery::load"),
+    ("state::mending", "state::repair"),
+    ("state::renewal", "state::recovery::salvage"),
 ];
 
 /// Parses `log.level`. Chatty libraries stay quiet unless it names them.
@@ -63,6 +88,9 @@ mod tests {
             ("node=debug,state=warn", "state::recover", false),
             ("info,node::heads=debug", "node::tasks::heads", true),
             ("node=debug,node::tasks=warn", "node::tasks::heads", false),
+            ("info,node::raft::consensus::usefulness=debug", "node::raft::consensus::step_down", true),
+            ("info,state::mending=debug", "state::repair", true),
+            ("info,node::state::keys=debug", "state::store::keys", true),
             ("info,node::raft=debug", "state::recover", false),
         ] {
             let targets = parse(filter).expect("a filter");

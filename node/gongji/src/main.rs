@@ -11,8 +11,6 @@ macro_rules! eprintln {
 // Every module uses `tr!`.
 #[macro_use]
 extern crate language;
-// The benchmark, the demo and the settings name this crate as `crate::provinces`.
-extern crate provinces;
 
 mod bench;
 mod cli;
@@ -33,11 +31,6 @@ mod temp_dir;
 #[cfg(test)]
 mod texts;
 mod version;
-
-// The benchmark, the demo and the settings name these by their paths in this crate, too.
-#[cfg(test)]
-pub(crate) use spreadsheet::testing as saved;
-pub(crate) use spreadsheet::yuan;
 
 use cli_error::{CliError, Exit};
 use program::log;

@@ -80,7 +80,7 @@ pub fn read(path: &Path) -> Result<KeyFile, String> {
 pub fn create(path: &Path) -> io::Result<PersonKey> {
     let mut bytes = [0_u8; 32];
     File::open("/dev/urandom")?.read_exact(&mut bytes)?;
-    let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    let text: String = hex::encode(bytes);
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     writeln!(file, "{text}")?;
     file.sync_all()?;

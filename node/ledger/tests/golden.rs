@@ -33,10 +33,6 @@ use std::path::Path;
 
 const OFFICIAL_FILE_NUMBER: &str = "豫医保异〔2026〕3号";
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 fn spend() -> Spend {
     Spend {
         beneficiary: BENEFICIARY,
@@ -70,13 +66,13 @@ fn all_bytes() -> String {
     let mut out = format!("version {VERSION}\n");
     let mut line = |words: String| writeln!(out, "{words}").expect("strings take text");
     for (name, part) in parts(&state()) {
-        line(format!("part {} {}", hex(&name), hex(&part)));
+        line(format!("part {} {}", hex::encode(&name), hex::encode(&part)));
     }
     for call in calls() {
-        line(format!("call {} {}", name_of(&call), hex(&encode(&call))));
+        line(format!("call {} {}", name_of(&call), hex::encode(encode(&call))));
     }
     for event in events() {
-        line(format!("event {} {}", name_of(&event), hex(&encode(&event))));
+        line(format!("event {} {}", name_of(&event), hex::encode(encode(&event))));
     }
     let hints = [
         Hint::AtMost(fen(1)),
@@ -88,21 +84,21 @@ fn all_bytes() -> String {
     ];
     for hint in hints {
         let refused = Outcome::Refused(Refusal::NotCovered, Some(hint.clone()));
-        line(format!("refused {} {}", name_of(&hint), hex(&encode(&refused))));
+        line(format!("refused {} {}", name_of(&hint), hex::encode(encode(&refused))));
     }
-    line(format!("transaction {}", hex(&encode(&transaction(Call::Settle(Settle(spend())))))));
-    line(format!("root {}", hex(&state_after_a_refund().digest)));
+    line(format!("transaction {}", hex::encode(encode(&transaction(Call::Settle(Settle(spend())))))));
+    line(format!("root {}", hex::encode(state_after_a_refund().digest)));
     let grown = |value: &dyn Fn(usize) -> (String, Vec<u8>), count| {
         (0..count).map(value).filter(|(_, bytes)| bytes[0] == EXTENDED_VERSION).collect::<Vec<_>>()
     };
     let calls = grown(&|number| named(&full::<Call>(number)), Call::NAMES.len());
     let events = grown(&|number| named(&full::<Event>(number)), variant_names::<Event>().len());
     for (name, bytes) in calls.into_iter().chain(events).chain(later_fields()) {
-        line(format!("later {name} {}", hex(&bytes)));
+        line(format!("later {name} {}", hex::encode(&bytes)));
     }
     line(format!(
         "official FileNumber {}",
-        hex(&encode(&FileNumber::new(OFFICIAL_FILE_NUMBER).expect("a number")))
+        hex::encode(encode(&FileNumber::new(OFFICIAL_FILE_NUMBER).expect("a number")))
     ));
     out
 }
@@ -346,14 +342,14 @@ fn every_kind_of_caller_has_its_number() {
         (Caller::Node, "06000000"),
     ];
     for (caller, bytes) in callers {
-        assert_eq!(hex(&encode(&caller)[1..]), bytes);
+        assert_eq!(hex::encode(&encode(&caller)[1..]), bytes);
         assert_eq!(decode(&encode(&caller)), Ok(caller));
     }
 }
 
 #[test]
 fn a_refusal_is_stored_as_its_number() {
-    assert_eq!(hex(&encode(&Refusal::RefundExceedsPayment)), "045f02"); // 607
+    assert_eq!(hex::encode(encode(&Refusal::RefundExceedsPayment)), "045f02"); // 607
     for refusal in Refusal::ALL {
         assert_eq!(decode(&encode(refusal)), Ok(*refusal));
     }

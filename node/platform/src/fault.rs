@@ -64,7 +64,7 @@ pub enum Fault {
     /// Two nodes have different states at the same index.
     #[error(
         "state differs at index {index}: ours {}, theirs {}; next: {}",
-        hex(&ours[..8]), hex(&theirs[..8]), self.hint()
+        hex::encode(&ours[..8]), hex::encode(&theirs[..8]), self.hint()
     )]
     Diverged {
         /// The log index of both digests.
@@ -189,14 +189,6 @@ impl Fault {
         };
         text.into()
     }
-}
-
-/// Formats bytes as hexadecimal digits.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("writing to a String cannot fail");
-        text
-    })
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@
 use client::proof::tree::sha256;
 use parking_lot::Mutex;
 use platform::clock;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use serde_json::{Value, json};
 use std::collections::{HashMap, HashSet};
 use std::fs::{self, File, OpenOptions};
@@ -169,7 +169,7 @@ impl AdminLog {
 }
 
 fn hash_of(line: &[u8]) -> String {
-    hex(&sha256(line))
+    hex::encode(sha256(line))
 }
 
 /// Removes a last line that a power failure has cut off. Returns the hash of the last complete line.

@@ -9,7 +9,6 @@ use crate::listener::{Budget, Origin, Permit};
 use client::trust::{Holder, Keys, random_secret};
 use parking_lot::Mutex;
 use platform::clock;
-use platform::fault::hex;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -58,7 +57,7 @@ impl Sessions {
         open.retain(|_, session| session.is_valid(&keys));
         let permit = self.budget.try_acquire(origin, 1)?;
         let expires_at = clock::time_of_day() + LINK_LIFETIME;
-        let secret = hex(&random_secret());
+        let secret = hex::encode(random_secret());
         open.insert(secret.clone(), Session { is_link: true, holder, expires_at, keys, _permit: permit });
         Some(secret)
     }
@@ -69,7 +68,7 @@ impl Sessions {
         if !open.get(link).is_some_and(|session| session.is_link && session.is_valid(keys)) {
             return None;
         }
-        let secret = hex(&random_secret());
+        let secret = hex::encode(random_secret());
         let mut session = open.remove(link)?;
         session.is_link = false;
         session.expires_at = clock::time_of_day() + SESSION_LIFETIME;

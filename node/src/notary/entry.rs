@@ -105,11 +105,6 @@ mod tests {
     use state::batch::Batch;
     use std::path::Path;
 
-    fn unhex(text: &str) -> Vec<u8> {
-        let digits = text.as_bytes().chunks(2).map(|pair| std::str::from_utf8(pair).expect("ASCII"));
-        digits.map(|pair| u8::from_str_radix(pair, 16).expect("hexadecimal")).collect()
-    }
-
     fn transaction(call: Call) -> Transaction {
         let caller = Caller::Institution(Institution::new("H41010000001").expect("a code"));
         Transaction { request: RequestId([7; 16]), caller, not_after: None, signature: Vec::new(), call }
@@ -126,7 +121,7 @@ mod tests {
         let record = JournalRecord { index: 1311, stamp: stamp.0, batch, answers: vec![answer].into() };
         let leaf = DecidedEntry::of(&record).expect("an entry").leaf();
         assert_eq!(leaf_of(&record).expect("an entry").hash(), leaf.hash());
-        platform::fault::hex(&leaf.hash())
+        hex::encode(leaf.hash())
     }
 
     /// Every call, event and refusal in the golden bytes of the ledger has a leaf here. A line that changes
@@ -137,11 +132,13 @@ mod tests {
         let stored =
             std::fs::read_to_string(folder.join("ledger/tests/golden/bytes.txt")).expect("the golden bytes");
         let activate = stored.lines().find_map(|line| line.strip_prefix("call ActivateWallet "));
-        let activate: Call = codec::decode(&unhex(activate.expect("a simple call"))).expect("a call");
+        let activate: Call =
+            codec::decode(&hex::decode(activate.expect("a simple call")).expect("hexadecimal"))
+                .expect("a call");
         let leaf_of = |line: &str| {
             let (kind, rest) = line.split_once(' ')?;
             let (name, bytes) = rest.split_once(' ')?;
-            let bytes = unhex(bytes);
+            let bytes = hex::decode(bytes).expect("hexadecimal");
             let leaf = match kind {
                 "call" => {
                     leaf(transaction(codec::decode(&bytes).ok()?), answer(Outcome::Done(Default::default())))

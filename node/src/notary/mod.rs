@@ -38,7 +38,7 @@ use client::proof::{EntryLeaf, SignedHead, TreeHead, WitnessKey, WitnessSecret, 
 use evidence::Evidence;
 use parking_lot::Mutex;
 use platform::clock;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use state::{JournalRecord, State, files};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -378,8 +378,8 @@ impl Notary {
                 ours => ours.map_err(io_fault)?,
             };
             if ours != head.root {
-                let ours = hex(&ours[..8]);
-                let signed = hex(&head.root[..8]);
+                let ours = hex::encode(&ours[..8]);
+                let signed = hex::encode(&head.root[..8]);
                 let size = head.size;
                 let what = format!(
                     "the journal leads to {ours} after {size} entries, but this node has signed {signed}"

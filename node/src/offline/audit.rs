@@ -3,7 +3,7 @@
 
 use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use proto::v1 as pb;
 use state::{DiskCheck, State, StateSettings};
 use std::path::Path;
@@ -76,7 +76,7 @@ pub fn audit(state: &State, node: NodeId, progress: &AuditProgress) -> Result<pb
     Ok(pb::AuditReport {
         node,
         index: applied.index(),
-        digest: hex(&applied.digest),
+        digest: hex::encode(applied.digest),
         invariants,
         findings: listed.chain(differs).collect(),
         more_findings: audit.omitted,

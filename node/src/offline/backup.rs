@@ -56,7 +56,7 @@ use crate::raft::{Member, NodeId};
 use bytes::Bytes;
 use ledger::Stamp;
 use platform::clock;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use state::backup::{
     ArchiveHead, BackupHead, archive_head, backup_head, missing_base_fault, read_archive, restore_backup,
 };
@@ -257,7 +257,7 @@ pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
             let applied = state.apply(Entry { log: LogId { term, node, index }, membership: None, batch });
             applied.map(drop).map_err(|fault| explain_mismatch(fault, head, reached))
         })?;
-        let digest = hex(&state.applied().digest);
+        let digest = hex::encode(state.applied().digest);
         if head.until <= plan.until && !head.digest.is_empty() && head.digest != digest {
             let what = format!("its entries lead to digest {digest}, but its head names {}", head.digest);
             let hint = format!("restore to the index before it: --until {reached}");
@@ -330,7 +330,7 @@ fn bootstrap(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -
     let membership = Some(founding_membership(log, node, member));
     state.apply(Entry { log, membership, batch: None })?;
     state.set_cluster(cluster);
-    let digest = hex(&state.build_snapshot()?.applied.digest);
+    let digest = hex::encode(state.build_snapshot()?.applied.digest);
     state.close();
     drop(state);
 

@@ -8,7 +8,6 @@ use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use platform::clock;
-use platform::fault::hex;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::State;
@@ -109,7 +108,7 @@ pub(super) fn read_log(
     let initial = (shared.clone(), from.max(1), shared.admit_subscription(origin)?);
     let applied = shared.state.applied();
     let until = applied.index();
-    let digest = hex(&applied.digest);
+    let digest = hex::encode(applied.digest);
     let first = pb::ReadLogResponse { until, digest, cluster, entries: Vec::new() };
     let entries = stream::try_unfold(initial, move |(shared, from, permit)| async move {
         if from > until {

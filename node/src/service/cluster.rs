@@ -21,7 +21,6 @@ use ledger::rules::{ActivateRules, Genesis, RegisterProvince};
 use ledger::{Call, Caller, Outcome, Province};
 use members::{ChangeRequest, members_from_proto};
 use platform::clock::unsigned_transaction;
-use platform::fault::hex;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::Snapshot;
@@ -193,7 +192,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         Ok(Response::new(pb::SnapshotResponse {
             index: applied.index(),
             bytes,
-            digest: hex(&applied.digest),
+            digest: hex::encode(applied.digest),
         }))
     }
 

@@ -103,9 +103,6 @@ pub const MAX_API_MESSAGE_BYTES: usize = 4 << 20;
 /// while a message waits to be proposed.
 const SEAL_LEAD_ENTRIES: u64 = 10_000;
 
-/// The rule level from which the log omits the signatures that nobody checks.
-const STRIP_SIGNATURES_LEVEL: u16 = 2;
-
 /// The timeout of a readiness check.
 const READY_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -129,7 +126,7 @@ impl Shared {
         if transactions.iter().any(|transaction| !transaction.signature.is_empty())
             // If the state is gone, the node stops and reports the reason elsewhere.
             && let Ok(reader) = self.state.reader()
-            && reader.rule_level() >= STRIP_SIGNATURES_LEVEL
+            && reader.rule_level() >= ::ledger::level::IGNORED_SIGNATURES
         {
             for transaction in &mut transactions {
                 if !needs_signature(&reader, transaction) {
@@ -152,7 +149,7 @@ impl Shared {
         // If the state is gone, the node stops and reports the reason elsewhere.
         let is_active = |level| self.state.reader().is_ok_and(|reader| reader.rule_level() >= level);
         let level = call.level();
-        if level == 1 || is_active(level) {
+        if level == ::ledger::level::GENESIS || is_active(level) {
             return Ok(());
         }
         let field = match call {

@@ -10,7 +10,6 @@ use crate::tasks::survey;
 use crate::trust::identity::province_code;
 use ledger::rules::ActivateRules;
 use platform::clock;
-use platform::fault::hex;
 use proto::v1 as pb;
 use state::DIGEST_HISTORY_LEN;
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,7 +63,7 @@ impl Shared {
             committed_index: raft_status.applied,
             applied_index: index,
             lag: raft_status.last_log.saturating_sub(index),
-            digest: hex(&applied.digest),
+            digest: hex::encode(applied.digest),
             digest_index: index,
             snapshot_index: sizes.snapshot_index,
             checkpoint_index: sizes.checkpoint_index,
@@ -93,7 +92,7 @@ impl Shared {
     pub(super) fn node_status_at(&self, survey: &Survey, digest_index: u64) -> pb::NodeStatus {
         let mut status = self.node_status(survey);
         if digest_index > 0 {
-            status.digest = self.state.digest_at(digest_index).map(|digest| hex(&digest)).unwrap_or_default();
+            status.digest = self.state.digest_at(digest_index).map(hex::encode).unwrap_or_default();
             status.digest_index = digest_index;
         }
         status
@@ -136,7 +135,7 @@ impl Shared {
     async fn peer_status(&self, node: NodeId, member: &Member, digest_index: u64) -> pb::NodeStatus {
         match self.fetch_status(node, member, digest_index, false).await {
             Ok(pb::NodeStatusResponse { status: Some(mut status), digest, digest_index, .. }) => {
-                status.digest = hex(&digest);
+                status.digest = hex::encode(digest);
                 status.digest_index = digest_index;
                 status
             }

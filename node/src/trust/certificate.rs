@@ -10,7 +10,7 @@ use client::proof::tree::sha256;
 use client::trust::{CertificateRefused, Holder, Keyring, Keys, Name, NodeConnector, Purpose};
 use parking_lot::Mutex;
 use platform::NodeId;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use state::files;
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
@@ -194,7 +194,7 @@ impl Certificate {
             let Some((series, issue)) = verify_list(&keys, list) else { continue };
 
             let name = sha256(&[&series.public_key[..], &series.distribution_point].concat());
-            let path = self.received_dir.join(format!("{}.crl", hex(&name[..8])));
+            let path = self.received_dir.join(format!("{}.crl", hex::encode(&name[..8])));
             let in_force = ours.newest.get(&series).map(|list| list.issue.clone());
             // A list that was accepted a moment ago may not be in force yet.
             let written =

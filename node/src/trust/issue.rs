@@ -7,7 +7,6 @@
 use client::proof::tree::sha256;
 use client::trust::Name;
 use platform::clock;
-use platform::fault::hex;
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, CertificateSigningRequestParams,
     DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose,
@@ -39,7 +38,7 @@ fn from_unix_seconds(seconds: u64) -> SystemTime {
 
 /// Six random hexadecimal digits.
 fn random_suffix() -> String {
-    hex(&Uuid::now_v7().into_bytes()[13..])
+    hex::encode(&Uuid::now_v7().into_bytes()[13..])
 }
 
 /// An error with the step that failed.
@@ -149,7 +148,7 @@ impl Authority {
 
         let names: Vec<String> = names.iter().map(Name::to_string).collect();
         let until = valid.end.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
-        let number = hex(&serial.to_bytes());
+        let number = hex::encode(serial.to_bytes());
         self.append_line("keys", &format!("{number} {}\n", fingerprint(key)))?;
         self.append_line("issued", &format!("{number} {until} {}\n", names.join(",")))?;
         Ok(certificate.pem())
@@ -272,7 +271,7 @@ fn write_new(path: &Path, mode: u32, text: &str) -> Result<(), IssueError> {
 /// The fingerprint of a public key, in eight groups that two people can compare by telephone.
 pub fn fingerprint(key: &impl PublicKeyData) -> String {
     let hash = sha256(&key.subject_public_key_info());
-    hash[..16].chunks(2).map(hex).collect::<Vec<_>>().join(" ")
+    hash[..16].chunks(2).map(hex::encode).collect::<Vec<_>>().join(" ")
 }
 
 /// Creates a key in a folder, and a request for its certificate. Returns the key's fingerprint. `file` is the

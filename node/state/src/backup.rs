@@ -20,7 +20,7 @@ use crate::{Applied, LogId, Snapshot, StateSettings, files, snapshot};
 use ledger::Stamp;
 use ledger::digest::Digest;
 use ledger::state::LEDGER_TABLE;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fs::File;
@@ -133,7 +133,7 @@ impl BackupStream {
             cluster,
             index: snapshot.applied.index(),
             term: snapshot.applied.log.map_or(0, |log| log.term),
-            digest: hex(&snapshot.applied.digest),
+            digest: hex::encode(snapshot.applied.digest),
             ledger_time: snapshot.applied.time.0,
             node,
             written: now.0,
@@ -167,7 +167,7 @@ impl BackupStream {
         path: &Path,
     ) -> Result<BackupStream, Fault> {
         let (_, parts) = snapshot.open_parts()?;
-        head.base = Some(Base { index: base, parts: hex(&parts.digest().bytes()) });
+        head.base = Some(Base { index: base, parts: hex::encode(parts.digest().bytes()) });
         let mut writer = BlockWriter::create(path, snapshot::MAGIC, &[], Layout::Archival)?;
         parts.scan(&[], END_NAME, |name, row| {
             if parts.has_changed(&row, base) {

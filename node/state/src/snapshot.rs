@@ -30,7 +30,7 @@ use crate::store::parts::{Page, Parts, Summary};
 use crate::{Applied, LogId, Steps};
 use ledger::codec;
 use parking_lot::Mutex;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -140,7 +140,7 @@ pub(crate) struct OpenedSnapshot {
 /// The id for a snapshot of this state.
 pub(crate) fn id(applied: &Applied) -> String {
     let LogId { index, term, node } = applied.log.unwrap_or(LogId { index: 0, term: 0, node: 0 });
-    format!("{index:020}-{term}-{node}-{}", hex(&applied.digest[..4]))
+    format!("{index:020}-{term}-{node}-{}", hex::encode(&applied.digest[..4]))
 }
 
 /// Takes a snapshot of these parts.
@@ -298,8 +298,8 @@ fn decode_head<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
 fn check_cluster(path: &Path, head: &SnapshotHead, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
     let ours = cluster.unwrap_or(UNKNOWN_CLUSTER);
     if ours != head.cluster && ours != UNKNOWN_CLUSTER && head.cluster != UNKNOWN_CLUSTER {
-        let theirs = hex(&head.cluster);
-        let ours = hex(&ours);
+        let theirs = hex::encode(head.cluster);
+        let ours = hex::encode(ours);
         let what = format!("it is a snapshot of cluster {theirs}, this node is of {ours}");
         let hint = format!("move {} elsewhere; check which peers this node is given", path.display());
         return Err(Fault::wrong_directory(path, what, hint));

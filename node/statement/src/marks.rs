@@ -7,7 +7,6 @@ use crate::diff::{StatementId, expected_area, parse_area};
 use crate::words;
 use files::io_error;
 use ledger::{Area, FileNumber, Province};
-use platform::fault::hex;
 use program::CliError;
 use proto::v1::DisputeReason;
 use ring::digest::{SHA256, digest};
@@ -110,7 +109,7 @@ impl MarkedLines {
         let mut lines: Vec<String> = self.lines.iter().map(MarkedLine::content).collect();
         lines.sort_unstable();
         let text = format!("{} {}\n{}", self.month, self.province, lines.join("\n"));
-        let digits = hex(digest(&SHA256, text.as_bytes()).as_ref());
+        let digits = hex::encode(digest(&SHA256, text.as_bytes()).as_ref());
         [&digits[..4], &digits[4..8], &digits[8..12], &digits[12..16]].join("-")
     }
 }

@@ -1,6 +1,6 @@
 //! The port for browsers and monitoring.
 
-use crate::family::{FATHER, HOSPITAL, bind, populate, month, yuan};
+use crate::family::{FATHER, HOSPITAL, bind, month, populate, yuan};
 use crate::nation::{Nation, connect};
 use crate::single_node::settings;
 use crate::support::{TIMEOUT, single_node, wait_for};

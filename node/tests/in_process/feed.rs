@@ -1,6 +1,6 @@
 //! The feed: each party gets the events about its own persons and money, whoever caused them, and no others.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, populate, month, propose, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, month, populate, propose, yuan};
 use crate::http::Http;
 use crate::nation::Nation;
 use crate::single_node::{SingleNode, address, form, settings};

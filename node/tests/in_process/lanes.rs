@@ -1,6 +1,6 @@
 //! Under overload, payments have priority over bulk work, and a node tells its clients when to retry.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, populate, month, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, month, populate, yuan};
 use crate::http::{Http, read};
 use crate::support::{client_of, form_cluster, single_node, stop, wait_for};
 use client::{Caller, Insurance, Prepared};

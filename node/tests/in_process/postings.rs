@@ -251,7 +251,8 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
     println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test in_process postings::");
     let dir = tempfile::tempdir().expect("a folder");
     let cluster =
-        SingleNode::with(Settings { tick_interval: Duration::from_millis(20), ..settings(NODE, dir.path()) }).await;
+        SingleNode::with(Settings { tick_interval: Duration::from_millis(20), ..settings(NODE, dir.path()) })
+            .await;
     populate(&cluster, yuan("1.00")).await;
     let national = cluster.national();
     let soon = cluster.now() + Duration::from_secs(60);

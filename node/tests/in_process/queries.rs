@@ -1,6 +1,6 @@
 //! Plays a family's year through the SDK, and checks every query about it.
 
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, populate, month, propose, today, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, month, populate, propose, today, yuan};
 use crate::single_node::{NODE, SingleNode, settings};
 use client::{
     Caller, Consistency, Error, InsuranceStatus, KinshipScope, Outcome, Payee, Premium, Reason, Side,

@@ -27,7 +27,7 @@ async fn a_page_token_of_another_list_is_refused_and_wedges_nothing() {
     let month = "2026-11".to_string();
     let filter = crc32fast::hash(format!("obligations {month}  ").as_bytes());
     let elsewhere = codec::encode(&Some(ledger::Position { index: 7, offset: 0 }));
-    let place: String = elsewhere.iter().map(|byte| format!("{byte:02x}")).collect();
+    let place: String = hex::encode(elsewhere);
     let page_token = format!("{filter:08x}{place}");
     let request = pb::ListObligationsRequest { month, page_size: 1, page_token, ..Default::default() };
     let response = tokio::time::timeout(TIMEOUT, stub.list_obligations(request)).await;

@@ -1,7 +1,7 @@
 //! For random families and obstacles, a person's page has the amount that a forecast would pay, and every
 //! payment in cash has its reasons.
 
-use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, populate, month, yuan};
+use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, month, populate, yuan};
 use crate::single_node::SingleNode;
 use client::v1::{self as pb, ObstacleKind, ReleaseCause};
 use client::{Caller, InstitutionKind, Insurance, InsuranceStatus, Kinship, Outcome, Reason};
@@ -223,7 +223,12 @@ async fn populate_more(cluster: &SingleNode, own_account_first: bool) {
 }
 
 /// The answer that a hospital would get for a bill now.
-async fn forecast(cluster: &SingleNode, patient: &str, hospital: &str, amount: Yuan) -> Result<pb::Settled, Reason> {
+async fn forecast(
+    cluster: &SingleNode,
+    patient: &str,
+    hospital: &str,
+    amount: Yuan,
+) -> Result<pb::Settled, Reason> {
     let call = cluster.acting_as(Caller::institution(hospital)).settle(patient, hospital, amount);
     match call.with_request_id(cluster.id()).forecast().await.expect("a forecast").value {
         Outcome::Done(receipt) => Ok(receipt.settled().expect("a payment").clone()),

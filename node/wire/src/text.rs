@@ -104,7 +104,7 @@ fn looks_like_identity_number(text: &str) -> bool {
 
 /// Writes a hash in hexadecimal digits.
 pub fn format_digest(hash: Digest) -> String {
-    platform::fault::hex(&hash.bytes())
+    hex::encode(hash.bytes())
 }
 
 /// Reads a log position: "1311-0".

@@ -1,6 +1,5 @@
 //! The corpus: a folder of saved inputs for each format, which every run tries first.
 
-use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 /// The most bytes and files that a format keeps in the corpus.
@@ -46,10 +45,7 @@ pub fn save_command(format: &str, input: &[u8]) -> String {
     if input.len() > MAX_PRINTED_BYTES {
         return format!("the input has {} bytes, which are too many to print", input.len());
     }
-    let mut digits = String::with_capacity(2 * input.len());
-    for byte in input {
-        write!(digits, "{byte:02x}").expect("a String takes all");
-    }
+    let digits = hex::encode(input);
     format!("to keep the input: echo {digits} | xxd -r -p > tests/corpus/{format}/{}", name("broke", input))
 }
 

@@ -49,9 +49,20 @@ fn code(line: &str) -> &str {
 
 /// Source files of the node and of its program whose code contains a word.
 fn sources_naming(word: &str) -> Vec<String> {
-    ["gongji/src", "platform/src", "src", "state/src", "wire/src"]
-        .map(|folder| naming(&format!("node/{folder}"), word))
-        .concat()
+    [
+        "files/src",
+        "gongji/src",
+        "load/src",
+        "platform/src",
+        "provinces/src",
+        "spreadsheet/src",
+        "src",
+        "state/src",
+        "statement/src",
+        "wire/src",
+    ]
+    .map(|folder| naming(&format!("node/{folder}"), word))
+    .concat()
 }
 
 /// Files whose code contains a word.
@@ -94,7 +105,9 @@ fn the_contract_depends_on_data_crates_only() {
         for word in ["f32", "f64", "HashMap", "HashSet", "extern crate std"] {
             let mut found = naming(&format!("{folder}/src"), word);
             // The traits of serde name floats. These files refuse them.
-            found.retain(|path| !(word.starts_with('f') && path.starts_with("node/tables/src/codec/grown/")));
+            found.retain(|path| {
+                !(word.starts_with('f') && path.starts_with("node/tables/src/codec/extended/"))
+            });
             assert_eq!(found, Vec::<String>::new(), "`{word}` in the contract");
         }
     }

@@ -8,7 +8,6 @@ mod schedule;
 
 use crate::cli_error::{CliError, Exit, from_testbed};
 use crate::language::is_chinese;
-use crate::provinces::{PROVINCES, Province};
 use crate::remote::connect::{Nodes, connect, host_and_port, status_error};
 use crate::show::Output;
 use crate::temp_dir::TempDir;
@@ -17,6 +16,7 @@ use client::Client;
 use client::trust::Purpose;
 use client::v1::{self, cluster_client::ClusterClient};
 use country::{Family, Mix, Plan, TrafficProfile};
+use provinces::{PROVINCES, Province};
 use run::{Measurement, Mode, Workload};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -8,7 +8,6 @@ use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::keys::{KEYS, Key};
 use crate::config::{Config, IDS_PER_PROVINCE, Misspelling, memory, misspelt_variables, render};
 use crate::log_filter;
-use crate::provinces;
 use crate::remote::connect::unusable_certificates;
 use crate::show;
 use anyhow::Result;

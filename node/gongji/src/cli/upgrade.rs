@@ -66,7 +66,7 @@ pub async fn run(command: UpgradeCommand) -> Result<Exit, CliError> {
 
 async fn fetch_status(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {
     let status = connect(nodes, Purpose::Operate).await?.status().await?;
-    if status.rule_level == 0 {
+    if status.rule_level == u32::from(ledger::level::BEFORE_GENESIS) {
         let message = tr!("the ledger has not begun");
         return Err(CliError::new(Exit::WrongCluster, message).next("gongji cluster init"));
     }

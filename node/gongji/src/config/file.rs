@@ -78,8 +78,8 @@ fn collect(
 mod tests {
     use super::*;
     use crate::golden::fuzz_reader;
-    use crate::saved::check_text;
     use program::text::read_to_string;
+    use spreadsheet::testing::check_text;
 
     #[test]
     fn fuzz_config() {

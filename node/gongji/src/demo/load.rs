@@ -2,11 +2,11 @@
 
 use super::narrator::{Narrator, Progress};
 use crate::cli_error::{CliError, Exit, from_testbed};
-use crate::provinces::node_label;
 use client::v1::Transaction;
 use client::{Client, Outcome, Prepared, Reason, Submitter};
 use country::{Family, Traffic, TrafficProfile, credit, set_quota};
 use node::platform::clock::time_of_day;
+use provinces::node_label;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};

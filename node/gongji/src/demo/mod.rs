@@ -11,7 +11,6 @@ mod sums;
 
 use crate::bench::{self, mix};
 use crate::cli_error::{CliError, Exit, from_testbed};
-use crate::provinces::{self, PROVINCES, Province, node_label};
 use crate::remote::connect::Nodes;
 use crate::remote::{audit, statement, status, witnesses};
 use crate::temp_dir::TempDir;
@@ -25,6 +24,7 @@ use indicatif::ProgressBar;
 use month::LastMonth;
 use narrator::Narrator;
 use page::{KillRequest, StoryPage};
+use provinces::{PROVINCES, Province, node_label};
 use replicas::Replicas;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};

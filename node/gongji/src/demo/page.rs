@@ -4,7 +4,6 @@
 use super::replicas::{self, Replicas};
 use super::story::{SUZHOU, ZHENGZHOU, done};
 use crate::cli_error::CliError;
-use crate::yuan;
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -15,6 +14,7 @@ use client::{Caller, Client, Error, Insurance, Outcome, Prepared, RequestId};
 use country::{hospital, month_of};
 use node::wire::json::JsonCodec;
 use serde_json::{Value, json};
+use spreadsheet::yuan;
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,11 +1,11 @@
 //! The voters as the story's page shows them: each with its role, and with a figure from its own
 //! replica of the ledger.
 
-use crate::provinces::province;
 use client::v1::cluster_client::ClusterClient;
 use client::v1::{Role, StatusRequest};
 use client::{Client, Consistency};
 use futures::future::join_all;
+use provinces::province;
 use serde_json::{Value, json};
 use std::time::Duration;
 use testbed::cluster::Cluster;

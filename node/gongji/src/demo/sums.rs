@@ -5,13 +5,13 @@
 
 use super::narrator::Narrator;
 use crate::cli_error::CliError;
-use crate::yuan;
 use client::v1::event::Kind;
 use client::v1::{self, AuditReport};
 use client::{Client, Consistency, Entry, Outcome};
 use country::month_of;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use ledger::audit::Invariant;
+use spreadsheet::yuan;
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 

@@ -82,7 +82,8 @@ fn programs(status: &v1::StatusResponse) -> Vec<String> {
         };
         if is_mixed { tr!("{program}: on {nodes}", program, nodes.join(", ")) } else { program }
     });
-    let in_force = (status.rule_level > 0).then(|| tr!("rules of level {} are in force", status.rule_level));
+    let in_force = (status.rule_level > u32::from(ledger::level::BEFORE_GENESIS))
+        .then(|| tr!("rules of level {} are in force", status.rule_level));
     lines.chain(in_force).collect()
 }
 

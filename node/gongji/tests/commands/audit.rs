@@ -1,8 +1,8 @@
 //! `gongji audit`, over a running node and over the files of a stopped one.
 
 use crate::family::{DAUGHTER, populate, yuan};
-use crate::single_node::{NODE, SingleNode, address, sent, settings};
 use crate::program::{HANG_TIMEOUT, gongji, one, text};
+use crate::single_node::{NODE, SingleNode, address, sent, settings};
 use client::v1::{self, audit_response::Kind};
 use client::{Insurance, Reason};
 use ledger::{Audit, Fen};

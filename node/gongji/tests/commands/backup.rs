@@ -1,8 +1,8 @@
 //! `gongji backup`: changes, damaged files, and gaps in the archived log.
 
 use crate::family::{populate, yuan};
-use crate::single_node::{NODE, SingleNode, sent};
 use crate::program::{gongji, one, text, with_addresses};
+use crate::single_node::{NODE, SingleNode, sent};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -92,8 +92,10 @@ async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
     let settings = with_addresses(NODE, &data);
     let one = SingleNode::with(settings.clone()).await;
     fs::create_dir(&folder).expect("a folder");
-    let backup = async |one: &SingleNode, word: &str| one.gongji(["backup", word, "--out", text(&folder)]).await;
-    let register = async |one: &SingleNode, area: &str| one.done(one.national().register_area(area)).await.index;
+    let backup =
+        async |one: &SingleNode, word: &str| one.gongji(["backup", word, "--out", text(&folder)]).await;
+    let register =
+        async |one: &SingleNode, area: &str| one.done(one.national().register_area(area)).await.index;
     backup(&one, "save").await.done("saved ");
     register(&one, "320100").await;
     backup(&one, "log").await.done("log entries ");

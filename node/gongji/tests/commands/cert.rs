@@ -1,7 +1,7 @@
 //! `gongji cert`.
 
-use crate::single_node::{NODE, settings};
 use crate::program::gongji;
+use crate::single_node::{NODE, settings};
 use client::trust::Keyring;
 use node::{Node, Settings};
 use std::fs;

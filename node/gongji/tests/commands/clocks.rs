@@ -1,7 +1,7 @@
 //! Clocks that are skewed by days, and messages with terms and stamps far in the future.
 
-use crate::single_node::{address, form, settings};
 use crate::program::{gongji, shutdown, text, wait_until};
+use crate::single_node::{address, form, settings};
 use client::{Caller, Client, Outcome, Reason};
 use ledger::codec;
 use node::platform::clock::Clock;

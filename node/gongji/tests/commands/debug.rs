@@ -1,7 +1,7 @@
 //! `gongji debug bundle`.
 
-use crate::single_node::{address, form, settings};
 use crate::program::{Secured, gongji, shutdown, text};
+use crate::single_node::{address, form, settings};
 use node::Node;
 use std::collections::BTreeMap;
 use std::path::Path;

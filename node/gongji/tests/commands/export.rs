@@ -1,8 +1,8 @@
 //! `gongji ledger export`, from a real node to real files.
 
 use crate::family::{FATHER, HOSPITAL, bind, populate, yuan};
-use crate::single_node::{NODE, address, form, sent, settings};
 use crate::program::{HANG_TIMEOUT, Secured, gongji, one, shutdown, text};
+use crate::single_node::{NODE, address, form, sent, settings};
 use client::trust::Keyring;
 use client::v1;
 use node::{Node, Settings};
@@ -29,7 +29,7 @@ fn read(path: &Path) -> (Vec<Value>, Value) {
 }
 
 fn hash(text: &str) -> String {
-    node::platform::fault::hex(&client::proof::tree::sha256(text.as_bytes()))
+    hex::encode(client::proof::tree::sha256(text.as_bytes()))
 }
 
 fn number(value: &Value) -> u64 {
@@ -51,7 +51,7 @@ async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
     output.done(&format!("indexes 1 to {first_last}"));
     let (lines, check) = read(&file);
     assert_eq!((number(&check["from"]), number(&check["until"])), (1, first_last));
-    let digest: String = one.node.state().applied().digest.iter().map(|byte| format!("{byte:02x}")).collect();
+    let digest: String = hex::encode(one.node.state().applied().digest);
     assert_eq!(check["digest"], digest);
 
     // The export has the genesis, the provinces and all later requests. The repeated request occurs once.

@@ -1,9 +1,9 @@
 //! The finance staff of two provinces, a city and a hospital, each with its own certificate. They know nothing but
 //! what their sheets say.
 
-use crate::family::{FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, populate, month, today, yuan};
-use crate::single_node::set;
+use crate::family::{FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, month, populate, today, yuan};
 use crate::program::{Secured, gongji};
+use crate::single_node::set;
 use calamine::{Data, Range, Reader, Xlsx, open_workbook};
 use client::{Caller, InstitutionKind};
 use rust_xlsxwriter::Workbook;

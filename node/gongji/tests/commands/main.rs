@@ -18,12 +18,12 @@ mod finance;
 mod gateway;
 mod load;
 mod members;
-#[path = "../../../tests/in_process/single_node.rs"]
-mod single_node;
 mod overview;
 mod person;
 mod program;
 mod restore;
+#[path = "../../../tests/in_process/single_node.rs"]
+mod single_node;
 mod statement;
 mod submit;
 mod systemd;

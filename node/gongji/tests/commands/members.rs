@@ -1,8 +1,8 @@
 //! Membership changes: a leader transfers its leadership before it leaves, a voter is demoted before it is
 //! removed, and no change may cost the cluster its quorum.
 
-use crate::single_node::{address, form, member, settings};
 use crate::program::{CommandOutput, HANG_TIMEOUT, gongji, shutdown, wait_until};
+use crate::single_node::{address, form, member, settings};
 use node::Node;
 use proto::v1 as pb;
 use proto::v1::cluster_client::ClusterClient;

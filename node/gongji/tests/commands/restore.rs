@@ -1,7 +1,7 @@
 //! Exports, watches and feeds across a restore.
 
-use crate::single_node::{NODE, SingleNode, address, member, settings};
 use crate::program::{CommandOutput, HANG_TIMEOUT, gongji, one, text, wait_until, with_addresses};
+use crate::single_node::{NODE, SingleNode, address, member, settings};
 use client::{Client, Error, Reason, v1};
 use node::{Node, Settings};
 use std::path::{Path, PathBuf};

@@ -2,8 +2,8 @@
 //! their comparison between provinces, the reconciliation of a day, and the report.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, populate, yuan};
-use crate::single_node::{NODE, SingleNode, set, settings};
 use crate::program::{CommandOutput, gongji, text};
+use crate::single_node::{NODE, SingleNode, set, settings};
 use client::{Caller, DebitReason, Kinship};
 use node::Settings;
 use proto::v1 as pb;

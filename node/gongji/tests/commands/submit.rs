@@ -1,7 +1,7 @@
 //! `gongji submit` of a file without request ids, interrupted in every way and sent again: nothing is booked twice.
 
-use crate::single_node::SingleNode;
 use crate::program::{CommandOutput, one, text};
+use crate::single_node::SingleNode;
 use client::v1::{StatusRequest, cluster_client::ClusterClient};
 use serde_json::Value;
 use std::fs::{self, File};

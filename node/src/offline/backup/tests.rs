@@ -49,7 +49,7 @@ fn write_backups_from(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
         let batch = (!BLANK.contains(&index)).then(|| batch(index, &clock));
         state.apply(Entry { log, membership: None, batch: batch.clone() }).expect("applied");
         batches.extend(batch.map(|batch| (index, batch)));
-        digests.insert(index, hex(&state.applied().digest));
+        digests.insert(index, hex::encode(state.applied().digest));
         if index == 3 || index == 10 {
             let snapshot = state.build_snapshot().expect("a snapshot");
             let mut backup =
@@ -90,7 +90,7 @@ fn every_index_after_a_backup_is_restored_with_its_digest() {
         assert_eq!(source.backup.index, if until < 10 { 3 } else { 10 });
         let dir = tempfile::tempdir().expect("a folder");
         let state = rebuild(&source, dir.path()).expect("restored");
-        assert_eq!(hex(&state.applied().digest), digests[&until], "index {until}");
+        assert_eq!(hex::encode(state.applied().digest), digests[&until], "index {until}");
         state.close();
     }
     assert_eq!(found.plan_restore(None).map(|source| source.until), Some(LAST));

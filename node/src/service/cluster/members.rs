@@ -178,7 +178,8 @@ impl ClusterService {
         };
         let response = self.shared.fetch_status_at(node, member, 0, false).await.map_err(absent)?;
         let active_level = u32::from(match self.shared.reader()?.rule_level() {
-            0 => ledger::rules::ActivateRules::KNOWN, // a new ledger begins with the newest rules
+            // A new ledger begins with the newest rules.
+            ledger::level::BEFORE_GENESIS => ledger::level::LATEST,
             level => level,
         });
         if let Some(pb::NodeStatus { known_rule_level: known, .. }) = response.status

@@ -22,11 +22,7 @@ pub fn page_rows(requested: u32) -> usize {
 /// Creates a page token: the cursor for the next page, and a checksum of the query. A token of
 /// another query is refused.
 pub fn make_token(filter: &str, cursor: &impl Serialize) -> String {
-    let mut token = format!("{:08x}", crc32fast::hash(filter.as_bytes()));
-    for byte in codec::encode(cursor) {
-        token.push_str(&format!("{byte:02x}"));
-    }
-    token
+    format!("{:08x}{}", crc32fast::hash(filter.as_bytes()), hex::encode(codec::encode(cursor)))
 }
 
 /// Reads the cursor from a page token. None for the first page.

@@ -9,7 +9,7 @@ use crate::store::manifest::Manifest;
 use crate::store::reader::CheckpointReader;
 use crate::{Steps, poison};
 use ledger::state::PartName;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use std::sync::Arc;
 
 /// The number of parts that are compared before their keys are written, and their records are dropped.
@@ -50,7 +50,8 @@ fn update_keys(
         let new = tables(store)?;
         let mut changes = Vec::new();
         for name in names {
-            let differs = || store.corrupt(format!("part {} does not continue the old state", hex(&name)));
+            let differs =
+                || store.corrupt(format!("part {} does not continue the old state", hex::encode(&name)));
             changes.extend(new.key_changes(&old, &name).ok_or_else(differs)?);
         }
         store.keys.write_changes(changes, steps)

@@ -7,7 +7,7 @@ use crate::store::reader::CheckpointReader;
 use ledger::codec::DecodeError;
 use ledger::rules::ActivateRules;
 use ledger::state::Storage;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use std::sync::Arc;
 
 /// The number of parts that are loaded before their keys are written, and records are evicted.
@@ -103,7 +103,7 @@ pub(super) fn with_keys(
 }
 
 fn undecodable(disk: &CheckpointReader, name: &[u8], error: &DecodeError) -> Fault {
-    disk.store.corrupt(format!("part {}: {error}", hex(name)))
+    disk.store.corrupt(format!("part {}: {error}", hex::encode(name)))
 }
 
 /// Loads a part. Fails if the rule level in force is unknown to this program, which then may not be able to decode the

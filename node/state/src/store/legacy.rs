@@ -18,13 +18,11 @@ use ledger::state::LEDGER_TABLE;
 use platform::KvChange;
 use platform::fault::Fault;
 
-/// The first level of the rules that no older program knows.
-const PAGES_ONLY_LEVEL: u16 = 4;
-
 /// True if the ledger's own record says that no older program can open the store.
 pub(super) fn is_pages_only(ledger_part: &[u8]) -> bool {
     let mut ledger = ledger::State::new();
-    ledger.load_part(&[LEDGER_TABLE], ledger_part).is_ok() && ledger.rule_level() >= PAGES_ONLY_LEVEL
+    ledger.load_part(&[LEDGER_TABLE], ledger_part).is_ok()
+        && ledger.rule_level() >= ledger::level::PAGED_CHECKPOINTS
 }
 
 /// The legacy row of a part. Without a location, the row is removed.

@@ -28,7 +28,7 @@ use crate::files::sync_tree;
 use crate::repair::Repairs;
 use file_set::{FileSet, LiveBytes};
 use ledger::digest::Digest;
-use platform::fault::{Fault, hex};
+use platform::fault::Fault;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -324,7 +324,8 @@ impl Parts {
 
     /// The bytes of a part that must be there.
     pub(crate) fn get(&self, name: &[u8]) -> Result<Vec<u8>, Fault> {
-        let gone = || Fault::corrupt(self.dir.display(), format!("part {} is gone", hex(name)), self.hint);
+        let gone =
+            || Fault::corrupt(self.dir.display(), format!("part {} is gone", hex::encode(name)), self.hint);
         self.find(name)?.ok_or_else(gone)
     }
 

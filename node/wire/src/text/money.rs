@@ -1,93 +1,49 @@
-//! Reads and writes amounts of money.
+//! Reads and writes the ledger's amounts in the form of the API.
 
-use super::{Problem, ascii_string, digits_before};
+use super::Problem;
 use ledger::{Fen, Sum};
-
-/// The most digits before the point of an amount.
-const YUAN_DIGITS_MAX: usize = 14;
-/// The most digits before the point of a sum. Its fen must fit into 128 bits.
-const SUM_DIGITS_MAX: usize = 36;
-/// The error for a text that is not an amount.
-const FORM: Problem = "is not an amount in yuan with exactly two decimals, such as \"98.60\"";
+use proto::amount::{self, AmountError};
 
 /// Reads an amount: "98.60".
 pub fn parse_yuan(text: &str) -> Result<Fen, Problem> {
-    const LARGE: Problem = "is above 99999999999999.99, the largest amount";
-    let (whole, decimals) = split_digits(text)?;
-    if whole.len() > YUAN_DIGITS_MAX {
-        return Err(LARGE);
-    }
-    let add = |sum: u64, digit: &u8| sum * 10 + u64::from(digit - b'0');
-    let fen = decimals.iter().fold(whole.iter().fold(0, add), add);
-    Fen::new(fen).ok_or(LARGE)
+    const TOO_LARGE: Problem = "is above 99999999999999.99, the largest amount";
+    let fen = amount::parse(text).map_err(|error| describe(error, TOO_LARGE))?;
+    u64::try_from(fen).ok().and_then(Fen::new).ok_or(TOO_LARGE)
 }
 
 /// Reads a sum, which may be larger than an amount.
 pub fn parse_sum(text: &str) -> Result<Sum, Problem> {
-    let (whole, decimals) = split_digits(text)?;
-    if whole.len() > SUM_DIGITS_MAX {
-        return Err("is longer than any sum");
-    }
-    let add = |sum: u128, digit: &u8| sum * 10 + u128::from(digit - b'0');
-    Ok(Sum::new(decimals.iter().fold(whole.iter().fold(0, add), add)))
+    amount::parse(text).map(Sum::new).map_err(|error| describe(error, "is longer than any sum"))
 }
 
-/// Returns the digits before and after the point.
-fn split_digits(text: &str) -> Result<(&[u8], &[u8; 2]), Problem> {
-    let bytes = text.as_bytes();
-    match bytes {
-        [] => return Err("is empty"),
-        [b'-', ..] => return Err("is negative"),
-        _ => {}
+fn describe(error: AmountError, too_long: Problem) -> Problem {
+    match error {
+        AmountError::Empty => "is empty",
+        AmountError::Negative => "is negative",
+        AmountError::Malformed => "is not an amount in yuan with exactly two decimals, such as \"98.60\"",
+        AmountError::TooManyDecimals => "has more than two decimals",
+        AmountError::LeadingZero => "has too many leading zeros",
+        AmountError::TooLong => too_long,
     }
-    let point = bytes.iter().position(|byte| *byte == b'.').ok_or(FORM)?;
-    let whole = &bytes[..point];
-    let decimals = &bytes[point + 1..];
-    let digits = |part: &[u8]| part.iter().all(u8::is_ascii_digit);
-    if whole.is_empty() || !digits(whole) || !digits(decimals) {
-        return Err(FORM);
-    }
-    let decimals: &[u8; 2] = decimals
-        .try_into()
-        .map_err(|_| if decimals.len() > 2 { "has more than two decimals" } else { FORM })?;
-    if whole.len() > 1 && whole[0] == b'0' {
-        return Err("has too many leading zeros");
-    }
-    Ok((whole, decimals))
 }
 
 /// Writes an amount in yuan.
-pub fn format_yuan(amount: Fen) -> String {
-    // The digits of the yuan end at the point, and two digits of fen follow.
-    const POINT: usize = YUAN_DIGITS_MAX;
-    let whole = amount.get() / 100;
-    let decimals = amount.get() % 100;
-
-    let mut buffer = [0; POINT + 3];
-    buffer[POINT] = b'.';
-    buffer[POINT + 1] = b'0' + (decimals / 10) as u8;
-    buffer[POINT + 2] = b'0' + (decimals % 10) as u8;
-    let start = digits_before(&mut buffer, POINT, whole);
-    ascii_string(&buffer[start..])
+pub fn format_yuan(fen: Fen) -> String {
+    amount::format(fen.get())
 }
 
 /// Writes a sum.
 pub fn format_sum(sum: Sum) -> String {
-    format!("{}.{:02}", sum.get() / 100, sum.get() % 100)
+    amount::format(sum.get())
 }
 
 /// Writes the difference of two sums, which may be negative.
 pub fn format_difference(sum: Sum, less: Sum) -> String {
-    let fen = sum.get().abs_diff(less.get());
-    signed(sum < less, fen)
+    let magnitude = amount::format(sum.get().abs_diff(less.get()));
+    if sum < less { format!("-{magnitude}") } else { magnitude }
 }
 
 /// Writes an amount in fen, which may be negative.
 pub fn format_fen(fen: i128) -> String {
-    signed(fen < 0, fen.unsigned_abs())
-}
-
-fn signed(is_negative: bool, fen: u128) -> String {
-    let sign = if is_negative { "-" } else { "" };
-    format!("{sign}{}.{:02}", fen / 100, fen % 100)
+    amount::format_signed(fen)
 }

@@ -3,7 +3,6 @@
 use super::line::{CheckLine, Selection};
 use crate::cli_error::CliError;
 use files::{PartialFile, already_exists, folder_of, with_suffix, write_error};
-use node::platform::fault::hex;
 use ring::digest::{Context, SHA256};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -105,7 +104,7 @@ impl<'a> ExportWriter<'a> {
     /// `only_until` means that the export ended early. In a folder, the file name shows this. A
     /// file with a given name keeps its temporary name.
     pub fn finish(mut self, check: CheckLine, only_until: Option<u64>) -> Result<PathBuf, CliError> {
-        let sha256 = hex(self.hash.finish().as_ref());
+        let sha256 = hex::encode(self.hash.finish().as_ref());
         let check = CheckLine { lines: self.lines.to_string(), sha256, ..check };
         self.part.write(check.to_string().as_bytes())?;
         self.part.sync()?;

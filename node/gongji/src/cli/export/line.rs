@@ -5,7 +5,6 @@ use crate::json;
 use client::{Caller, Decision, Entry, Outcome, Refused};
 use language::relayed::FIELD;
 use ledger::Stamp;
-use node::platform::fault::hex;
 use node::wire::json::Malformed;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
@@ -226,7 +225,7 @@ pub fn read<E: Into<LineError>>(
         })?;
         hash.update(text.as_bytes());
     };
-    let hash = hex(hash.finish().as_ref());
+    let hash = hex::encode(hash.finish().as_ref());
     check.filter(|check| check.sha256 == hash && check.lines == (number - 1).to_string()).ok_or_else(|| {
         let message = tr!("{path} was changed or cut off: its last line does not fit", path);
         CliError::new(Exit::Differs, message).next("gongji ledger export")
