@@ -99,7 +99,7 @@ fn begin(state: &State) -> Result<()> {
     apply(state, country::begin(genesis, &AREAS, now + soon))?;
     std::thread::sleep(soon);
     let level =
-        v1::transaction::Call::ActivateRules(v1::ActivateRules { level: ActivateRules::KNOWN.into() });
+        v1::transaction::Call::ActivateRules(v1::ActivateRules { level: ledger::level::LATEST.into() });
     apply(state, [(client::Caller::National, level)])?;
     let [donor, beneficiary] = [0, 1].map(|nth| person(nth).to_string());
     let enrol = |person| country::enrol(person, Insurance::Employee, AREAS[0], 1_000_000, now);

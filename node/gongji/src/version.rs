@@ -8,5 +8,5 @@ pub const COMMIT: &str = env!("BUILT_FROM");
 
 /// The answer to `--version`, after the program's name. Scripts read it, so it is always English.
 pub static TEXT: LazyLock<String> = LazyLock::new(|| {
-    format!("{} (commit {COMMIT}, rule level {})", env!("CARGO_PKG_VERSION"), ActivateRules::KNOWN)
+    format!("{} (commit {COMMIT}, rule level {})", env!("CARGO_PKG_VERSION"), ledger::level::LATEST)
 });

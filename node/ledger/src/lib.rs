@@ -43,7 +43,7 @@
 //! Read [`rules`] for the requests and [`decision`] for the answers, then a rule such as
 //! [`rules::SetQuota`]. [`state`] has the records and [`query`] has the queries on them.
 //! [`level`] says which rules came with which rule level.
-//! `docs/rules.md` lists all rules with the test scripts that cover them.
+//! `docs/rules.md` states all rules by topic. Comments and test scripts cite their ids.
 #![no_std]
 #![deny(missing_docs)]
 

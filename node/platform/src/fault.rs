@@ -6,7 +6,7 @@
 
 use crate::cause::Cause;
 use ledger::rules::ActivateRules;
-use std::fmt::{Display, Write};
+use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -49,7 +49,7 @@ pub enum Fault {
     /// The ledger works by rules that this program does not know.
     #[error(
         "the ledger works by rules of level {level}, and this program knows them up to {known}; next: {}",
-        self.hint(), known = ActivateRules::KNOWN
+        self.hint(), known = ledger::level::LATEST
     )]
     Outdated {
         /// The level.

@@ -51,7 +51,7 @@ impl Shared {
         for transaction in transactions {
             let level = level_of(transaction);
             // Every running node knows the active level. An unknown level was refused by `check_rule_level`.
-            if level <= active_level || level > ActivateRules::KNOWN {
+            if level <= active_level || level > ledger::level::LATEST {
                 refusals.push(None);
                 continue;
             }

@@ -62,7 +62,7 @@ impl ClusterService {
             calls.push(Call::RegisterProvince(RegisterProvince { province, kinship, effective: None }));
         }
         // A new ledger begins with the newest rules.
-        calls.push(Call::ActivateRules(ActivateRules { level: ActivateRules::KNOWN }));
+        calls.push(Call::ActivateRules(ActivateRules { level: ledger::level::LATEST }));
 
         let now = self.shared.consensus.now().await;
         let transactions = calls.into_iter().map(|call| unsigned_transaction(now, Caller::National, call));

@@ -140,9 +140,9 @@ impl Shared {
     /// Refuses transactions that a node with an older program could not read: see [`ActivateRules`].
     fn check_rule_level(&self, call: &Call) -> Result<(), wire::BadField> {
         if let Call::ActivateRules(ActivateRules { level }) = call
-            && *level > ActivateRules::KNOWN
+            && *level > ::ledger::level::LATEST
         {
-            let known = ActivateRules::KNOWN;
+            let known = ::ledger::level::LATEST;
             let message = format!("is not known here: this program knows levels up to {known}");
             return Err(wire::BadField::new("activate_rules.level", message));
         }

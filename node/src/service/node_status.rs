@@ -77,7 +77,7 @@ impl Shared {
             ledger_ahead_ms: self.consensus.ledger_ahead_ms(),
             changing: raft_status.joint,
             log_entries: raft_status.last_log.saturating_sub(raft_status.purged),
-            known_rule_level: ActivateRules::KNOWN.into(),
+            known_rule_level: ledger::level::LATEST.into(),
             applied_a_minute: self.consensus.applied_per_minute(),
             fitness: verdict.into(),
             left_behind: self.lagging_voters(&raft_status),

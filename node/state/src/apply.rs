@@ -103,7 +103,7 @@ impl Inner {
 fn check_rule_levels(transactions: &[Transaction]) -> Result<(), Fault> {
     for transaction in transactions {
         if let Call::ActivateRules(ActivateRules { level }) = transaction.call
-            && level > ActivateRules::KNOWN
+            && level > ledger::level::LATEST
         {
             return Err(Fault::Outdated { level });
         }

@@ -110,7 +110,7 @@ async fn a_state_whose_log_is_lost_does_not_start() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rules_that_the_program_does_not_know_are_refused_before_they_stop_a_node() {
     let (_dir, cluster) = single_node().await;
-    let level = ledger::rules::ActivateRules::KNOWN;
+    let level = ledger::level::LATEST;
     let refused = cluster.national().activate_rules(level + 1).send().await.expect_err("unknown rules");
     let client::Error::Malformed { field, .. } = refused else { panic!("{refused:?}") };
     assert_eq!(field, "activate_rules.level");

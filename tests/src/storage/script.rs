@@ -52,7 +52,7 @@ impl Script {
                     }
                     // The newest rule level changes the format of the state from here on.
                     _ if index == entries / 2 => {
-                        let level = v1::ActivateRules { level: ledger::rules::ActivateRules::KNOWN.into() };
+                        let level = v1::ActivateRules { level: ledger::level::LATEST.into() };
                         vec![workload.transaction(
                             stamp,
                             (Caller::National, v1::transaction::Call::ActivateRules(level)),

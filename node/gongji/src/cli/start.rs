@@ -156,7 +156,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     log::init(log_filter::parse(config.text("log.level"))?, config.log_format());
     node::health::process::record_settings(render(&config, true));
     let version = env!("CARGO_PKG_VERSION");
-    let rule_level = ledger::rules::ActivateRules::KNOWN;
+    let rule_level = ledger::level::LATEST;
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
     if let Some(bytes) = settings.state.memory_bytes {
         memory::check(bytes as u64);

@@ -17,11 +17,6 @@ pub struct ActivateRules {
     pub level: u16,
 }
 
-impl ActivateRules {
-    /// The highest level that this program knows.
-    pub const KNOWN: u16 = level::LATEST;
-}
-
 impl Verb for ActivateRules {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National

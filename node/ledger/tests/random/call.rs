@@ -100,7 +100,7 @@ impl Sender {
             Verb::SetTimeBack => (Caller::National, Call::SetTimeBack(SetTimeBack)),
             Verb::ActivateRules => {
                 // A node would stop at a level that it does not know.
-                let level = 2 + u16::from(plan.picks[0]) % (ActivateRules::KNOWN - 1);
+                let level = 2 + u16::from(plan.picks[0]) % (ledger::level::LATEST - 1);
                 (Caller::National, Call::ActivateRules(ActivateRules { level }))
             }
         }

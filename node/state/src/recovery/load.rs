@@ -116,7 +116,7 @@ fn load_part(
 ) -> Result<(), Fault> {
     ledger.load_part(name, bytes).map_err(|e| undecodable(disk, name, &e))?;
     let level = ledger.rule_level();
-    if level > ActivateRules::KNOWN {
+    if level > ledger::level::LATEST {
         return Err(Fault::Outdated { level });
     }
     Ok(())

@@ -303,7 +303,7 @@ fn rules_that_this_program_does_not_know_end_the_state_before_they_count() {
     let log = TestLog::random(47, SHAPE);
     let (root, state) = replayed(&log, SHAPE.entries);
     let before = state.applied();
-    let level = ActivateRules::KNOWN + 1;
+    let level = ledger::level::LATEST + 1;
     let mut author = EntryBuilder::new(47);
     author.push(Caller::National, ActivateRules { level });
     let transactions = author.finish();

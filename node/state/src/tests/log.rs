@@ -92,7 +92,7 @@ pub(super) struct TestLog {
 impl TestLog {
     /// A log whose second half has the newest rules.
     pub(super) fn random(seed: u64, shape: Shape) -> TestLog {
-        TestLog::at_level(seed, shape, ActivateRules::KNOWN)
+        TestLog::at_level(seed, shape, ledger::level::LATEST)
     }
 
     /// A log whose second half has this level of the rules.

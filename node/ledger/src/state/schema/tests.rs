@@ -37,7 +37,7 @@ fn every_table_is_listed_once() {
     assert_eq!(fields, OTHERS + addresses.len(), "a table that is not listed is neither hashed nor stored");
 }
 
-const LEVEL: u16 = ActivateRules::KNOWN;
+const LEVEL: u16 = crate::level::LATEST;
 const LATER: TableSpec = TableSpec { number: 63, since: LEVEL, field: &Field(|s| &s.days, |s| &mut s.days) };
 
 /// A state at this level, in an entry that has changed nothing yet.
