@@ -6,7 +6,7 @@ mod prefetch;
 use crate::codec;
 use crate::decision::{Answer, Outcome, Refusal};
 use crate::level;
-use crate::limits::ENTRY_TRANSACTIONS_MAX;
+use crate::limits::MAX_ENTRY_TRANSACTIONS;
 use crate::rules::{Call, RuleResult, TOMBSTONE_FINGERPRINT, Transaction, ensure, hint};
 use crate::stamp::At;
 use crate::state::{PREFETCH_WIDTH, RequestRecord, State};
@@ -17,9 +17,9 @@ use alloc::vec::Vec;
 /// refusal of one does not affect the others.
 ///
 /// # Panics
-/// If the entry holds more than [`ENTRY_TRANSACTIONS_MAX`] transactions.
+/// If the entry holds more than [`MAX_ENTRY_TRANSACTIONS`] transactions.
 pub fn apply(state: &mut State, at: At, transactions: &[Transaction]) -> Vec<Answer> {
-    assert!(transactions.len() <= ENTRY_TRANSACTIONS_MAX, "an entry of {} transactions", transactions.len());
+    assert!(transactions.len() <= MAX_ENTRY_TRANSACTIONS, "an entry of {} transactions", transactions.len());
     prefetch::prefetch_from_disk(state, transactions);
     state.begin_entry(at);
     let mut answers = Vec::with_capacity(transactions.len());

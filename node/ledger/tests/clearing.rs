@@ -5,7 +5,7 @@
 mod setup;
 
 use ledger::command::{DisputeReason, Policy};
-use ledger::limits::{DISPUTES_MAX, OBLIGATIONS_PER_STEP};
+use ledger::limits::{MAX_DISPUTES, OBLIGATIONS_PER_STEP};
 use ledger::query::clearing::{self, ProvincePosition};
 use ledger::rules::{
     AdjustPrepayment, ClosePeriod, ConfirmClearing, DisputeClearing, FundPrepayment, PayClearing, Tick,
@@ -258,7 +258,7 @@ fn lines_are_confirmed_by_both_sides_disputed_and_paid() {
         reason: DisputeReason::CountedTwice,
         file,
     });
-    for _ in 0..DISPUTES_MAX {
+    for _ in 0..MAX_DISPUTES {
         test.expect_done(henan, dispute.clone());
     }
     test.expect_refused(jiangsu, dispute, Refusal::DisputesFull);

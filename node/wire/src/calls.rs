@@ -22,9 +22,9 @@ use ledger::{Call, Day, Institution, MedType, Person, RelationId};
 use proto::v1::{self as pb, fund_quota, party::Who, set_quota, set_tariff, transaction::Call as PbCall};
 
 /// The most relations in one order of donors.
-pub const ORDER_MAX: usize = 256;
+pub const MAX_ORDER: usize = 256;
 /// The most days in each list of a calendar.
-pub const CALENDAR_DAYS_MAX: usize = 366;
+pub const MAX_CALENDAR_DAYS: usize = 366;
 
 // `verbs` converts the verbs whose messages have the same fields. These are the other ones.
 conversions! {
@@ -65,13 +65,13 @@ fn limits_or_none(limits: &Option<pb::DirectLimits>) -> Result<DirectLimits, Bad
 
 impl Read<Vec<String>> for Vec<RelationId> {
     fn read(order: &Vec<String>) -> Result<Vec<RelationId>, BadField> {
-        list(order, ORDER_MAX, "relations")
+        list(order, MAX_ORDER, "relations")
     }
 }
 
 impl Read<Vec<String>> for Vec<Day> {
     fn read(days: &Vec<String>) -> Result<Vec<Day>, BadField> {
-        list(days, CALENDAR_DAYS_MAX, "days")
+        list(days, MAX_CALENDAR_DAYS, "days")
     }
 }
 

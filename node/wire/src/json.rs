@@ -297,13 +297,13 @@ fn field_names(descriptor: &MessageDescriptor) -> Vec<String> {
 pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     // No name is similar to a longer text, and comparing megabytes would block a thread of the node for
     // seconds.
-    const GIVEN_BYTES_MAX: usize = 256;
+    const MAX_GIVEN_BYTES: usize = 256;
     // The Jaro-Winkler similarity above which a name is suggested.
     const MIN_SIMILARITY: f64 = 0.8;
     // A match of the last part of a name loses against an equal match of a whole name.
     const LAST_PART_WEIGHT: f64 = 0.99;
 
-    if given.len() > GIVEN_BYTES_MAX {
+    if given.len() > MAX_GIVEN_BYTES {
         return None;
     }
     let last = |name: &str| name.rsplit('.').next().unwrap_or_default().to_owned();

@@ -56,7 +56,7 @@ mod text;
 mod tests;
 
 pub use answers::*;
-pub use calls::{CALENDAR_DAYS_MAX, ORDER_MAX};
+pub use calls::{MAX_CALENDAR_DAYS, MAX_ORDER};
 pub use events::event_to_proto;
 pub use feed::*;
 pub use movements::*;
@@ -75,7 +75,7 @@ use proto::v1::{self as pb, caller::Who};
 use text::{Problem, format_area, format_institution, format_province, format_request_id, format_uuid};
 
 /// The longest signature, in bytes.
-pub const SIGNATURE_BYTES_MAX: usize = 512;
+pub const MAX_SIGNATURE_BYTES: usize = 512;
 
 /// The error for a malformed request. Its text never repeats the value, which could be somebody's
 /// identity number.
@@ -124,8 +124,8 @@ fn required<'a, T>(field: &str, part: &'a Option<T>) -> Result<&'a T, BadField> 
 
 /// Reads a transaction.
 pub fn transaction_from_proto(transaction: &pb::Transaction) -> Result<Transaction, BadField> {
-    if transaction.signature.len() > SIGNATURE_BYTES_MAX {
-        return Err(BadField::new("signature", format!("is longer than {SIGNATURE_BYTES_MAX} bytes")));
+    if transaction.signature.len() > MAX_SIGNATURE_BYTES {
+        return Err(BadField::new("signature", format!("is longer than {MAX_SIGNATURE_BYTES} bytes")));
     }
     Ok(Transaction {
         request: in_field("request_id", text::parse_request_id(&transaction.request_id))?,

@@ -7,7 +7,7 @@ mod fuzz;
 mod malformed;
 pub(super) mod values;
 
-use super::calls::ORDER_MAX;
+use super::calls::MAX_ORDER;
 use super::text::{format_day, format_difference, format_fen, format_reference, format_sum, format_yuan};
 use super::*;
 use ledger::command::{

@@ -15,7 +15,7 @@ use alloc::collections::BTreeMap;
 use core::ops::Range;
 
 /// The most sums of obligations that are buffered in memory before they are flushed to the worksheet.
-const PENDING_OBLIGATIONS_MAX: usize = 200_000;
+const MAX_PENDING_OBLIGATIONS: usize = 200_000;
 
 /// Adds an amount to an obligation.
 type Post = fn(&mut ObligationSums, Month, Area, Area, Use, Fen);
@@ -122,7 +122,7 @@ impl Auditor<'_, '_> {
         }
         charge(lines, month, record.own.area, record.area, record.usage, record.own.amount);
         add_to_tallies(&mut self.totals.tallies, record);
-        if self.totals.obligations.len() >= PENDING_OBLIGATIONS_MAX {
+        if self.totals.obligations.len() >= MAX_PENDING_OBLIGATIONS {
             self.flush_obligations();
         }
     }
@@ -141,7 +141,7 @@ impl Auditor<'_, '_> {
         if let Some(part) = &record.own {
             add_refund_part(state, lines, transferred, record, part, payment.own.area);
         }
-        if self.totals.obligations.len() >= PENDING_OBLIGATIONS_MAX {
+        if self.totals.obligations.len() >= MAX_PENDING_OBLIGATIONS {
             self.flush_obligations();
         }
     }

@@ -1,6 +1,6 @@
 //! The report of an audit: the number of checks for each invariant, and the errors.
 
-use crate::limits::FINDINGS_MAX;
+use crate::limits::MAX_FINDINGS;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -65,7 +65,7 @@ pub struct Finding {
 pub struct Audit {
     /// The number of checks for each invariant.
     pub checks: Vec<(Invariant, u64)>,
-    /// The first [`FINDINGS_MAX`] findings.
+    /// The first [`MAX_FINDINGS`] findings.
     pub findings: Vec<Finding>,
     /// The number of further findings.
     pub omitted: u64,
@@ -107,7 +107,7 @@ impl Audit {
         if condition {
             return;
         }
-        if self.findings.len() < FINDINGS_MAX {
+        if self.findings.len() < MAX_FINDINGS {
             self.findings.push(Finding { invariant, record: format!("{record:?}"), message });
         } else {
             self.omitted += 1;

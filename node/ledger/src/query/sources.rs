@@ -14,7 +14,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 /// The most proposals, and the most ended relations, that are looked at for one payment.
-const RELATIONS_EXAMINED_MAX: usize = 32;
+const MAX_RELATIONS_EXAMINED: usize = 32;
 
 /// The reason why a source pays nothing, or no more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -150,9 +150,9 @@ pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, 
 
     // The other relations that existed at the time, the newest first.
     let person = state.owner(record.beneficiary);
-    let mut others = ended_as_beneficiary(state, person, None, RELATIONS_EXAMINED_MAX);
+    let mut others = ended_as_beneficiary(state, person, None, MAX_RELATIONS_EXAMINED);
     others.extend(&state.persons[person].donors);
-    others.extend(proposed(state, person, None).take(RELATIONS_EXAMINED_MAX));
+    others.extend(proposed(state, person, None).take(MAX_RELATIONS_EXAMINED));
     others.retain(|relation| state.relations.key(*relation).0 < position);
     others.sort_unstable();
     let others = others.into_iter().rev().map(|relation| {

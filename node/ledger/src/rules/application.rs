@@ -8,7 +8,7 @@ use super::{RuleResult, ensure, keeps_donor_account};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::ApplicationId;
-use crate::limits::APPLICATIONS_MAX;
+use crate::limits::MAX_APPLICATIONS;
 use crate::money::Fen;
 use crate::state::{ApplicationNo, ApplicationRecord, ApplicationState, RelationNo, State};
 use alloc::vec::Vec;
@@ -25,11 +25,11 @@ pub(super) fn may_answer(state: &State, caller: &Caller, application: Applicatio
 /// Refuses another application if too many are open. Expired ones do not count.
 pub(super) fn ensure_capacity(state: &State, relation: RelationNo) -> RuleResult<()> {
     let waiting = state.applications_of(relation).filter(|open| state.applications[*open].is_open(state.now));
-    ensure(waiting.count() < APPLICATIONS_MAX, Refusal::ApplicationsFull)
+    ensure(waiting.count() < MAX_APPLICATIONS, Refusal::ApplicationsFull)
 }
 
 /// Creates an application. Expired applications of the relation lapse first, so that it never has more than
-/// [`APPLICATIONS_MAX`].
+/// [`MAX_APPLICATIONS`].
 pub(super) fn create(
     state: &mut State,
     caller: &Caller,

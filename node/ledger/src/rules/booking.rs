@@ -4,7 +4,7 @@
 use crate::command::DebitReason;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Position, Reference};
-use crate::limits::MOVES_FOLLOWED_MAX;
+use crate::limits::MAX_MOVES_FOLLOWED;
 use crate::money::Fen;
 use crate::state::{Booked, BookingName, BookingRecord, PersonNo, State};
 use core::cmp::Reverse;
@@ -39,7 +39,7 @@ pub(super) fn find_by_reference(state: &State, person: PersonNo, reference: Refe
 /// The areas that keep or have recently kept an account of the person, under any id.
 fn known_account_areas(state: &State, person: PersonNo) -> impl Iterator<Item = Area> {
     state.records_of(person).flat_map(|record| {
-        let moves = state.moves_of(record).take(MOVES_FOLLOWED_MAX);
+        let moves = state.moves_of(record).take(MAX_MOVES_FOLLOWED);
         let previous_areas = moves.map(|change| state.moves[change].left.account);
         core::iter::once(state.persons[record].paying_area()).chain(previous_areas)
     })

@@ -5,7 +5,7 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, DisputeReason};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
-use crate::limits::DISPUTES_MAX;
+use crate::limits::MAX_DISPUTES;
 use crate::stamp::Month;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
@@ -39,7 +39,7 @@ impl Verb for DisputeClearing {
         let &DisputeClearing { month, payer, payee, reason, file } = self;
         let province = province_on_line(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
         ensure(
-            require_line(state, month, payer, payee)?.disputes.len() < DISPUTES_MAX,
+            require_line(state, month, payer, payee)?.disputes.len() < MAX_DISPUTES,
             Refusal::DisputesFull,
         )?;
 

@@ -10,7 +10,7 @@ use super::{
 use crate::command::{Caller, PayoutReason, Tariff};
 use crate::decision::{Hint, Refusal};
 use crate::id::{Position, RelationId};
-use crate::limits::FROZEN_RELATIONS_MAX;
+use crate::limits::MAX_FROZEN_RELATIONS;
 use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
 use crate::state::{PersonNo, RecordNo, RelationRecord, State};
@@ -180,7 +180,7 @@ fn missing_hint(state: &State, bill: &pay::Bill) -> Option<Hint> {
 /// The money of an account that is available, and the relations for which more is frozen.
 fn frozen_hint(state: &State, donor: PersonNo) -> Option<Hint> {
     let given = state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX));
-    let holding = given.map(|(_, relation)| relation).take(FROZEN_RELATIONS_MAX).filter(|relation| {
+    let holding = given.map(|(_, relation)| relation).take(MAX_FROZEN_RELATIONS).filter(|relation| {
         let record = &state.relations[*relation];
         !record.unused.is_zero() || !record.held.is_zero() || !record.offers.is_empty()
     });

@@ -6,7 +6,7 @@ use crate::command::{Invoice, Spend};
 use crate::decision::Refusal;
 use crate::id::{Institution, Position};
 use crate::level;
-use crate::limits::REFERENCES_MAX;
+use crate::limits::MAX_REFERENCES;
 use crate::state::{PaymentNo, Spent, State};
 
 /// Refuses a bill that is already paid, or for which money is held.
@@ -66,7 +66,7 @@ pub(super) fn record_payment(
     let request = state.request;
     if let Some(reference) = invoice.reference {
         let payments = &mut state.invoices.get_or_default((institution, reference)).payments;
-        if payments.len() == REFERENCES_MAX {
+        if payments.len() == MAX_REFERENCES {
             payments.remove(0);
         }
         payments.push((payment, request));

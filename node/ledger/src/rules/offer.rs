@@ -7,7 +7,7 @@ use super::{RuleResult, ensure};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::OfferId;
-use crate::limits::{OFFERS_MAX, OFFERS_OF_DONOR_MAX};
+use crate::limits::{MAX_OFFERS, MAX_OFFERS_OF_DONOR};
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use crate::state::{OfferNo, OfferRecord, OfferState, PersonNo, RecordNo, RelationNo, RelationRecord, State};
@@ -36,7 +36,7 @@ pub(super) fn ensure_capacity(state: &State, relation: RelationNo) -> RuleResult
     }
     let waiting = offers.iter().filter(|offer| state.offers[**offer].is_open(state.now)).count();
     let open_of_donor = state.persons[*donor].account.map_or(0, |account| account.offers);
-    ensure(waiting < OFFERS_MAX && open_of_donor < OFFERS_OF_DONOR_MAX, Refusal::OffersFull)
+    ensure(waiting < MAX_OFFERS && open_of_donor < MAX_OFFERS_OF_DONOR, Refusal::OffersFull)
 }
 
 /// Creates an offer of money that is already frozen. It is open until the policy's next time of return.

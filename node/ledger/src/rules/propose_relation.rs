@@ -5,7 +5,7 @@ use crate::command::{Caller, DirectLimits, Insurance, Kinship, KinshipScope};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{Person, RelationId};
 use crate::level;
-use crate::limits::PROPOSALS_MAX;
+use crate::limits::MAX_PROPOSALS;
 use crate::money::{Fen, Sum};
 use crate::stamp::DAY_MS;
 use crate::state::{
@@ -214,7 +214,7 @@ fn ensure_proposal_capacity(state: &State, beneficiary: PersonNo) -> RuleResult<
     let range = (beneficiary, RecordNo::MIN)..=(beneficiary, RecordNo::MAX);
     let proposed = state.proposals_by_beneficiary.range(range).map(|(_, relation)| relation);
     let waiting = proposed.filter(|relation| state.relations[*relation].is_pending(state.now));
-    ensure(waiting.count() < PROPOSALS_MAX, Refusal::DonorsFull)
+    ensure(waiting.count() < MAX_PROPOSALS, Refusal::DonorsFull)
 }
 
 /// Begins a relation that was proposed.

@@ -6,7 +6,7 @@ use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{FileNumber, Person};
 use crate::level;
-use crate::limits::IDS_MAX;
+use crate::limits::MAX_IDS;
 use crate::money::Fen;
 use crate::state::{Account, AliasRecord, HoldNo, PersonNo, State};
 use alloc::vec::Vec;
@@ -48,7 +48,7 @@ impl Verb for ReplaceId {
         let other = known.filter(|other| *other != person);
         ensure(new_id != former, Refusal::StatusUnchanged)?;
         let join = other.map(|other| self.check_join(state, caller, person, other)).transpose()?;
-        ensure(id_change_count(state, person) < IDS_MAX, Refusal::IdsFull)?;
+        ensure(id_change_count(state, person) < MAX_IDS, Refusal::IdsFull)?;
 
         // From here on the change must succeed.
         let mut events = join.map(|join| join.apply(state)).unwrap_or_default();
@@ -90,7 +90,7 @@ impl ReplaceId {
         };
         let join =
             try_join(other, person).or_else(|| try_join(person, other)).ok_or(Refusal::BothIdsInUse)?;
-        ensure(id_change_count(state, person) + id_change_count(state, other) < IDS_MAX, Refusal::IdsFull)?;
+        ensure(id_change_count(state, person) + id_change_count(state, other) < MAX_IDS, Refusal::IdsFull)?;
         let [credited, other_credited] =
             both.map(|record| record.account.map_or(Fen::ZERO, |account| account.credited));
         ensure(credited.checked_add(other_credited).is_some(), Refusal::AmountOverflow)?;

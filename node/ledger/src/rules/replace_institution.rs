@@ -5,7 +5,7 @@ use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Institution};
 use crate::level;
-use crate::limits::PREDECESSORS_MAX;
+use crate::limits::MAX_PREDECESSORS;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +42,7 @@ impl Verb for ReplaceInstitution {
         ensure(old != new && old_record.kind == new_record.kind, Refusal::InstitutionDiffers)?;
         ensure(old_record.successor().or(new_record.successor()).is_none(), Refusal::InstitutionReplaced)?;
         let predecessors = [new_record.predecessors(), &[institution], old_record.predecessors()].concat();
-        ensure(predecessors.len() <= PREDECESSORS_MAX, Refusal::IdsFull)?;
+        ensure(predecessors.len() <= MAX_PREDECESSORS, Refusal::IdsFull)?;
 
         // From here on it must succeed.
         state.institutions[new].lineage.get_or_insert_default().predecessors = predecessors;

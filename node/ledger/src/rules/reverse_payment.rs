@@ -6,7 +6,7 @@ use super::{RuleResult, Verb, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Original, Refusal};
 use crate::id::{Reference, RequestId};
-use crate::limits::REFERENCES_MAX;
+use crate::limits::MAX_REFERENCES;
 use crate::state::{PaymentNo, State};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,7 @@ impl Verb for ReversePayment {
         let was_reversed = payments.iter().any(|(payment, _)| state.payments[*payment].reversed);
         let is_unambiguous = second.is_none() && !(first.is_some() && was_reversed);
         // A full list may lack older payments.
-        ensure(is_unambiguous && payments.len() < REFERENCES_MAX, Refusal::ReferenceAmbiguous)?;
+        ensure(is_unambiguous && payments.len() < MAX_REFERENCES, Refusal::ReferenceAmbiguous)?;
 
         let (payment, request) = first.unwrap_or(last);
         let undone = reverse_payment(state, payment, RefundWindow::Enforced)?;

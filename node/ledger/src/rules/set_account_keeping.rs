@@ -5,7 +5,7 @@ use crate::command::{Caller, Keeping};
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
 use crate::level;
-use crate::limits::{APPLICATION_SECONDS_MAX, POLICIES_MAX};
+use crate::limits::{MAX_APPLICATION_SECONDS, MAX_POLICIES};
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -40,9 +40,9 @@ impl Verb for SetAccountKeeping {
         let &SetAccountKeeping { province, effective, outside, application_seconds } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
         let application_seconds = application_seconds.unwrap_or(Keeping::default().application_seconds);
-        ensure((1..=APPLICATION_SECONDS_MAX).contains(&application_seconds), Refusal::PolicyOutOfRange)?;
+        ensure((1..=MAX_APPLICATION_SECONDS).contains(&application_seconds), Refusal::PolicyOutOfRange)?;
         let record = state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?;
-        ensure(record.keeping.iter().flatten().count() < POLICIES_MAX, Refusal::PoliciesFull)?;
+        ensure(record.keeping.iter().flatten().count() < MAX_POLICIES, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
         let keeping = Keeping { outside, application_seconds, set: state.position };

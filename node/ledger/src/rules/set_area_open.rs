@@ -4,7 +4,7 @@ use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
-use crate::limits::OPENINGS_MAX;
+use crate::limits::MAX_OPENINGS;
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -32,7 +32,7 @@ impl Verb for SetAreaOpen {
         ensure(from >= state.now, Refusal::EffectiveInPast)?;
         ensure(until.is_none_or(|until| from < until), Refusal::PeriodEmpty)?;
         let record = require_unmerged_area(state, area)?;
-        ensure(record.openings.len() < OPENINGS_MAX, Refusal::OpeningsFull)?;
+        ensure(record.openings.len() < MAX_OPENINGS, Refusal::OpeningsFull)?;
 
         // From here on the setting must succeed.
         let openings = &mut state.areas.get_mut(area).expect("found just now").openings;

@@ -3,7 +3,7 @@
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
-use crate::limits::CALENDAR_DAYS_MAX;
+use crate::limits::MAX_CALENDAR_DAYS;
 use crate::stamp::Day;
 use crate::state::{CalendarRecord, State};
 use alloc::vec::Vec;
@@ -54,7 +54,7 @@ fn same_until(today: Day, current: &[Day], wanted: &[Day]) -> bool {
 
 /// True if all days lie in the year, and are sorted without duplicates.
 fn are_ascending_days_of(year: u16, days: &[Day]) -> bool {
-    days.len() <= CALENDAR_DAYS_MAX
+    days.len() <= MAX_CALENDAR_DAYS
         && days.is_sorted_by(|day, next| day < next)
         && days.iter().all(|day| *day <= Day::MAX && day.month().year == year)
 }

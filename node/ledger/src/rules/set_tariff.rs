@@ -4,7 +4,7 @@ use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
 use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
-use crate::limits::POLICIES_MAX;
+use crate::limits::MAX_POLICIES;
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -36,7 +36,7 @@ impl Verb for SetTariff {
         require_unmerged_area(state, area)?;
         let key = (area, premium, year);
         let versions = state.tariffs.get(key).map_or(0, |record| record.versions.len());
-        ensure(versions < POLICIES_MAX, Refusal::PoliciesFull)?;
+        ensure(versions < MAX_POLICIES, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
         add_version(&mut state.tariffs.get_or_default(key).versions, effective, tariff);

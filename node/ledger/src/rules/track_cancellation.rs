@@ -10,7 +10,7 @@ use crate::command::{Caller, CancellationStep, Invoice};
 use crate::decision::{Events, Refusal};
 use crate::id::{PaymentId, Reference, RefundId};
 use crate::level;
-use crate::limits::CANCELLATIONS_MAX;
+use crate::limits::MAX_CANCELLATIONS;
 use crate::stamp::Day;
 use crate::state::{Cancellation, Cancellations, Payee, Spent, State};
 use serde::{Deserialize, Serialize};
@@ -87,7 +87,7 @@ impl TrackCancellation {
         if let Some(index) = all.iter().position(|cancellation| cancellation.reference == self.reference) {
             return Ok(&mut all[index]);
         }
-        if all.len() >= CANCELLATIONS_MAX {
+        if all.len() >= MAX_CANCELLATIONS {
             let idle = all
                 .iter()
                 .position(|cancellation| !cancellation.is_in_force())

@@ -3,7 +3,7 @@
 //! Ledger time may be set back into any month that is not closed. The limit must then count what was already
 //! used in that period (rule `time-set-back`).
 
-use crate::limits::USAGE_PERIODS_MAX;
+use crate::limits::MAX_USAGE_PERIODS;
 use alloc::vec::Vec;
 
 /// The usage in a period. `last` is the period that was used last, and `others` are the ones before it, each
@@ -22,7 +22,7 @@ pub(super) fn switch_period<P: Copy + Eq, U>(
 ) {
     others.push(previous);
     others.retain(|(period, _)| *period != to && can_recur(*period));
-    if others.len() > USAGE_PERIODS_MAX {
+    if others.len() > MAX_USAGE_PERIODS {
         others.remove(0);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{InstitutionRecord, State};
 use crate::id::Institution;
-use crate::limits::PREDECESSORS_MAX;
+use crate::limits::MAX_PREDECESSORS;
 use core::iter::{once, successors};
 
 impl InstitutionRecord {
@@ -21,7 +21,7 @@ impl State {
     /// A code, its successor, and so on. All of them may read and refund its payments.
     pub fn succession(&self, institution: Institution) -> impl Iterator<Item = Institution> {
         successors(Some(institution), |code| self.institutions.get(*code)?.successor())
-            .take(1 + PREDECESSORS_MAX)
+            .take(1 + MAX_PREDECESSORS)
     }
 
     /// The last successor of a code, and all its predecessors. A bill is paid once among them.

@@ -441,12 +441,12 @@ impl Hash for RequestId {
 
 impl RequestId {
     /// The latest time that fits into an id.
-    pub const TIME_MS_MAX: u64 = (1 << 48) - 1;
+    pub const MAX_TIME_MS: u64 = (1 << 48) - 1;
 
-    /// The smallest id of this time, or of [`RequestId::TIME_MS_MAX`] if that is earlier.
+    /// The smallest id of this time, or of [`RequestId::MAX_TIME_MS`] if that is earlier.
     pub fn earliest_at(time_ms: u64) -> RequestId {
         let mut id = [0; 16];
-        id[..6].copy_from_slice(&time_ms.min(Self::TIME_MS_MAX).to_be_bytes()[2..]);
+        id[..6].copy_from_slice(&time_ms.min(Self::MAX_TIME_MS).to_be_bytes()[2..]);
         RequestId(id)
     }
 

@@ -4,7 +4,7 @@
 use crate::stamp::{DAY_MS, HOUR_MS};
 
 /// Transactions in one log entry. Their offsets have two bytes.
-pub const ENTRY_TRANSACTIONS_MAX: usize = 1 << 16;
+pub const MAX_ENTRY_TRANSACTIONS: usize = 1 << 16;
 
 /// The most request ids that one tick forgets.
 pub const REQUESTS_PER_TICK: usize = 10_000;
@@ -37,90 +37,90 @@ pub const RELEASES_PER_STEP: usize = 256;
 pub const OBLIGATIONS_PER_STEP: usize = 4_096;
 
 /// Proposals that wait for one beneficiary. Some rules read all of them.
-pub const PROPOSALS_MAX: usize = 256;
+pub const MAX_PROPOSALS: usize = 256;
 
 /// Open offers of one relation.
-pub const OFFERS_MAX: usize = 16;
+pub const MAX_OFFERS: usize = 16;
 
 /// Open offers of one donor. The account counts them in two bytes.
-pub const OFFERS_OF_DONOR_MAX: u16 = u16::MAX;
+pub const MAX_OFFERS_OF_DONOR: u16 = u16::MAX;
 
 /// Applications of one relation that wait for the donor's province.
-pub const APPLICATIONS_MAX: usize = 16;
+pub const MAX_APPLICATIONS: usize = 16;
 
 /// The longest time that an application may wait, in seconds.
-pub const APPLICATION_SECONDS_MAX: u32 = 86_400;
+pub const MAX_APPLICATION_SECONDS: u32 = 86_400;
 
 /// The most recent moves of a person that the search for a used reference follows.
-pub const MOVES_FOLLOWED_MAX: usize = 16;
+pub const MAX_MOVES_FOLLOWED: usize = 16;
 
 /// The most changes of a person's id and joined records together.
-pub const IDS_MAX: usize = 32;
+pub const MAX_IDS: usize = 32;
 
 /// Former codes of one institution.
-pub const PREDECESSORS_MAX: usize = 16;
+pub const MAX_PREDECESSORS: usize = 16;
 
 /// The most other months or days for which the usage of a limit is kept, in case ledger time is set back.
-pub const USAGE_PERIODS_MAX: usize = 12;
+pub const MAX_USAGE_PERIODS: usize = 12;
 
 /// The most days after a death in which its last bills may be paid.
-pub const LAST_BILL_DAYS_MAX: u16 = 365;
+pub const MAX_LAST_BILL_DAYS: u16 = 365;
 
 /// The most relations of a donor that the hint for a refused debit examines.
-pub const FROZEN_RELATIONS_MAX: usize = 256;
+pub const MAX_FROZEN_RELATIONS: usize = 256;
 
 /// The most payments that are indexed under one reference. Only the newest ones are kept, so a reference with
 /// a full list is refused as ambiguous.
-pub const REFERENCES_MAX: usize = 16;
+pub const MAX_REFERENCES: usize = 16;
 
 /// The most cancellations that a payment records. A new one replaces one that is not in force.
-pub const CANCELLATIONS_MAX: usize = 16;
+pub const MAX_CANCELLATIONS: usize = 16;
 
 /// Disputes of one clearing line.
-pub const DISPUTES_MAX: usize = 16;
+pub const MAX_DISPUTES: usize = 16;
 
 /// The longest time for which money can be held, in milliseconds.
-pub const HOLD_MS_MAX: u64 = 30 * DAY_MS;
+pub const MAX_HOLD_MS: u64 = 30 * DAY_MS;
 
 /// Minutes of a day.
 pub const MINUTES_PER_DAY: u16 = 1_440;
 
 /// The largest recommended fund, in percent of an average month.
-pub const PREPAYMENT_PERCENT_MAX: u16 = 10_000;
+pub const MAX_PREPAYMENT_PERCENT: u16 = 10_000;
 
 /// The most months in the average for a recommended fund.
-pub const PREPAYMENT_MONTHS_MAX: u8 = 60;
+pub const MAX_PREPAYMENT_MONTHS: u8 = 60;
 
 /// The longest deadline of a transfer, in working days.
-pub const TRANSFER_DAYS_MAX: u8 = 100;
+pub const MAX_TRANSFER_DAYS: u8 = 100;
 
 /// Holidays of one year, and extra working days of one year.
-pub const CALENDAR_DAYS_MAX: usize = 366;
+pub const MAX_CALENDAR_DAYS: usize = 366;
 
-/// Days in which the deadline of a transfer is searched. They contain [`TRANSFER_DAYS_MAX`] working
+/// Days in which the deadline of a transfer is searched. They contain [`MAX_TRANSFER_DAYS`] working
 /// days, unless most weekdays of a year are holidays.
 pub const WORKING_DAY_SEARCH_DAYS: usize = 400;
 
 /// Openings of one area. None is removed, because they prove when the area was open.
-pub const OPENINGS_MAX: usize = 256;
+pub const MAX_OPENINGS: usize = 256;
 
 /// Versions of the policy, of a scope or of a tariff. None is removed.
-pub const POLICIES_MAX: usize = 256;
+pub const MAX_POLICIES: usize = 256;
 
 /// The shortest time for which request ids are remembered, in milliseconds.
-pub const REQUEST_WINDOW_MS_MIN: u64 = 1_000;
+pub const MIN_REQUEST_WINDOW_MS: u64 = 1_000;
 
 /// The longest time for which request ids are remembered, in milliseconds.
-pub const REQUEST_WINDOW_MS_MAX: u64 = 30 * DAY_MS;
+pub const MAX_REQUEST_WINDOW_MS: u64 = 30 * DAY_MS;
 
 /// The furthest that a request id may be ahead of ledger time, in milliseconds.
-pub const REQUEST_AHEAD_MS_MAX: u64 = 24 * HOUR_MS;
+pub const MAX_REQUEST_AHEAD_MS: u64 = 24 * HOUR_MS;
 
 /// The longest time that a proposal may wait, in days.
-pub const PROPOSAL_DAYS_MAX: u16 = 365;
+pub const MAX_PROPOSAL_DAYS: u16 = 365;
 
 /// The most donors that a policy may allow one beneficiary. This limits the work of one payment.
-pub const DONORS_MAX: u16 = 256;
+pub const MAX_DONORS: u16 = 256;
 
 /// Rows that the audit reads at a time.
 pub const AUDIT_PAGE_ROWS: usize = 1_024;
@@ -129,4 +129,4 @@ pub const AUDIT_PAGE_ROWS: usize = 1_024;
 pub const AUDIT_PASS_ROWS: usize = 1 << 20;
 
 /// Findings that an audit lists. Further ones are only counted.
-pub const FINDINGS_MAX: usize = 1_000;
+pub const MAX_FINDINGS: usize = 1_000;

@@ -3,9 +3,9 @@
 use crate::id::Position;
 use crate::level;
 use crate::limits::{
-    DONORS_MAX, HOLD_MS_MAX, LAST_BILL_DAYS_MAX, MINUTES_PER_DAY, PREPAYMENT_MONTHS_MAX,
-    PREPAYMENT_PERCENT_MAX, PROPOSAL_DAYS_MAX, REQUEST_AHEAD_MS_MAX, REQUEST_WINDOW_MS_MAX,
-    REQUEST_WINDOW_MS_MIN, TRANSFER_DAYS_MAX,
+    MAX_DONORS, MAX_HOLD_MS, MAX_LAST_BILL_DAYS, MAX_PREPAYMENT_MONTHS, MAX_PREPAYMENT_PERCENT,
+    MAX_PROPOSAL_DAYS, MAX_REQUEST_AHEAD_MS, MAX_REQUEST_WINDOW_MS, MAX_TRANSFER_DAYS, MIN_REQUEST_WINDOW_MS,
+    MINUTES_PER_DAY,
 };
 use crate::money::Fen;
 use serde::{Deserialize, Serialize};
@@ -142,22 +142,22 @@ impl Policy {
 
     /// True if every parameter is within its limits.
     pub fn is_in_range(&self) -> bool {
-        (REQUEST_WINDOW_MS_MIN..=REQUEST_WINDOW_MS_MAX).contains(&self.request_window_ms)
-            && self.request_ahead_ms <= REQUEST_AHEAD_MS_MAX
-            && (1..=PROPOSAL_DAYS_MAX).contains(&self.proposal_days)
-            && (1..=DONORS_MAX).contains(&self.donors_max)
-            && (1..=HOLD_MS_MAX).contains(&self.hold_ms)
+        (MIN_REQUEST_WINDOW_MS..=MAX_REQUEST_WINDOW_MS).contains(&self.request_window_ms)
+            && self.request_ahead_ms <= MAX_REQUEST_AHEAD_MS
+            && (1..=MAX_PROPOSAL_DAYS).contains(&self.proposal_days)
+            && (1..=MAX_DONORS).contains(&self.donors_max)
+            && (1..=MAX_HOLD_MS).contains(&self.hold_ms)
             && [self.offer_return_minute, self.closed_from_minute, self.closed_until_minute]
                 .iter()
                 .all(|minute| *minute < MINUTES_PER_DAY)
-            && (1..=PREPAYMENT_PERCENT_MAX).contains(&self.prepayment_percent)
-            && (1..=PREPAYMENT_MONTHS_MAX).contains(&self.prepayment_months)
+            && (1..=MAX_PREPAYMENT_PERCENT).contains(&self.prepayment_percent)
+            && (1..=MAX_PREPAYMENT_MONTHS).contains(&self.prepayment_months)
             && 1 <= self.yellow_percent
             && self.yellow_percent <= self.red_percent
             && 1 <= self.source_days
             && self.source_days <= self.transfer_days
-            && self.transfer_days <= TRANSFER_DAYS_MAX
-            && self.days_for_last_bills() <= LAST_BILL_DAYS_MAX
+            && self.transfer_days <= MAX_TRANSFER_DAYS
+            && self.days_for_last_bills() <= MAX_LAST_BILL_DAYS
     }
 
     /// The days after a death in which its last bills are paid (rule `death-last-bills`).

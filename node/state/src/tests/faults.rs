@@ -87,7 +87,7 @@ fn a_panic_in_an_entry_ends_the_state_and_nobody_sees_half_of_it() {
     let last = state.applied().log.expect("an entry");
     // More than an entry holds.
     let many =
-        vec![log.entries[0].first().expect("genesis").1.clone(); ledger::limits::ENTRY_TRANSACTIONS_MAX + 1];
+        vec![log.entries[0].first().expect("genesis").1.clone(); ledger::limits::MAX_ENTRY_TRANSACTIONS + 1];
     let batch = Some(Batch::new(Stamp(0), many));
     let next = LogId { index: last.index + 1, ..last };
     let fault = state.apply(Entry { log: next, membership: None, batch }).expect_err("too many");

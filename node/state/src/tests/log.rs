@@ -13,7 +13,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 const AREAS: [&str; 2] = ["320500", "410100"];
 /// The money that comes into an account, and the largest amount, in fen.
 const CREDIT: u64 = 100_000;
-const AMOUNT_MAX: u64 = 30_000;
+const MAX_AMOUNT: u64 = 30_000;
 const MIX: [(Kind, u32); 8] = [
     (Kind::Settle, 4),
     (Kind::Refund, 4),
@@ -104,7 +104,7 @@ impl TestLog {
         let plan = Plan { areas, families, credit: CREDIT, quota: 0, account_ratio: 0.3, seed };
         let habits = TrafficProfile {
             mix: Mix(MIX.to_vec()),
-            max_amount: AMOUNT_MAX,
+            max_amount: MAX_AMOUNT,
             all_or_nothing_ratio: 0.0,
             unusual_ratio: 0.5,
         };

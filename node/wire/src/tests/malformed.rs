@@ -232,7 +232,7 @@ fn malformed_calls_are_named() {
         (
             with(PbCall::SetPriority(pb::SetPriority {
                 beneficiary: somebody(),
-                order: vec!["1-0".into(); ORDER_MAX + 1],
+                order: vec!["1-0".into(); MAX_ORDER + 1],
             })),
             "set_priority.order",
             "names more than 256 relations",

@@ -5,7 +5,7 @@ use ledger::{Day, Month, Stamp};
 use prost_types::Timestamp;
 
 /// The last second of the year 9999, the last one that a timestamp can express.
-const SECONDS_MAX: u64 = 253_402_300_799;
+const MAX_SECONDS: u64 = 253_402_300_799;
 
 /// Reads a level of the rules.
 pub fn parse_rule_level(number: u32) -> Result<u16, Problem> {
@@ -40,7 +40,7 @@ pub fn format_month(month: Month) -> String {
 /// Reads a time. Fractions of a millisecond are dropped.
 pub fn parse_stamp(seconds: i64, nanos: i32) -> Result<Stamp, Problem> {
     let seconds = u64::try_from(seconds).map_err(|_| "is before 1970")?;
-    if seconds > SECONDS_MAX {
+    if seconds > MAX_SECONDS {
         return Err("is after the year 9999");
     }
     match u32::try_from(nanos) {
@@ -51,7 +51,7 @@ pub fn parse_stamp(seconds: i64, nanos: i32) -> Result<Stamp, Problem> {
 
 /// Writes a time. A time after the year 9999 is written as the last possible one.
 pub fn stamp_to_proto(stamp: Stamp) -> Timestamp {
-    let ms = stamp.0.min(SECONDS_MAX * 1000 + 999);
+    let ms = stamp.0.min(MAX_SECONDS * 1000 + 999);
     Timestamp { seconds: (ms / 1000) as i64, nanos: (ms % 1000) as i32 * 1_000_000 }
 }
 
