@@ -24,7 +24,7 @@ use tonic::{Code, Status};
 
 /// The attacker's address. Other callers use another one.
 const SOURCE_ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(127, 9, 9, 9));
-/// The most time a node may take to close an unwanted connection or to answer a hostile call.
+/// The maximum time a node may take to close an unwanted connection or to answer a hostile call.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Connections to open: more than the files that a node may open by default.
 const CONNECTIONS: usize = 1_100;
@@ -95,7 +95,7 @@ async fn channel(address: &str) -> Channel {
 /// Starts a call with these bytes as its body, and leaves the body open.
 async fn start_call(mut channel: Channel, path: &'static str, bytes: Vec<u8>) -> Option<Code> {
     let chunks: Vec<_> = bytes.chunks(16 << 10).map(Bytes::copy_from_slice).collect();
-    let frames = futures::stream::iter(chunks).map(|piece| Ok::<_, Infallible>(Frame::data(piece)));
+    let frames = futures::stream::iter(chunks).map(|chunk| Ok::<_, Infallible>(Frame::data(chunk)));
     let body = Body::new(StreamBody::new(frames.chain(futures::stream::pending())));
     let request =
         http::Request::post(path).header("content-type", "application/grpc").header("te", "trailers");
@@ -217,10 +217,11 @@ pub async fn endless_snapshot(
     address: &str,
     header: PeerHeader,
     name: String,
-    (offset, total_bytes): (u64, u64),
+    offset: u64,
+    total_bytes: u64,
 ) -> Result<(), Status> {
     let chunk = Bytes::from(vec![7; 512 << 10]);
-    let piece = InstallSnapshotRequest {
+    let request = InstallSnapshotRequest {
         header: Some(header),
         snapshot: name,
         total_bytes,
@@ -229,6 +230,6 @@ pub async fn endless_snapshot(
         chunk,
         ..InstallSnapshotRequest::default()
     };
-    let chunks = futures::stream::iter([piece]).chain(futures::stream::pending());
+    let chunks = futures::stream::iter([request]).chain(futures::stream::pending());
     PeerClient::new(channel(address).await).install_snapshot(chunks).await.map(drop)
 }

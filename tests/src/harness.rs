@@ -187,16 +187,16 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_timeout_panics_before_the_work_is_dropped() {
         for ends in [true, false] {
-            let kept = AtomicBool::new(false);
+            let dropped_in_panic = AtomicBool::new(false);
             let work = async {
-                let _probe = DropProbe(&kept);
+                let _probe = DropProbe(&dropped_in_panic);
                 if !ends {
                     std::future::pending::<()>().await;
                 }
                 7
             };
             let done = AssertUnwindSafe(within(TEST_TIMEOUT, "it", work)).catch_unwind().await;
-            assert_eq!((done.ok(), kept.load(Ordering::Relaxed)), (ends.then_some(7), !ends));
+            assert_eq!((done.ok(), dropped_in_panic.load(Ordering::Relaxed)), (ends.then_some(7), !ends));
         }
     }
 }

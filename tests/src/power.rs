@@ -28,7 +28,7 @@ const EXIT_INTERRUPTED: u8 = 130;
 const RUN_TIMEOUT: Duration = Duration::from_secs(300);
 /// The time limit of each cut.
 const CUT_TIMEOUT: Duration = Duration::from_secs(120);
-/// The fewest transactions of a valid run.
+/// The minimum number of transactions of a valid run.
 const MIN_TRANSACTIONS: usize = 100;
 const DISK_MIB: u64 = 192;
 
@@ -72,7 +72,7 @@ struct Mounted {
 
 impl Mounted {
     fn at(mount_point: &Path, image: &Path) -> Result<Mounted, String> {
-        tool("mount", &["-o", "loop", path(image), path(mount_point)])?;
+        tool("mount", &["-o", "loop", as_text(image), as_text(mount_point)])?;
         Ok(Mounted { mount_point: mount_point.to_path_buf() })
     }
 }
@@ -80,7 +80,7 @@ impl Mounted {
 impl Drop for Mounted {
     fn drop(&mut self) {
         // A process that was just killed may still hold it. Then the unmount is deferred.
-        let mount_point = path(&self.mount_point);
+        let mount_point = as_text(&self.mount_point);
         if tool("umount", &[mount_point]).is_err()
             && let Err(error) = tool("umount", &["-l", mount_point])
         {
@@ -89,7 +89,7 @@ impl Drop for Mounted {
     }
 }
 
-fn path(path: &Path) -> &str {
+fn as_text(path: &Path) -> &str {
     path.to_str().expect("temporary folders have plain names")
 }
 
@@ -97,9 +97,9 @@ fn path(path: &Path) -> &str {
 /// back.
 fn copy_disk(image: &Path, to: &Path) -> Result<(), String> {
     for _ in 0..20 {
-        tool("cp", &["--sparse=always", path(image), path(to)])?;
+        tool("cp", &["--sparse=always", as_text(image), as_text(to)])?;
         // The copy equals the image, so nothing changed during copying.
-        if tool("cmp", &["-s", path(image), path(to)]).is_ok() {
+        if tool("cmp", &["-s", as_text(image), as_text(to)]).is_ok() {
             return Ok(());
         }
     }
@@ -137,8 +137,8 @@ impl Power {
         let mut image = folder.path().join("image-0");
         let made = std::fs::File::create(&image).and_then(|file| file.set_len(DISK_MIB << 20));
         made.expect("a file for the disk");
-        let mounted =
-            tool("mkfs.ext4", &["-q", "-F", path(&image)]).and_then(|()| Mounted::at(&mount_point, &image));
+        let mounted = tool("mkfs.ext4", &["-q", "-F", as_text(&image)])
+            .and_then(|()| Mounted::at(&mount_point, &image));
         let mut disk = match mounted {
             Ok(disk) => Some(disk),
             Err(error) => {

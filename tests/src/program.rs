@@ -118,7 +118,7 @@ pub fn page_commands(page: &str) -> String {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let text = std::fs::read_to_string(docs.join(page).with_extension("md")).expect("a page");
     let blocks: Vec<&str> =
-        text.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+        text.split("```sh\n").skip(1).filter_map(|block| block.split("```").next()).collect();
     assert!(!blocks.is_empty(), "{page} has no commands");
     blocks.concat()
 }

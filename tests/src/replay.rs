@@ -143,14 +143,14 @@ mod tests {
         folder
     }
 
-    fn whole(script: &Script) -> TempDir {
+    fn complete_journal(script: &Script) -> TempDir {
         journal(script, StateSettings::default())
     }
 
     #[test]
     fn a_good_journal_makes_the_same_ledger_at_every_index() {
         let script = script();
-        let folder = whole(&script);
+        let folder = complete_journal(&script);
         for until in [1, ENTRIES / 2, ENTRIES] {
             let replayed = replay_data(folder.path(), until, |_, _| {}).expect("replayed");
             assert_eq!(replayed.violations, Vec::<String>::new());
@@ -162,7 +162,7 @@ mod tests {
 
     #[test]
     fn a_wrong_answer_is_found() {
-        let folder = whole(&script());
+        let folder = complete_journal(&script());
         let state =
             node::state::State::open(folder.path(), StateSettings::default()).expect("a stopped node");
         let mut records = state.journal_read(1, usize::MAX).expect("its journal").entries;
@@ -180,7 +180,8 @@ mod tests {
     #[test]
     fn an_incomplete_journal_is_an_error() {
         let script = script();
-        let short = replay_data(whole(&script).path(), ENTRIES + 1, |_, _| {}).expect_err("it ends before");
+        let short = replay_data(complete_journal(&script).path(), ENTRIES + 1, |_, _| {})
+            .expect_err("it ends before");
         assert!(short.contains(&format!("the journal ends at {ENTRIES}")), "{short}");
         // Removes the beginning of the journal.
         let settings = StateSettings {
@@ -195,7 +196,8 @@ mod tests {
 
     #[test]
     fn money_without_a_source_is_found() {
-        let mut replayed = replay_data(whole(&script()).path(), ENTRIES, |_, _| {}).expect("replayed");
+        let mut replayed =
+            replay_data(complete_journal(&script()).path(), ENTRIES, |_, _| {}).expect("replayed");
         assert_eq!(replayed.audit(), Vec::<String>::new());
         let digest_before = replayed.digest();
         let content_before = content_digest(&replayed.state);

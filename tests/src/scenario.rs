@@ -9,7 +9,7 @@ use crate::traffic::{Load, LoadConfig};
 use client::{Client, Entry};
 use rand::rngs::StdRng;
 use std::time::{Duration, Instant, SystemTime};
-use testbed::checker::{self, ReadTime, Violations};
+use testbed::checker::{self, NamedEntries, ReadTime, Violations};
 use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::entries::{EntryStream, STREAM_TIMEOUT};
 use testbed::history::History;
@@ -233,8 +233,8 @@ struct NamedStream {
 impl CheckReport {
     /// Checks a stream, and compares it with a complete one.
     fn compare(&mut self, complete: &NamedStream, other: &NamedStream) {
-        let expected = (complete.name.as_str(), &complete.stream.entries[..]);
-        let actual = (other.name.as_str(), &other.stream.entries[..]);
+        let expected = NamedEntries { name: &complete.name, entries: &complete.stream.entries };
+        let actual = NamedEntries { name: &other.name, entries: &other.stream.entries };
         self.add("stream in order", checker::stream_in_order(&other.name, &other.stream.entries));
         self.add("streams equal", checker::streams_equal(expected, actual, other.stream.from));
     }
@@ -313,7 +313,7 @@ impl Watcher {
 
     /// Milliseconds by which the ledger time of the newest entry is ahead of the clock; negative if
     /// it is behind.
-    pub fn ahead_ms(&self) -> Option<i64> {
+    pub fn ledger_skew_ms(&self) -> Option<i64> {
         let received = self.received.borrow();
         let time = received.entries.last()?.time;
         let now = SystemTime::now();

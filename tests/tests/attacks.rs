@@ -21,7 +21,7 @@ use tonic::Code;
 
 /// The limit of open files of many services.
 const FILE_LIMIT: u64 = 1_024;
-/// The most memory that all attacks may cost a node.
+/// The maximum memory that all attacks may cost a node.
 const MAX_EXTRA_MEMORY_BYTES: u64 = 512 << 20;
 /// The most that an attack may slow down other calls. Without the node's limits they fail, or take
 /// seconds.
@@ -204,18 +204,19 @@ async fn endless_snapshots(target: &Target, peers: &str) {
         instance: info.into_inner().instance,
         ..PeerHeader::default()
     };
-    let begin = async |name: String, range| {
-        let sent = endless_snapshot(peers, header.clone(), name, range);
+    let begin = async |name: String, offset, total_bytes| {
+        let sent = endless_snapshot(peers, header.clone(), name, offset, total_bytes);
         // A node that accepts the first chunk waits for the next one.
         tokio::time::timeout(Duration::from_secs(2), sent).await
     };
-    for (range, refused) in
-        [((500 << 30, 1 << 40), Code::ResourceExhausted), ((64 << 20, 80 << 20), Code::InvalidArgument)]
+    for (offset, total_bytes, refused) in
+        [(500 << 30, 1 << 40, Code::ResourceExhausted), (64 << 20, 80 << 20, Code::InvalidArgument)]
     {
-        let status = begin("hole".into(), range).await.expect("an answer").expect_err("it is refused");
+        let status =
+            begin("hole".into(), offset, total_bytes).await.expect("an answer").expect_err("it is refused");
         assert_eq!(status.code(), refused, "{status}");
     }
-    let snapshots = (0..12).map(|number| begin(format!("endless-{number}"), (0, 8 << 20)));
+    let snapshots = (0..12).map(|number| begin(format!("endless-{number}"), 0, 8 << 20));
     let ended = join_all(snapshots).await;
     assert!(
         ended

@@ -96,7 +96,7 @@ impl Machines {
     async fn run_block(&mut self, heading: &str, block: usize) -> Vec<CommandOutput> {
         let part = PAGE.split(&format!("\n## {heading}\n")).nth(1).unwrap_or_else(|| panic!("no {heading}"));
         let part = part.split("\n## ").next().expect("a part");
-        let commands = part.split("```sh\n").nth(1 + block).and_then(|rest| rest.split("```").next());
+        let commands = part.split("```sh\n").nth(1 + block).and_then(|fenced| fenced.split("```").next());
         let commands = commands.unwrap_or_else(|| panic!("no block {block} under {heading}"));
         let (first, commands) = commands.split_once('\n').expect("a line that names the machine");
         let machine = first.strip_prefix("# on ").expect("a line that names the machine");

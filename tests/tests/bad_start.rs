@@ -1,4 +1,4 @@
-//! Mistakes of operators. Each must lead to a clear error with the place, the next command and the
+//! Mistakes of operators. Each must lead to a clear error with the location, the next command and the
 //! documented exit code. Nothing may be lost.
 
 use client::RequestId;
@@ -18,7 +18,7 @@ use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
 
-/// Checks that an error names the problem, its place and the next command, and shows no internals.
+/// Checks that an error names the problem, its location and the next command, and shows no internals.
 #[track_caller]
 fn assert_clear_error(code: Option<i32>, stderr: &str, expected_code: i32, words: &[&str]) {
     assert_eq!(code, Some(expected_code), "{stderr}");

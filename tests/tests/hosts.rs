@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Settings with which 32 nodes fit on one machine, and restart quickly.
 const FLAGS: &str = "--state-memory 256MiB --state-checkpoint-transactions 100000";
-/// The most time for a node to catch up after the load.
+/// The maximum time for a node to catch up after the load.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3_600);
 const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// The directions in the result of [`bytes`].

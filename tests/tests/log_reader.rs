@@ -10,7 +10,7 @@ use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
 
-/// The most time that a node may take to end.
+/// The maximum time that a node may take to end.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A cluster with the most verbose log. Returns the pipes into which the nodes write it.

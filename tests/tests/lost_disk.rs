@@ -64,7 +64,14 @@ async fn credit(recorder: &Recorder) -> Receipt {
     recorder.expect_done(&Caller::agency(AREA), credit).await
 }
 
-async fn check_disk_loss(voters: usize, loss: DiskLoss, leader_hangs: bool) {
+/// The way in which the leader goes down.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LeaderFault {
+    Killed,
+    Paused,
+}
+
+async fn check_disk_loss(voters: usize, loss: DiskLoss, leader_fault: LeaderFault) {
     let mut cluster = Cluster::start(Options { voters, ..Options::default() }).await;
     let recorder = enrolled(&cluster).await;
     let leader = cluster.leader().await;
@@ -84,7 +91,7 @@ async fn check_disk_loss(voters: usize, loss: DiskLoss, leader_hangs: bool) {
     // All nodes that committed it go down, and one of them loses it with its disk.
     let all = cluster.running();
     for node_index in all {
-        if node_index == leader && leader_hangs {
+        if node_index == leader && leader_fault == LeaderFault::Paused {
             cluster.pause(node_index)
         } else {
             cluster.kill(node_index)
@@ -118,13 +125,13 @@ async fn check_disk_loss(voters: usize, loss: DiskLoss, leader_hangs: bool) {
     assert_eq!(exit.code, Some(9), "{loss:?}: {}", exit.stderr);
     assert!(exit.stderr.contains("gongji cluster replace"), "{loss:?}: {}", exit.stderr);
 
-    if leader_hangs {
+    if leader_fault == LeaderFault::Paused {
         cluster.resume(leader);
     } else if !cluster.is_running(leader) {
         cluster.start_node(leader).await;
     }
-    let rest: Vec<usize> = (0..voters).filter(|node_index| *node_index != victim).collect();
-    for node_index in &rest {
+    let others: Vec<usize> = (0..voters).filter(|node_index| *node_index != victim).collect();
+    for node_index in &others {
         if !cluster.is_running(*node_index) {
             cluster.start_node(*node_index).await;
         }
@@ -155,20 +162,20 @@ async fn check_disk_loss(voters: usize, loss: DiskLoss, leader_hangs: bool) {
 #[test]
 fn a_voter_without_its_disk_loses_nothing() {
     run(async |_seed| {
-        check_disk_loss(3, DiskLoss::Wiped, false).await;
-        check_disk_loss(3, DiskLoss::WipedAndNew, true).await;
-        check_disk_loss(5, DiskLoss::WipedAndNew, false).await;
+        check_disk_loss(3, DiskLoss::Wiped, LeaderFault::Killed).await;
+        check_disk_loss(3, DiskLoss::WipedAndNew, LeaderFault::Paused).await;
+        check_disk_loss(5, DiskLoss::WipedAndNew, LeaderFault::Killed).await;
     });
 }
 
 #[test]
 fn a_voter_with_an_old_disk_loses_nothing() {
     run(async |_seed| {
-        check_disk_loss(3, DiskLoss::Copied, true).await;
-        check_disk_loss(5, DiskLoss::Copied, false).await;
-        check_disk_loss(3, DiskLoss::Overwritten, false).await;
-        check_disk_loss(3, DiskLoss::Reverted, true).await;
-        check_disk_loss(5, DiskLoss::Reverted, true).await;
+        check_disk_loss(3, DiskLoss::Copied, LeaderFault::Paused).await;
+        check_disk_loss(5, DiskLoss::Copied, LeaderFault::Killed).await;
+        check_disk_loss(3, DiskLoss::Overwritten, LeaderFault::Killed).await;
+        check_disk_loss(3, DiskLoss::Reverted, LeaderFault::Paused).await;
+        check_disk_loss(5, DiskLoss::Reverted, LeaderFault::Paused).await;
     });
 }
 

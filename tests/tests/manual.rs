@@ -20,8 +20,9 @@ const OFFICE: u64 = 90;
 /// The blocks in a language of the section of a Chinese page that has this heading.
 fn blocks(page: &str, heading: &str, language: &str) -> Vec<String> {
     let text = fs::read_to_string(source(&format!("docs/zh/{page}.md"))).expect("a page");
-    let (_, rest) = text.split_once(&format!("# {heading}\n")).unwrap_or_else(|| panic!("no {heading}"));
-    let section = rest.split("\n## ").next().expect("a section");
+    let (_, after_heading) =
+        text.split_once(&format!("# {heading}\n")).unwrap_or_else(|| panic!("no {heading}"));
+    let section = after_heading.split("\n## ").next().expect("a section");
     let fenced = section.split("```").skip(1).step_by(2);
     fenced.filter_map(|block| block.strip_prefix(&format!("{language}\n"))).map(str::to_owned).collect()
 }
@@ -147,12 +148,12 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
         site.install(OFFICE);
         site.sh(OFFICE, &blocks("install", "取得证书并启动", "sh")[0]);
         for province in [11, 32, 41, 65] {
-            let rest = site.certify(province * 1_000_000 + 1);
+            let remaining_steps = site.certify(province * 1_000_000 + 1);
             let settings = &blocks("install", "配置示例", "toml")[0];
             let settings = settings.replace("province = 32", &format!("province = {province}"));
             let file = site.root(province).join("etc/gongji/node.toml");
             fs::write(file, site.localise(province, &settings)).expect("the settings");
-            site.follow(province, &rest).await;
+            site.follow(province, &remaining_steps).await;
         }
 
         let forming = blocks("cluster", "组建集群", "sh");
@@ -160,10 +161,10 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
         for name in ["operator", "national", "province/32", "province/41", "platform"] {
             let file = name.replace('/', "-");
             let steps = forming[0].replace("operator.", &format!("{file}.")).replace("operator", name);
-            let (request, rest) = steps.split_once('\n').expect("several lines");
+            let (request, remaining_steps) = steps.split_once('\n').expect("several lines");
             site.sh(OFFICE, request);
             site.carry(OFFICE, &format!(".config/gongji/{file}.csr"), OFFICE);
-            site.sh(OFFICE, rest);
+            site.sh(OFFICE, remaining_steps);
         }
         site.sh(OFFICE, &forming[1]);
 
@@ -189,8 +190,11 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
             fs::remove_dir_all(site.root(machine)).expect("the disk is lost");
         }
         for node in [11_000_002, 41_000_002] {
-            let rest = site.certify(node);
-            site.sh(node / 1_000_000, rest.lines().next().expect("the line that copies the certificate"));
+            let remaining_steps = site.certify(node);
+            site.sh(
+                node / 1_000_000,
+                remaining_steps.lines().next().expect("the line that copies the certificate"),
+            );
         }
         site.sh(OFFICE, "cp -a /srv/backup ../11/srv");
         site.follow(11, &blocks("backup", "全部丢失", "sh")[0]).await;

@@ -138,7 +138,7 @@ fn a_future_index_is_an_error_and_receipts_are_found() {
 
 /// The number of reads that are sent to a paused leader.
 const PENDING_READS: usize = 16;
-/// The fewest bytes of a read: two HTTP/2 frame headers, and a person's id as text.
+/// The minimum number of bytes of a read: two HTTP/2 frame headers, and a person's id as text.
 const MIN_READ_BYTES: usize = 2 * 9 + 36;
 
 /// The number of unread bytes in the sockets at a local address.

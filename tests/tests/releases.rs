@@ -201,8 +201,8 @@ fn the_data_of_every_release_can_be_opened() {
         let archives: Vec<PathBuf> = archives.filter(is_directory).collect();
         for version in include_str!("../../CHANGELOG.md").lines().filter_map(|line| line.strip_prefix("## "))
         {
-            let is_kept = archives.contains(&archive_of(version));
-            assert!(is_kept || version.contains("unreleased"), "the data of {version} are missing");
+            let has_archive = archives.contains(&archive_of(version));
+            assert!(has_archive || version.contains("unreleased"), "the data of {version} are missing");
         }
         for (archive, has_state) in archives.iter().flat_map(|archive| [(archive, true), (archive, false)]) {
             let mut cluster = Cluster::create(SINGLE_NODE);
@@ -238,7 +238,7 @@ fn keep_the_data_of_this_release() {
         assert!(!archive.exists(), "{} is the data of a release, and never changes", archive.display());
         let mut scenario = Scenario::start(seed, SINGLE_NODE).await;
         let load = scenario.load(0, &LoadConfig::default());
-        // The directory gets a snapshot, and a log behind it.
+        // The directory gets a snapshot, and log entries after it.
         scenario.wait_for_calls(300).await;
         let backup = scenario.cluster.path().join("all.backup").display().to_string();
         let saved =

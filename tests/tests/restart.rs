@@ -111,8 +111,8 @@ fn a_node_without_its_state_rebuilds_it() {
         scenario.cluster.start_node(node_index).await;
         let nodes = scenario.cluster.converged().await;
         assert_clean(&checker::digests_equal(&nodes));
-        let trouble = &nodes[node_index].trouble;
-        assert!(trouble.contains("rebuilt"), "the rebuild is missing in its status: {trouble:?}");
+        let notice = &nodes[node_index].trouble;
+        assert!(notice.contains("rebuilt"), "the rebuild is missing in its status: {notice:?}");
         let stderr = scenario.cluster.server(node_index).stderr();
         assert!(
             stderr.contains("sm/") && stderr.contains("rebuilt"),
@@ -127,8 +127,8 @@ fn a_node_without_its_state_rebuilds_it() {
 
 /// The same port at another address of the loopback network.
 fn elsewhere(address: &str) -> String {
-    let (network, rest) = address.rsplit_once('.').expect("an address");
-    let (host, port) = rest.split_once(':').expect("a port");
+    let (network, host_and_port) = address.rsplit_once('.').expect("an address");
+    let (host, port) = host_and_port.split_once(':').expect("a port");
     format!("{network}.{}:{port}", host.parse::<u8>().expect("a small number") + 100)
 }
 

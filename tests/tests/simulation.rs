@@ -16,7 +16,7 @@ fn a_seed_gives_the_same_trace_twice() {
         let first = run_seed(seed, TraceMode::All);
         let second = run_seed(seed, TraceMode::All);
         let lines =
-            |report: &tests::sim::run::SimReport| report.whole_trace.clone().expect("all lines are kept");
+            |report: &tests::sim::run::SimReport| report.full_trace.clone().expect("all lines are kept");
         let first_lines = lines(&first);
         let second_lines = lines(&second);
         let differ = first_lines.lines().zip(second_lines.lines()).find(|(first, second)| first != second);

@@ -26,10 +26,10 @@ pub fn transaction(request: Request) -> v1::Transaction {
 
 /// The transaction of a request, with an id that follows from a time and a number.
 pub fn numbered_transaction(request: Request, now: SystemTime, number: u64) -> v1::Transaction {
-    let since = now.duration_since(UNIX_EPOCH).unwrap_or_default();
-    let mut rest = [0; 10];
-    rest[2..].copy_from_slice(&number.to_be_bytes());
-    let id = uuid::Builder::from_unix_timestamp_millis(since.as_millis() as u64, &rest);
+    let since_epoch = now.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let mut counter_bytes = [0; 10];
+    counter_bytes[2..].copy_from_slice(&number.to_be_bytes());
+    let id = uuid::Builder::from_unix_timestamp_millis(since_epoch.as_millis() as u64, &counter_bytes);
     with_id(request, id.into_uuid().to_string())
 }
 
@@ -37,7 +37,7 @@ fn with_id((caller, call): Request, request_id: String) -> v1::Transaction {
     v1::Transaction { request_id, caller: Some((&caller).into()), call: Some(call), ..Default::default() }
 }
 
-// ---- Places ----
+// ---- Areas and institutions ----
 
 /// The code of an area's hospital.
 pub fn hospital(area: &str) -> String {
@@ -97,8 +97,8 @@ pub fn yuan(fen: u64) -> Yuan {
 
 /// The month of a moment in the ledger's calendar: "2026-11".
 pub fn month_of(moment: SystemTime) -> String {
-    let since = moment.duration_since(UNIX_EPOCH).unwrap_or_default();
-    let month = ledger::Stamp(since.as_millis() as u64).month();
+    let since_epoch = moment.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let month = ledger::Stamp(since_epoch.as_millis() as u64).month();
     format!("{:04}-{:02}", month.year, month.month)
 }
 

@@ -146,8 +146,10 @@ impl Traffic {
     pub fn next_request(&mut self, now: SystemTime) -> Request {
         let Traffic { families, rng, profile, payments, new_relations, holds, offers } = self;
         let Mix(weights) = &profile.mix;
-        let (kind, _) = *weights.choose_weighted(rng, |(_, weight)| *weight).expect("a weight above 0");
-        let [family, stranger] = [(); 2].map(|()| families.choose(rng).expect("a country with people"));
+        let (kind, _) =
+            *weights.choose_weighted(rng, |(_, weight)| *weight).expect("a mix has a weight above 0");
+        let [family, stranger] =
+            [(); 2].map(|()| families.choose(rng).expect("a country has at least one family"));
         let is_unusual = |rng: &mut SmallRng| rng.random_bool(profile.unusual_ratio);
         let newest = if is_unusual(rng) { new_relations.get(rng.random_range(0..MAX_RECENT)) } else { None };
         let family = newest.unwrap_or(family);
@@ -169,7 +171,8 @@ impl Traffic {
             }
             Kind::ReduceQuota => reduce_quota(donor, relation, fen),
             Kind::AcceptOffer if !offers.is_empty() => {
-                let Offer { id: offer, relation } = offers.pop_front().expect("an offer");
+                let Offer { id: offer, relation } =
+                    offers.pop_front().expect("an offer is accepted only while one is pending");
                 let family =
                     new_relations.iter().chain(&families[..]).find(|family| family.relation == relation);
                 let beneficiary = &family.unwrap_or(stranger).beneficiary;
@@ -185,7 +188,10 @@ impl Traffic {
                 let amount = yuan(40_000).to_string();
                 let beneficiary = beneficiary.clone();
                 // The insured may refund only the premium of a year that has not begun.
-                let year = crate::month_of(now)[..4].parse::<u32>().expect("a year") + 1;
+                let year = crate::month_of(now)[..4]
+                    .parse::<u32>()
+                    .expect("a month begins with its year in four digits")
+                    + 1;
                 let call = v1::PayPremium { beneficiary, premium, year, amount, ..Default::default() };
                 (Caller::person(&call.beneficiary), Call::PayPremium(call))
             }
@@ -244,7 +250,7 @@ impl Traffic {
     /// A request that must be refused, and the reason.
     pub fn invalid_request(&mut self, now: SystemTime) -> (Request, Reason) {
         let Traffic { families, rng, payments, .. } = self;
-        let family = families.choose(rng).expect("a country with people");
+        let family = families.choose(rng).expect("a country has at least one family");
         let institution = pharmacy(family.area);
         let unknown_person = person(rng);
         let other_area = families.iter().find(|other| other.donor_area != family.donor_area);
@@ -262,13 +268,13 @@ impl Traffic {
     }
 
     /// Remembers what a request has created. Its id is the position of the request in the log.
-    pub fn record_done(&mut self, transaction: &v1::Transaction, index: u64, place: u32) {
-        self.record_creation(Creation::of(transaction.call.clone()), index, place);
+    pub fn record_done(&mut self, transaction: &v1::Transaction, index: u64, offset: u32) {
+        self.record_creation(Creation::of(transaction.call.clone()), index, offset);
     }
 
     /// Like [`Traffic::record_done`], for a caller that has not kept the transaction.
-    pub fn record_creation(&mut self, creation: Creation, index: u64, place: u32) {
-        let id = [itoa::Buffer::new().format(index), "-", itoa::Buffer::new().format(place)].concat();
+    pub fn record_creation(&mut self, creation: Creation, index: u64, offset: u32) {
+        let id = [itoa::Buffer::new().format(index), "-", itoa::Buffer::new().format(offset)].concat();
         match creation {
             Creation::Payment { refunder, fen } => {
                 self.remember_payment(RefundablePayment { payment: id, refunder, fen, refundable: fen })

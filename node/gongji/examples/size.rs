@@ -15,7 +15,6 @@
 use anyhow::{Context, Result, bail, ensure};
 use client::{Client, Insurance, Outcome, Prepared, v1};
 use country::Request;
-use ledger::rules::ActivateRules;
 use ledger::state::{GrantRecord, PersonNo, PersonRecord, RelationRecord};
 use ledger::{Area, Fen, Person, Position, RelationId};
 use node::offline::backup::Founder;
@@ -61,7 +60,7 @@ fn with_aid((caller, mut call): Request) -> Request {
     (caller, call)
 }
 
-/// The most memory that this process has had.
+/// The peak memory of this process.
 fn peak_mib() -> u64 {
     testbed::process::memory(std::process::id()).peak >> 20
 }

@@ -119,12 +119,17 @@ pub fn no_person_in_log(node: &str, log: &str, persons: &[&str]) -> Violations {
     lines.map(|line| format!("{node} names a person in its log: {line}")).collect()
 }
 
+/// The entries of a stream, with the name of their source for the messages of violations.
+#[derive(Clone, Copy, Debug)]
+pub struct NamedEntries<'a> {
+    pub name: &'a str,
+    pub entries: &'a [Entry],
+}
+
 /// Checks that two named streams have the same entries, from an index on that both have.
-pub fn streams_equal(
-    (our_name, ours): (&str, &[Entry]),
-    (their_name, theirs): (&str, &[Entry]),
-    from: u64,
-) -> Violations {
+pub fn streams_equal(ours: NamedEntries<'_>, theirs: NamedEntries<'_>, from: u64) -> Violations {
+    let NamedEntries { name: our_name, entries: ours } = ours;
+    let NamedEntries { name: their_name, entries: theirs } = theirs;
     let start = |entries: &[Entry]| entries.partition_point(|entry| entry.index < from);
     let ours = &ours[start(ours)..];
     let theirs = &theirs[start(theirs)..];

@@ -20,11 +20,11 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 use tonic::transport::Channel;
 
-/// The most time a node with a small ledger may take to start, including a rebuild of its state.
+/// The maximum time a node with a small ledger may take to start, including a rebuild of its state.
 pub const READY_TIMEOUT: Duration = Duration::from_secs(60);
-/// The most time a cluster may take to elect a leader, and its nodes to catch up.
+/// The maximum time a cluster may take to elect a leader, and its nodes to catch up.
 pub const CONVERGE_TIMEOUT: Duration = Duration::from_secs(60);
-/// The most time a node may take to drain and exit.
+/// The maximum time a node may take to drain and exit.
 pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of one status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -422,19 +422,19 @@ impl Cluster {
 
     /// A node's own status, or none if it does not answer.
     pub async fn status(&self, node_index: usize) -> Option<NodeStatus> {
-        let reply = self.request_status(node_index, true).await?;
+        let request = StatusRequest { local: true, ..Default::default() };
+        let reply = self.request_status(node_index, request).await?;
         reply.nodes.into_iter().find(|status| status.node == self.nodes[node_index].id)
     }
 
     /// The status of all nodes as one of them sees it, or none if it does not answer.
     pub async fn overview(&self, node_index: usize) -> Option<StatusResponse> {
-        self.request_status(node_index, false).await
+        self.request_status(node_index, StatusRequest::default()).await
     }
 
-    async fn request_status(&self, node_index: usize, local: bool) -> Option<StatusResponse> {
+    async fn request_status(&self, node_index: usize, request: StatusRequest) -> Option<StatusResponse> {
         let mut stub = self.stub(node_index);
-        let call =
-            tokio::time::timeout(STATUS_TIMEOUT, stub.status(StatusRequest { local, ..Default::default() }));
+        let call = tokio::time::timeout(STATUS_TIMEOUT, stub.status(request));
         Some(call.await.ok()?.ok()?.into_inner())
     }
 

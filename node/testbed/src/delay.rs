@@ -13,9 +13,9 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// The most bytes that are read at once.
+/// The maximum number of bytes that are read at once.
 const MAX_CHUNK_BYTES: usize = 256 << 10;
-/// The most chunks in flight in one direction.
+/// The maximum number of chunks in flight in one direction.
 const MAX_CHUNKS_IN_FLIGHT: usize = 1_024;
 
 /// Relays. They end when this is dropped.

@@ -4,7 +4,7 @@ use crate::Error;
 use client::{Client, Entry};
 use std::time::Duration;
 
-/// The most time for reading a whole stream of entries.
+/// The maximum time for reading a whole stream of entries.
 pub const STREAM_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Entries from an index on.

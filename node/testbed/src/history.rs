@@ -47,8 +47,10 @@ pub struct Op {
 impl Op {
     /// A transaction before it is first sent. Its request id and its caller must be well-formed.
     pub fn new(transaction: v1::Transaction, expect: Expect) -> Op {
-        let request = transaction.request_id.parse().expect("a good request id");
-        let caller = Caller::from_proto(transaction.caller.clone()).expect("a caller");
+        let request =
+            transaction.request_id.parse().expect("a recorded transaction has a well-formed request id");
+        let caller = Caller::from_proto(transaction.caller.clone())
+            .expect("a recorded transaction has a valid caller");
         Op { caller, request, transaction, expect, attempts: Vec::new() }
     }
 
@@ -69,7 +71,7 @@ impl Op {
     }
 }
 
-/// The most time until the outcome of a transaction is known.
+/// The maximum time until the outcome of a transaction is known.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The calls of all clients. Clones share them.
@@ -130,7 +132,7 @@ impl History {
 
     /// A recorded transaction, ready to be sent.
     fn prepared(&self, op: OpId) -> Prepared {
-        Prepared::new(&self.ops.lock()[op.0].transaction).expect("its id was read before")
+        Prepared::new(&self.ops.lock()[op.0].transaction).expect("`Op::new` has parsed the request id")
     }
 
     /// Records the reply to an attempt that was sent at `invoked`.

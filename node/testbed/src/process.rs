@@ -21,7 +21,7 @@ pub struct Memory {
 pub fn cpu_time(pid: u32) -> Duration {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The second field is the name in brackets, which may contain spaces.
-    let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
+    let after_name = stat.rsplit_once(')').map_or("", |(_, fields)| fields);
     let field = |index: usize| {
         after_name.split_whitespace().nth(index).and_then(|text| text.parse().ok()).unwrap_or(0_u64)
     };

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// The most bytes and files that a format keeps in the corpus.
+/// The maximum number of bytes and files that a format keeps in the corpus.
 const MAX_CORPUS_BYTES: usize = 9 << 10;
 const MAX_CORPUS_FILES: usize = 24;
 /// Longer inputs are not printed, because the replay command creates them again.
@@ -49,7 +49,7 @@ pub fn save_command(format: &str, input: &[u8]) -> String {
     format!("to keep the input: echo {digits} | xxd -r -p > tests/corpus/{format}/{}", name("broke", input))
 }
 
-/// Keeps a few samples, and the smallest interesting inputs while there is room.
+/// Keeps a few samples, and the smallest interesting inputs up to the limits of the corpus.
 pub fn save_some(corpus: &Path, samples: &[Vec<u8>], interesting: impl Iterator<Item = Vec<u8>>) {
     let mut found: Vec<(&str, Vec<u8>)> = interesting.map(|input| ("mutant", input)).collect();
     found.sort_by_key(|(_, input)| input.len());

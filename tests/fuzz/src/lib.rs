@@ -31,7 +31,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
-/// The most new memory that a decoder may hold for an input below 1 MiB: the largest stored value,
+/// The maximum new memory that a decoder may hold for an input below 1 MiB: the largest stored value,
 /// and a little more.
 pub const MAX_ALLOCATED_BYTES: u64 = (16 << 20) + (64 << 10);
 const SMALL_INPUT_BYTES: usize = 1 << 20;
@@ -41,7 +41,7 @@ const SLOW_CALL: Duration = Duration::from_millis(100);
 const PROFILE_FLAG: &str = if cfg!(debug_assertions) { "" } else { " --release" };
 /// The default number of inputs of a format.
 pub const INPUTS: u64 = 30_000;
-/// The most inputs that are mutated further, and their largest size. Larger ones would only be
+/// The maximum number of inputs that are mutated further, and their largest size. Larger ones would only be
 /// slower.
 const MAX_POOL_INPUTS: usize = 512;
 const MAX_POOLED_BYTES: usize = 8 << 10;
@@ -92,7 +92,7 @@ pub struct FuzzStats {
     pub trace: u64,
     /// The time of the slowest call.
     pub slowest: Duration,
-    /// The most memory of a call.
+    /// The maximum memory of a call.
     pub peak_bytes: u64,
 }
 

@@ -2,6 +2,7 @@
 
 use rand::RngExt;
 use rand::rngs::SmallRng;
+use std::ops::Range;
 
 /// The largest input.
 const MAX_INPUT_BYTES: usize = 256 << 10;
@@ -58,7 +59,7 @@ impl Mutator<'_> {
     }
 
     fn mutate_once(&self, input: &mut Vec<u8>, rng: &mut SmallRng) {
-        let (from, to) = random_range(input.len(), rng);
+        let Range { start: from, end: to } = random_range(input.len(), rng);
         let offset = from.min(input.len().saturating_sub(1));
         match rng.random_range(0..11) {
             // Change a bit or a byte.
@@ -84,8 +85,8 @@ impl Mutator<'_> {
             // Insert a part of another input.
             6 if !self.pool.is_empty() => {
                 let other = self.pick(rng);
-                let (first, last) = random_range(other.len(), rng);
-                drop(input.splice(from..to, other[first..last].iter().copied()));
+                let part = random_range(other.len(), rng);
+                drop(input.splice(from..to, other[part].iter().copied()));
             }
             // Write a length.
             7 | 8 => {
@@ -134,8 +135,8 @@ fn flood(input: &mut Vec<u8>, rng: &mut SmallRng) {
 }
 
 /// A random part of an input. Short ones are more likely.
-fn random_range(length: usize, rng: &mut SmallRng) -> (usize, usize) {
+fn random_range(length: usize, rng: &mut SmallRng) -> Range<usize> {
     let from = rng.random_range(0..=length);
     let max = if rng.random() { 16 } else { length };
-    (from, rng.random_range(from..=(from + max).min(length)))
+    from..rng.random_range(from..=(from + max).min(length))
 }

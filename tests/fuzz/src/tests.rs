@@ -9,8 +9,10 @@ const SEED: u64 = 7;
 /// The format: a length, so many bytes, and their sum.
 fn correct_decoder(bytes: &[u8]) -> Decoded {
     let refused = |reason: &str| Decoded::Refused(reason.into());
-    let Some((&length, rest)) = bytes.split_first() else { return refused("empty") };
-    let Some((body, sum)) = rest.split_at_checked(usize::from(length)) else { return refused("short") };
+    let Some((&length, after_length)) = bytes.split_first() else { return refused("empty") };
+    let Some((body, sum)) = after_length.split_at_checked(usize::from(length)) else {
+        return refused("short");
+    };
     if sum != [sum_of(body)] {
         return refused("sum");
     }

@@ -19,7 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Writes an IPv4 address as an IPv6 one, or back. It stays the same address.
 fn respell(address: &str) -> String {
     match address.strip_prefix("[::ffff:") {
-        Some(rest) => rest.replace("]:", ":"),
+        Some(ipv4) => ipv4.replace("]:", ":"),
         None => format!("[::ffff:{}", address.replacen(':', "]:", 1)),
     }
 }

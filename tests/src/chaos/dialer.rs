@@ -40,8 +40,9 @@ pub fn find(from: SocketAddrV4, to: SocketAddrV4, processes: &Processes) -> Dial
 
 /// The inode of a connection's socket in the system's table. It is 0 if no process holds the socket.
 fn inode(table: &str, from: SocketAddrV4, to: SocketAddrV4) -> Option<u64> {
-    let (_, rest) = table.split_once(&format!(": {} {} ", format_address(from), format_address(to)))?;
-    rest.split_whitespace().nth(6)?.parse().ok()
+    let (_, after_addresses) =
+        table.split_once(&format!(": {} {} ", format_address(from), format_address(to)))?;
+    after_addresses.split_whitespace().nth(6)?.parse().ok()
 }
 
 /// Formats an address as in the system's table: the bytes in memory order, then the port.

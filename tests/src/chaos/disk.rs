@@ -18,7 +18,7 @@ use tokio::time::sleep;
 
 /// The free space of a small disk after the node's data.
 const FREE_BYTES: u64 = 24 << 20;
-/// The most bytes that are flipped until a node notices one.
+/// The maximum number of bytes that are flipped until a node notices one.
 const MAX_FLIPS: usize = 12;
 
 /// A small disk that is mounted over a folder. Dropping it unmounts it.

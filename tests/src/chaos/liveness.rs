@@ -13,7 +13,8 @@ use testbed::history::Expect;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-/// The most time for a payment. It is several times as long as a cluster needs, because the machine may be busy.
+/// The maximum time for a payment. It is several times as long as a cluster needs, because the
+/// machine may be busy.
 const LIVENESS_BOUND: Duration = Duration::from_secs(40);
 /// The pause before each attempt.
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);

@@ -18,8 +18,32 @@ use tokio::time::sleep;
 /// The delay of messages during a membership change. It leaves time to kill the leader in the
 /// middle.
 pub const CHANGE_DELAY: Duration = Duration::from_millis(60);
-/// The most attempts to kill a leader in the middle of a change.
+/// The maximum number of attempts to kill a leader in the middle of a change.
 const MAX_ATTEMPTS: u32 = 6;
+
+/// A change between learner and voter.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RoleChange {
+    Promote,
+    Demote,
+}
+
+impl RoleChange {
+    /// The subcommand of `gongji cluster`.
+    fn command(self) -> &'static str {
+        match self {
+            RoleChange::Promote => "promote",
+            RoleChange::Demote => "demote",
+        }
+    }
+
+    fn reversed(self) -> RoleChange {
+        match self {
+            RoleChange::Promote => RoleChange::Demote,
+            RoleChange::Demote => RoleChange::Promote,
+        }
+    }
+}
 
 impl Nemesis {
     /// Starts a `gongji cluster` command at a node, without the proxy.
@@ -42,11 +66,10 @@ impl Nemesis {
         &mut self,
         fault: Fault,
         node_index: usize,
-        should_vote: bool,
+        change: RoleChange,
     ) -> (usize, ActiveFault) {
         let id = self.scenario.cluster.nodes[node_index].id.to_string();
-        let command = if should_vote { "promote" } else { "demote" };
-        let undo = if should_vote { "demote" } else { "promote" };
+        let command = change.command();
         for attempt in 1..=MAX_ATTEMPTS {
             self.wait_until_serving().await;
             let phases = self.monitor.phases();
@@ -88,7 +111,7 @@ impl Nemesis {
                 return (contact, active);
             }
             eprintln!("{command} {id} was over before the leader could be killed: {}", output.stderr.trim());
-            self.wait_until_voter(node_index, !should_vote, contact, undo).await;
+            self.change_role(node_index, change.reversed(), contact).await;
         }
         panic!(
             "{command} {id}: no leader died in the middle of it in {MAX_ATTEMPTS} attempts, so the run proves nothing"
@@ -217,8 +240,10 @@ impl Nemesis {
         self.scenario.cluster.retire(node_index);
     }
 
-    /// Waits until a node votes or no longer votes, and no change is running.
-    async fn wait_until_voter(&self, node_index: usize, should_vote: bool, contact: usize, command: &str) {
+    /// Repeats the command at `contact` until a node has its new role, and no change is running.
+    async fn change_role(&self, node_index: usize, change: RoleChange, contact: usize) {
+        let command = change.command();
+        let should_vote = change == RoleChange::Promote;
         let id = self.scenario.cluster.nodes[node_index].id;
         wait_for(SERVE_TIMEOUT, format!("{command} {id} to be done"), async || {
             let overview = self.scenario.cluster.overview(contact).await?.nodes;
@@ -239,8 +264,9 @@ impl Nemesis {
             Some(node_index) => node_index,
             None => self.join_learner().await,
         };
-        let (contact, active) = self.command_while_leader_dies(Fault::Promoted, node_index, true).await;
-        self.wait_until_voter(node_index, true, contact, "promote").await;
+        let (contact, active) =
+            self.command_while_leader_dies(Fault::Promoted, node_index, RoleChange::Promote).await;
+        self.change_role(node_index, RoleChange::Promote, contact).await;
         self.scenario.cluster.settings.voters = VOTERS + 1;
         self.background_faults(Fault::Promoted, &self.scenario.cluster.running()).await;
         drop(active);
@@ -253,13 +279,14 @@ impl Nemesis {
         let mut voters: Vec<usize> = (0..VOTERS).collect();
         voters.retain(|node_index| *node_index != FULL_JOURNAL_NODE);
         let node_index = *voters.choose(&mut self.rng).expect("voters");
-        let (contact, active) = self.command_while_leader_dies(Fault::Demoted, node_index, false).await;
-        self.wait_until_voter(node_index, false, contact, "demote").await;
+        let (contact, active) =
+            self.command_while_leader_dies(Fault::Demoted, node_index, RoleChange::Demote).await;
+        self.change_role(node_index, RoleChange::Demote, contact).await;
         self.wait_for_answers(50, "with one voter less").await;
         let others = self.scenario.cluster.others(node_index);
         self.background_faults(Fault::Demoted, &others).await;
         drop(active);
-        self.wait_until_voter(node_index, true, contact, "promote").await;
+        self.change_role(node_index, RoleChange::Promote, contact).await;
         Ok(())
     }
 
@@ -272,7 +299,7 @@ impl Nemesis {
         let node = id.to_string();
 
         // A voter cannot be removed by mistake.
-        self.wait_until_voter(node_index, true, FULL_JOURNAL_NODE, "promote").await;
+        self.change_role(node_index, RoleChange::Promote, FULL_JOURNAL_NODE).await;
         // Without a leader the command fails for another reason.
         wait_for(SERVE_TIMEOUT, "an error that a voter must be demoted first", async || {
             let refused = self.command(FULL_JOURNAL_NODE, &["remove", &node]).await;
@@ -282,7 +309,7 @@ impl Nemesis {
         .await;
         let others = self.scenario.cluster.others(node_index);
         self.proxy.set(&between(&[node_index], &others), Rule::Refuse);
-        self.wait_until_voter(node_index, false, FULL_JOURNAL_NODE, "demote").await;
+        self.change_role(node_index, RoleChange::Demote, FULL_JOURNAL_NODE).await;
 
         // The removal is a single log entry, so no status shows it half done. The leader dies at a
         // random moment near it.

@@ -3,7 +3,7 @@
 
 use super::fault::{Fault, FaultCoverage};
 use super::monitor::Monitor;
-use super::proxy::Proxy;
+use super::proxy::{Callers, Proxy};
 use super::readers::Readers;
 use crate::cluster::{Cluster, Options};
 use crate::harness::{rng, wait_for};
@@ -19,7 +19,7 @@ use testbed::cluster::ProxyAddresses;
 
 /// The number of voters at the start.
 pub const VOTERS: usize = 5;
-/// The fewest answers per second of a healthy cluster. A fault on a slower one would prove little.
+/// The minimum number of answers per second of a healthy cluster. A fault on a slower one would prove little.
 const MIN_HEALTHY_RATE: f64 = 30.0;
 /// The time over which the rate is measured.
 const RATE_WINDOW: Duration = Duration::from_secs(1);
@@ -27,14 +27,14 @@ const RATE_WINDOW: Duration = Duration::from_secs(1);
 const EFFECT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The time limit of a fault, including recovery.
 const FAULT_TIMEOUT: Duration = Duration::from_secs(600);
-/// The most time until the cluster serves again.
+/// The maximum time until the cluster serves again.
 pub const SERVE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The log entries kept after a snapshot. There are few, so that a node that was cut off needs a
 /// snapshot.
 pub const KEEP_ENTRIES: u64 = 100;
 /// The node that always has a complete journal, because it is never away for long.
 pub const FULL_JOURNAL_NODE: usize = 0;
-/// The fewest transactions of a valid pass.
+/// The minimum number of transactions of a valid pass.
 const MIN_TRANSACTIONS: usize = 1_000;
 /// A node has caught up when it lags the leader by at most so many entries.
 const CAUGHT_UP_LAG_ENTRIES: u64 = 100;
@@ -290,8 +290,8 @@ pub async fn start_behind_proxy(cluster: &mut Cluster, proxy: &Proxy, monitor: &
     cluster.nodes[node_index].flags = vec!["--clock-ahead".into(), clock];
     cluster.start_node(node_index).await;
     let node = &cluster.nodes[node_index];
-    let peers = proxy.listen_for(node_index, &node.peers, true).await;
-    let clients = proxy.listen_for(node_index, &node.clients, false).await;
+    let peers = proxy.listen_for(node_index, &node.peers, Callers::NodesOnly).await;
+    let clients = proxy.listen_for(node_index, &node.clients, Callers::Anyone).await;
     monitor.add(&node.clients);
     cluster.nodes[node_index].proxy_addresses = Some(ProxyAddresses { peers, clients });
 }

@@ -193,7 +193,7 @@ impl Nemesis {
         let id = self.scenario.cluster.nodes[victim].id;
         wait_for(SERVE_TIMEOUT, "the node with the stuck log reader to lead", async || {
             let leader = self.scenario.cluster.leader().await;
-            // A node that is far behind cannot become the leader yet.
+            // A node that lags far cannot become the leader yet.
             let mut stub = self.scenario.cluster.stub(leader);
             let leads = leader == victim || stub.hand_over(HandOverRequest { node: id }).await.is_ok();
             leads.then_some(())
@@ -211,7 +211,7 @@ impl Nemesis {
         Ok(())
     }
 
-    fn set_clock_ahead(&self, node_index: usize, ms: i64) {
+    fn set_clock_offset(&self, node_index: usize, ms: i64) {
         let file = clock_file(&self.scenario.cluster, node_index);
         // Renames the file, so that the node never reads half of it.
         let temporary = file.with_extension("new");
@@ -233,12 +233,12 @@ impl Nemesis {
     /// must stay right.
     async fn skew_clock(&mut self, fault: Fault, ms: i64) -> FaultResult {
         let victim = self.scenario.cluster.leader().await;
-        self.set_clock_ahead(victim, ms);
+        self.set_clock_offset(victim, ms);
         wait_for(SERVE_TIMEOUT, "another leader than the node with the wrong clock", async || {
             let status = self.scenario.cluster.status(victim).await?;
-            let is_off =
+            let is_skewed =
                 status.clock_ahead_ms.signum() == ms.signum() && status.clock_ahead_ms.abs() > DAY_MS;
-            (is_off && status.leader != 0 && status.leader != status.node).then_some(())
+            (is_skewed && status.leader != 0 && status.leader != status.node).then_some(())
         })
         .await;
 
@@ -246,11 +246,11 @@ impl Nemesis {
         self.wait_for_answers(50, "with a wrong clock").await;
         self.background_faults(fault, &self.scenario.cluster.running()).await;
         self.wait_for_answers(50, "with a wrong clock").await;
-        let ahead = self.scenario.watcher.ahead_ms().unwrap_or(0);
-        assert!(ahead.abs() < MAX_LEDGER_SKEW_MS, "ledger time is {ahead} ms ahead");
+        let skew_ms = self.scenario.watcher.ledger_skew_ms().unwrap_or(0);
+        assert!(skew_ms.abs() < MAX_LEDGER_SKEW_MS, "ledger time is {skew_ms} ms ahead");
         drop(active);
 
-        self.set_clock_ahead(victim, 0);
+        self.set_clock_offset(victim, 0);
         wait_for(SERVE_TIMEOUT, "a correct clock", async || {
             let status = self.scenario.cluster.status(victim).await?;
             let is_right = status.warnings().all(|warning| warning != Warning::Clock);

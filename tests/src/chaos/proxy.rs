@@ -21,10 +21,17 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
-/// The most bytes that are forwarded at once.
+/// The maximum number of bytes that are forwarded at once.
 const MAX_CHUNK_BYTES: usize = 16 << 10;
-/// The most chunks in flight in one direction of a connection.
+/// The maximum number of chunks in flight in one direction of a connection.
 const MAX_CHUNKS_IN_FLIGHT: usize = 64;
+
+/// The callers from which a listener accepts connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Callers {
+    NodesOnly,
+    Anyone,
+}
 
 /// One end of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -120,9 +127,8 @@ impl Proxy {
         Proxy { shared: Arc::new(shared), listeners: Arc::default() }
     }
 
-    /// Opens a listener in front of a node's address, and returns its address. With `peers_only`, it
-    /// accepts connections from nodes only.
-    pub async fn listen_for(&self, node_index: usize, address: &str, peers_only: bool) -> String {
+    /// Opens a listener in front of a node's address, and returns its address.
+    pub async fn listen_for(&self, node_index: usize, address: &str, callers: Callers) -> String {
         let target: SocketAddr = address.parse().expect("a node's address");
         let listener = TcpListener::bind((target.ip(), 0)).await.expect("a port of the system's choice");
         let listen_address = listener.local_addr().expect("a listener's address");
@@ -132,13 +138,7 @@ impl Proxy {
             loop {
                 // Fails if the connection has ended before it was accepted.
                 let Ok((stream, _)) = listener.accept().await else { continue };
-                connections.spawn(shared.clone().serve(
-                    stream,
-                    listen_address,
-                    target,
-                    node_index,
-                    peers_only,
-                ));
+                connections.spawn(shared.clone().serve(stream, listen_address, target, node_index, callers));
                 while connections.try_join_next().is_some() {}
             }
         });
@@ -202,7 +202,8 @@ impl ProxyState {
         self.effects.fetch_add(1, Ordering::Relaxed);
     }
 
-    fn one_in(&self, one_in: u32) -> bool {
+    /// Returns true with a probability of one in so many.
+    fn draw_chance(&self, one_in: u32) -> bool {
         self.rng.lock().random_ratio(1, one_in)
     }
 
@@ -213,12 +214,12 @@ impl ProxyState {
         listen_address: SocketAddr,
         target: SocketAddr,
         node_index: usize,
-        peers_only: bool,
+        callers: Callers,
     ) {
         let SocketAddr::V4(listen_address) = listen_address else { return };
         // Everybody dials a dead node again and again, and finding a dialer takes milliseconds of processor time.
         let Ok(mut upstream) = TcpStream::connect(target).await else { return };
-        let Some(from) = self.find_dialer(&stream, listen_address, peers_only).await else { return };
+        let Some(from) = self.find_dialer(&stream, listen_address, callers).await else { return };
         let link = Link { from, to: LinkEnd::Node(node_index) };
         if [self.rule(link), self.rule(link.reversed())].contains(&Rule::Refuse) {
             self.count_effect();
@@ -258,7 +259,7 @@ impl ProxyState {
         &self,
         stream: &TcpStream,
         listen_address: SocketAddrV4,
-        peers_only: bool,
+        callers: Callers,
     ) -> Option<LinkEnd> {
         const MAX_LOOKUPS: usize = 100;
         for _ in 0..MAX_LOOKUPS {
@@ -270,7 +271,7 @@ impl ProxyState {
                 .ok()?;
             match found {
                 Dialer::Node(node_index) => return Some(LinkEnd::Node(node_index)),
-                _ if !peers_only => return Some(LinkEnd::Outside),
+                _ if callers == Callers::Anyone => return Some(LinkEnd::Outside),
                 Dialer::Gone => return None,
                 // A node that has just started may not be known yet.
                 Dialer::Unknown => tokio::time::sleep(Duration::from_millis(20)).await,
@@ -338,12 +339,12 @@ impl ProxyState {
                     let seconds = bytes.len() as f64 / f64::from(bytes_per_second);
                     tokio::time::sleep(Duration::from_secs_f64(seconds)).await;
                 }
-                Rule::Truncate(one_in) if bytes.len() > 1 && self.one_in(one_in) => {
+                Rule::Truncate(one_in) if bytes.len() > 1 && self.draw_chance(one_in) => {
                     self.count_effect();
                     write.write_all(&bytes[..bytes.len() / 2]).await?;
                     return Err(io::ErrorKind::ConnectionReset.into());
                 }
-                Rule::Corrupt(one_in) if self.one_in(one_in) => {
+                Rule::Corrupt(one_in) if self.draw_chance(one_in) => {
                     self.count_effect();
                     self.flip_bit(&mut bytes);
                 }

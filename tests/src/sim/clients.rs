@@ -32,9 +32,9 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout of every third call. It is longer than the nodes' own, so that the client sees their
 /// answers to it.
 const LONG_CALL_TIMEOUT: Duration = Duration::from_secs(14);
-/// The most attempts of a client to learn a transaction's outcome.
+/// The maximum number of attempts of a client to learn a transaction's outcome.
 const MAX_ATTEMPTS: usize = 6;
-/// The most attempts for each step of the setup.
+/// The maximum number of attempts for each step of the setup.
 const MAX_SETUP_ATTEMPTS: usize = 40;
 /// The areas open so long after the setup begins, because the ledger refuses a date that has passed.
 const OPENING_DELAY_MS: u64 = 2_000;

@@ -160,12 +160,6 @@ impl Disk {
         Ok(())
     }
 
-    /// Copies the folder as a crash leaves it. With `process_only`, the process was killed and the
-    /// machine stayed up, so written data is not lost.
-    pub fn crash_image(&self, to: &Path, process_only: bool, rng: &mut SmallRng) -> io::Result<Loss> {
-        self.crash_image_with(to, if process_only { Unsynced::Kept } else { Unsynced::Random }, rng)
-    }
-
     /// Copies the folder as a crash leaves it, with this part of the unsynced data.
     pub fn crash_image_with(&self, to: &Path, survival: Unsynced, rng: &mut SmallRng) -> io::Result<Loss> {
         let mut loss = Loss::default();
@@ -190,8 +184,8 @@ impl Disk {
         let folder_sync_failed = self.failed_syncs.contains(&fs::metadata(from)?.ino());
 
         // Data whose sync failed may be lost even by kill -9.
-        let survival_of = |failed_syncs: bool| {
-            if failed_syncs && survival == Unsynced::Kept { Unsynced::Random } else { survival }
+        let survival_of = |has_failed_sync: bool| {
+            if has_failed_sync && survival == Unsynced::Kept { Unsynced::Random } else { survival }
         };
 
         // raft-log writes to a new file only after it has synced the previous one.
@@ -241,7 +235,7 @@ impl Disk {
                 }
                 (false, _, Some(old)) => {
                     if let Some(durable) = self.files.get(old) {
-                        fs::write(&target, read_whole(durable)?)?;
+                        fs::write(&target, read_durable(durable)?)?;
                     }
                 }
                 (true, None, _) | (false, _, None) => {}
@@ -288,7 +282,7 @@ fn tear(
     bytes
 }
 
-fn read_whole(durable: &DurableFile) -> io::Result<Vec<u8>> {
+fn read_durable(durable: &DurableFile) -> io::Result<Vec<u8>> {
     let mut file = &durable.file;
     file.seek(SeekFrom::Start(0))?;
     let mut bytes = Vec::new();
@@ -349,7 +343,7 @@ mod tests {
         let mut back = 0;
         let mut all = 0;
         for seed in 0..200 {
-            let loss = disk.crash_image(&to, false, &mut rng(seed, 0)).expect("copied");
+            let loss = disk.crash_image_with(&to, Unsynced::Random, &mut rng(seed, 0)).expect("copied");
             let a = fs::read(to.join("a")).expect("it was synced");
             assert!(a.starts_with(b"synced"), "{a:?}");
             cut += u32::from(a.len() < 15);
@@ -363,7 +357,10 @@ mod tests {
         disk.sync(&from.join("b")).expect("synced");
         disk.sync(&from).expect("synced");
         for seed in 0..20 {
-            assert_eq!(disk.crash_image(&to, false, &mut rng(seed, 0)).expect("copied"), Loss::default());
+            assert_eq!(
+                disk.crash_image_with(&to, Unsynced::Random, &mut rng(seed, 0)).expect("copied"),
+                Loss::default()
+            );
             assert_eq!(fs::read(to.join("a")).expect("there"), b"synced and more");
             assert!(to.join("b").exists() && !to.join("old").exists());
             fs::remove_dir_all(&to).expect("removed");
@@ -383,14 +380,14 @@ mod tests {
         fs::write(from.join("new"), b"new").expect("written");
         fs::rename(from.join("new"), from.join("b")).expect("renamed");
         let after_kill = |disk: &Disk, seed: u64| {
-            let loss = disk.crash_image(&to, true, &mut rng(seed, 0)).expect("copied");
+            let loss = disk.crash_image_with(&to, Unsynced::Kept, &mut rng(seed, 0)).expect("copied");
             let read = |name: &str| fs::read(to.join(name)).expect("there");
             let found = (read("a"), read("b"), loss);
             fs::remove_dir_all(&to).expect("removed");
             found
         };
-        let whole = (b"synced and more".to_vec(), b"new".to_vec(), Loss::default());
-        assert_eq!(after_kill(&disk, 1), whole);
+        let intact = (b"synced and more".to_vec(), b"new".to_vec(), Loss::default());
+        assert_eq!(after_kill(&disk, 1), intact);
         disk.fail_sync(&from.join("a"));
         disk.fail_sync(&from);
         let mut half = 0;
@@ -402,12 +399,12 @@ mod tests {
             assert!(a.starts_with(b"synced"), "{found:?}");
             half += u32::from(a.len() < 15);
             back += u32::from(b == b"old");
-            all += u32::from(found == whole);
+            all += u32::from(found == intact);
         }
         assert!([half, back, all].iter().all(|count| *count > 0), "{half} {back} {all}");
         // There is space again.
         disk.sync(&from.join("a")).expect("synced");
         disk.sync(&from).expect("synced");
-        assert_eq!(after_kill(&disk, 1), whole);
+        assert_eq!(after_kill(&disk, 1), intact);
     }
 }

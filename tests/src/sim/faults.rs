@@ -35,7 +35,7 @@ use tokio::time::Instant;
 /// Clock jumps in milliseconds.
 const CLOCK_JUMPS_MS: [i64; 8] =
     [-259_200_000, -3_600_000, -60_000, -2_000, 2_000, 60_000, 600_000, 259_200_000];
-/// The most scheduler rounds that a crash waits for. Handling a message takes fewer.
+/// The maximum number of scheduler rounds that a crash waits for. Handling a message takes fewer.
 const MAX_CRASH_ROUNDS: u32 = 40;
 /// The time between two steps of a drifting clock.
 const DRIFT_INTERVAL: Duration = Duration::from_millis(100);
@@ -70,7 +70,7 @@ pub struct ClockChange {
 }
 
 impl FaultInjector {
-    /// Injects faults until `until`.
+    /// Injects faults until the deadline.
     pub async fn run(self: Arc<Self>, mut rng: SmallRng, deadline: Instant) {
         while Instant::now() < deadline {
             tokio::time::sleep(self.config.fault_interval.sample(&mut rng)).await;

@@ -1,7 +1,7 @@
 //! A simulated machine: tasks, random numbers and a disk.
 
 use crate::sim::coverage::{Coverage, FaultEffect};
-use crate::sim::disk::{Disk, Loss};
+use crate::sim::disk::{Disk, Loss, Unsynced};
 use crate::sim::random::{DurationRange, rng, stream};
 use crate::sim::scheduler::{MachineId, Scheduler};
 use crate::sim::table;
@@ -172,7 +172,7 @@ impl Machine {
 
     /// Starts a task on this machine.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let host = self.this.upgrade().expect("whoever calls holds it");
+        let host = self.this.upgrade().expect("the caller holds the machine");
         self.scheduler.spawn(self.number, host, task.boxed());
     }
 
@@ -195,16 +195,15 @@ impl Machine {
         loss
     }
 
-    /// Fills the disk partly or completely, or frees its space.
-    pub fn set_full(&self, full: bool) {
+    /// Fills the disk partly or completely.
+    pub fn fill_disk(&self) {
         let mut machine_disk = self.machine_disk().lock();
-        machine_disk.space = if !full {
-            DiskSpace::Enough
-        } else if machine_disk.rng.random() {
-            DiskSpace::Scarce
-        } else {
-            DiskSpace::Full
-        };
+        machine_disk.space = if machine_disk.rng.random() { DiskSpace::Scarce } else { DiskSpace::Full };
+    }
+
+    /// Gives the disk enough space again.
+    pub fn free_disk(&self) {
+        self.machine_disk().lock().space = DiskSpace::Enough;
     }
 
     /// Lets the disk hang while `work` runs. A restarted node has another machine, whose disk works.
@@ -265,7 +264,11 @@ impl MachineDisk {
             std::fs::rename(&self.power_cut_folder, to).expect("the copy is moved");
             return loss;
         }
-        self.disk.crash_image(to, kind == CrashKind::Kill, &mut self.rng).expect("the disk is copied")
+        let survival = match kind {
+            CrashKind::Kill => Unsynced::Kept,
+            CrashKind::PowerCut => Unsynced::Random,
+        };
+        self.disk.crash_image_with(to, survival, &mut self.rng).expect("the disk is copied")
     }
 
     /// Queues a log sync behind the earlier ones, and decides its latency and its result.
@@ -288,7 +291,7 @@ impl MachineDisk {
 
 impl SimulatedMachine for Machine {
     fn spawn(&self, task: BoxFuture<'static, ()>) -> u64 {
-        let host = self.this.upgrade().expect("its tasks hold it");
+        let host = self.this.upgrade().expect("the tasks of a machine hold it");
         self.scheduler.spawn(self.number, host, task)
     }
 
@@ -318,9 +321,9 @@ impl SimulatedMachine for Machine {
         }
         let one_in = machine_disk.disk_faults.power_cut_one_in;
         if one_in > 0 && machine_disk.power_cut.is_none() && machine_disk.rng.random_ratio(1, one_in) {
-            machine_disk.power_cut = Some(machine_disk.disk.crash_image(
+            machine_disk.power_cut = Some(machine_disk.disk.crash_image_with(
                 &machine_disk.power_cut_folder,
-                false,
+                Unsynced::Random,
                 &mut machine_disk.rng,
             )?);
             // The task runs on until its poll returns, but nobody sees the results.
@@ -334,7 +337,7 @@ impl SimulatedMachine for Machine {
         let LogSync { ends_at, is_slow, fails } = self.machine_disk().lock().begin_log_sync();
         // The sync covers what was written up to now.
         let lengths = Disk::log_lengths(folder);
-        let this = self.this.upgrade().expect("its tasks hold it");
+        let this = self.this.upgrade().expect("the tasks of a machine hold it");
         let folder = folder.to_path_buf();
         let machine = this.clone();
         this.spawn(async move {

@@ -22,6 +22,7 @@ use node::raft::transport::{GrpcRequest, GrpcResult, TrafficClass, Transport};
 use node::service::peer::PeerService;
 use node::trust::identity::Identity;
 use parking_lot::Mutex;
+use pipe::Payload;
 use proto::v1::peer_server::PeerServer;
 use rand::RngExt;
 use rand::rngs::SmallRng;
@@ -271,8 +272,8 @@ impl Net {
         let message = |body: Bytes| {
             let mut request = http::Request::builder().uri(parts.uri.clone()).method(parts.method.clone());
             request = request.extension(Identity::node(link.from));
-            *request.headers_mut().expect("nothing is wrong with it") = parts.headers.clone();
-            request.body(Body::new(Full::new(body))).expect("nothing is wrong with it")
+            *request.headers_mut().expect("the parts come from a valid request") = parts.headers.clone();
+            request.body(Body::new(Full::new(body))).expect("the parts come from a valid request")
         };
 
         let arrivals = Arc::new(AtomicU32::new(0));
@@ -350,18 +351,19 @@ impl Net {
         };
         tokio::time::sleep(transit.delay).await;
 
-        let snapshot = parts.uri.path().ends_with(SNAPSHOT_METHOD);
-        let request_body = self.pipe(link, link, body, snapshot);
+        let payload =
+            if parts.uri.path().ends_with(SNAPSHOT_METHOD) { Payload::Snapshot } else { Payload::Other };
+        let request_body = self.pipe(link, link, body, payload);
         let (sender, reply) = oneshot::channel();
         let net = self.clone();
         machine.spawn(async move {
             let mut request = http::Request::builder().uri(parts.uri).method(parts.method);
             request = request.extension(Identity::node(link.from));
-            *request.headers_mut().expect("nothing is wrong with it") = parts.headers;
-            let request = request.body(request_body).expect("nothing is wrong with it");
+            *request.headers_mut().expect("the parts come from a valid request") = parts.headers;
+            let request = request.body(request_body).expect("the parts come from a valid request");
             let Ok(response) = service.call(request).await;
             let (parts, body) = response.into_parts();
-            let response_body = net.pipe(link, link.reversed(), body, false);
+            let response_body = net.pipe(link, link.reversed(), body, Payload::Other);
             // The caller may have given up.
             sender.send(http::Response::from_parts(parts, response_body)).ok();
         });
@@ -403,8 +405,8 @@ mod tests {
     use super::*;
     use crate::sim::coverage::Phase;
 
-    fn transit(number: u64, late: bool) -> Transit {
-        Transit { number, delay: Duration::ZERO, is_late: late, duplicate_delay: None }
+    fn transit(number: u64) -> Transit {
+        Transit { number, delay: Duration::ZERO, is_late: false, duplicate_delay: None }
     }
 
     fn counted(coverage: &Coverage, fault: FaultEffect) -> u64 {
@@ -416,15 +418,15 @@ mod tests {
         let coverage = Coverage::default();
         let net = Net::new(1, &coverage);
         for number in [1, 2, 4] {
-            net.count_arrival(Link { from: 1, to: 2 }, transit(number, false));
+            net.count_arrival(Link { from: 1, to: 2 }, transit(number));
         }
         // The other direction has an order of its own.
-        net.count_arrival(Link { from: 2, to: 1 }, transit(3, false));
+        net.count_arrival(Link { from: 2, to: 1 }, transit(3));
         assert_eq!(
             (counted(&coverage, FaultEffect::Reorder), counted(&coverage, FaultEffect::Delay)),
             (0, 0)
         );
-        net.count_arrival(Link { from: 1, to: 2 }, transit(3, true));
+        net.count_arrival(Link { from: 1, to: 2 }, Transit { is_late: true, ..transit(3) });
         assert_eq!(
             (counted(&coverage, FaultEffect::Reorder), counted(&coverage, FaultEffect::Delay)),
             (1, 1)

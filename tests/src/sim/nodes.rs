@@ -208,7 +208,9 @@ impl SimNodes {
             };
             let machine = Machine::with_disk(&self.scheduler, inner.last_machine, self.config.seed, disk)
                 .expect("a disk");
-            machine.set_full(sim_node.full_until.is_some_and(|until| Instant::now() < until));
+            if sim_node.full_until.is_some_and(|until| Instant::now() < until) {
+                machine.fill_disk();
+            }
             sim_node.machine = Some(machine.clone());
             sim_node.incarnation += 1;
 
@@ -415,19 +417,28 @@ impl SimNodes {
         if let Some(sim_node) = inner.nodes.get_mut(&id) {
             sim_node.full_until = Some(until);
             if let Some(machine) = &sim_node.machine {
-                machine.set_full(true);
+                machine.fill_disk();
             }
         }
     }
 
-    /// Frees disks whose time is over, or all disks.
-    pub fn free_disks(&self, everywhere: bool) {
+    /// Frees the full disks whose time is over.
+    pub fn free_expired_disks(&self) {
+        self.free_disks_if(|until| Instant::now() >= until);
+    }
+
+    /// Frees all full disks.
+    pub fn free_all_disks(&self) {
+        self.free_disks_if(|_| true);
+    }
+
+    fn free_disks_if(&self, is_due: impl Fn(Instant) -> bool) {
         let mut inner = self.inner.lock();
         for sim_node in inner.nodes.values_mut() {
-            if sim_node.full_until.is_some_and(|until| everywhere || Instant::now() >= until) {
+            if sim_node.full_until.is_some_and(&is_due) {
                 sim_node.full_until = None;
                 if let Some(machine) = &sim_node.machine {
-                    machine.set_full(false);
+                    machine.free_disk();
                 }
             }
         }

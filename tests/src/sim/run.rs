@@ -43,13 +43,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The most time for recovery after the last fault.
+/// The maximum time for recovery after the last fault.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
-/// The most time until every node answers a linearizable read after recovery.
+/// The maximum time until every node answers a linearizable read after recovery.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time limit of a simulation, in simulated time.
 const SIMULATION_TIMEOUT: Duration = Duration::from_secs(420);
-/// The most violations that are kept of one check.
+/// The maximum number of violations that are kept of one check.
 const MAX_VIOLATIONS_PER_CHECK: usize = 5;
 /// The time for which clients go on after recovery.
 const SERVE_DURATION: Duration = Duration::from_secs(2);
@@ -57,7 +57,7 @@ const SERVE_DURATION: Duration = Duration::from_secs(2);
 const JOURNAL_PAGE_BYTES: usize = 1 << 20;
 /// The number of clients that watch the entries.
 const WATCHERS: usize = 2;
-/// The most attempts to add a learner to the new cluster.
+/// The maximum number of attempts to add a learner to the new cluster.
 const MAX_JOIN_ATTEMPTS: usize = 200;
 
 /// The result of a simulation.
@@ -72,7 +72,7 @@ pub struct SimReport {
     /// The last lines of the trace.
     pub last_lines: Vec<String>,
     /// The whole trace, if it was kept.
-    pub whole_trace: Option<String>,
+    pub full_trace: Option<String>,
     /// Transactions that the log decided.
     pub transactions: u64,
     /// Reads that were answered.
@@ -139,7 +139,7 @@ pub fn run_reduced(seed: u64, mode: TraceMode, reduction: &Reduction) -> SimRepo
         report.hash = trace.hash();
         report.lines = trace.lines();
         report.last_lines = trace.last();
-        report.whole_trace = trace.all();
+        report.full_trace = trace.all();
     }
     report
 }
@@ -298,7 +298,7 @@ impl Simulation {
     fn heal(&self) {
         self.injector.net.set_cut_links(BTreeSet::new());
         self.disable_random_faults();
-        self.nodes().free_disks(true);
+        self.nodes().free_all_disks();
         for node in self.nodes().all() {
             self.nodes().with_node(node, |sim_node| {
                 sim_node.down_until = None;

@@ -40,6 +40,18 @@ fn decode(bytes: &[u8]) -> Option<Rows> {
     codec::decode(body).ok()
 }
 
+impl MemoryStore {
+    /// Replaces the store's file atomically and durably.
+    fn replace_file(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+        let temporary = self.folder.join("rows.tmp");
+        let mut file = File::create(&temporary)?;
+        file.write_all(bytes)?;
+        platform::sync_all(&file, &temporary)?;
+        fs::rename(&temporary, path)?;
+        platform::sync_all(&File::open(&self.folder)?, &self.folder)
+    }
+}
+
 impl KvStore for MemoryStore {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
         Ok(self.rows.read().get(key).cloned())
@@ -66,14 +78,6 @@ impl KvStore for MemoryStore {
         let mut bytes = codec::encode(&*self.rows.read());
         bytes.extend_from_slice(&crc32fast::hash(&bytes).to_le_bytes());
         let path = self.folder.join("rows");
-        let temporary = self.folder.join("rows.tmp");
-        let write = || -> io::Result<()> {
-            let mut file = File::create(&temporary)?;
-            file.write_all(&bytes)?;
-            platform::sync_all(&file, &temporary)?;
-            fs::rename(&temporary, &path)?;
-            platform::sync_all(&File::open(&self.folder)?, &self.folder)
-        };
-        write().map_err(|error| Fault::io("write file", &path, error))
+        self.replace_file(&path, &bytes).map_err(|error| Fault::io("write file", &path, error))
     }
 }

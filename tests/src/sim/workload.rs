@@ -112,8 +112,8 @@ impl Workload {
     pub fn record_answer(&mut self, transaction: &v1::Transaction, answer: &Answer) {
         if matches!(answer.outcome, Outcome::Done(_)) && !answer.repeated {
             let index = answer.position.index;
-            let place = answer.position.offset.into();
-            self.traffic.record_done(transaction, index, place);
+            let offset = answer.position.offset.into();
+            self.traffic.record_done(transaction, index, offset);
         }
     }
 

@@ -31,11 +31,28 @@ use tests::harness::{number_from_env, rng, run};
 /// The hospitals and a pharmacy. `style` has the form of their amounts.
 const INSTITUTIONS: [&str; 5] =
     ["H41010000001", "H32050000001", "H11000000001", "H37010000001", "P41010000001"];
-/// The windows of each institution, and the patients of each window.
+/// The service windows of each institution, and the patients of each window.
 const WINDOWS: u32 = 2;
 const PATIENTS: u32 = 4;
-/// The most steps after which a gateway is killed.
+/// The maximum number of steps after which a gateway is killed.
 const MAX_STEPS: u32 = 12;
+
+/// The amounts of an answer, in fen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Amounts {
+    total: i64,
+    fund: i64,
+    account: i64,
+    aid: i64,
+    cash: i64,
+}
+
+impl Amounts {
+    fn negated(self) -> Amounts {
+        let Amounts { total, fund, account, aid, cash } = self;
+        Amounts { total: -total, fund: -fund, account: -account, aid: -aid, cash: -cash }
+    }
+}
 
 /// A settlement as the hospital knows it.
 #[derive(Clone, Debug)]
@@ -43,8 +60,7 @@ struct Entry {
     msgid: String,
     patient: String,
     setl_id: String,
-    /// Fee, fund, `acct_pay`, mutual aid and cash.
-    amounts: [i64; 5],
+    amounts: Amounts,
     /// The id of the refund, if it was cancelled.
     refund: Option<String>,
     /// The answers about it.
@@ -68,7 +84,7 @@ struct Deployment {
     unknown: AtomicU32,
 }
 
-/// A window of an institution.
+/// A service window of an institution, at which patients pay.
 struct Window<'a> {
     deployment: &'a Deployment,
     institution: &'static str,
@@ -211,7 +227,7 @@ impl Window<'_> {
             match self.send(infno, &msgid, data).await {
                 Some(answer) if answer["infcode"] == 0 => {
                     let (refund, amounts) = self.read(&answer);
-                    assert_eq!(amounts.map(|fen| -fen), entry.amounts, "{answer}");
+                    assert_eq!(amounts.negated(), entry.amounts, "{answer}");
                     entry.refund = Some(refund);
                     entry.rows.push(Row::of(&answer));
                 }
@@ -223,13 +239,13 @@ impl Window<'_> {
     }
 
     /// Reads the id and the amounts of an answer. The sums hold, and cash is never negative.
-    fn read(&self, answer: &Value) -> (String, [i64; 5]) {
+    fn read(&self, answer: &Value) -> (String, Amounts) {
         let info = &answer["output"]["setlinfo"];
         let names = ["medfee_sumamt", "fund_pay_sumamt", "acct_pay", "acct_mulaid_pay", "psn_cash_pay"];
-        let amounts = names.map(|name| fen(&info[name]));
-        let [total, fund, account, aid, cash] = amounts;
-        let beside = if adds_aid(self.institution) { aid } else { 0 };
-        assert_eq!(total, fund + account + beside + cash, "{answer}");
+        let [total, fund, account, aid, cash] = names.map(|name| fen(&info[name]));
+        let amounts = Amounts { total, fund, account, aid, cash };
+        let separate_aid = if adds_aid(self.institution) { aid } else { 0 };
+        assert_eq!(total, fund + account + separate_aid + cash, "{answer}");
         assert!(cash * total.signum() >= 0, "{answer}");
         (info["setl_id"].as_str().unwrap_or_default().to_owned(), amounts)
     }
@@ -323,7 +339,7 @@ fn all_books_agree_at_the_end_of_a_day() {
                 )
             } else {
                 format!(
-                    "[institution.{institution}]\nsignature = 'none'\naid_beside_account = {}\n",
+                    "[institution.{institution}]\nsignature = 'none'\naid_separate_aid_account = {}\n",
                     adds_aid(institution)
                 )
             };
@@ -392,7 +408,7 @@ fn all_books_agree_at_the_end_of_a_day() {
                 (entry.refund.is_none(), false),
                 "{entry:?} {found:?}"
             );
-            let aid = if entry.refund.is_none() { entry.amounts[3] } else { 0 };
+            let aid = if entry.refund.is_none() { entry.amounts.aid } else { 0 };
             assert_eq!(
                 outstanding_aid(&client, institution, &entry.msgid, &entry.patient).await,
                 aid,

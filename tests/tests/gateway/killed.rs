@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
-/// The most steps after which a gateway is killed. A settlement takes about as many.
+/// The maximum number of steps after which a gateway is killed. A settlement takes about as many.
 const MAX_STEPS: u32 = 9;
 
 /// A bill as the hospital knows it.
@@ -22,12 +22,13 @@ pub struct Bill {
     pub aid: Option<u64>,
 }
 
-/// A counter of the hospital.
+/// A clerk at a service desk of the hospital.
 pub struct Clerk<'a> {
     pub client: &'a Client,
     pub settings: &'a Settings,
     pub number: &'a AtomicU32,
-    /// The places that had a payment when its gateway was killed: none, the platform, and both.
+    /// Counts the kills of a gateway by who had the payment then: nobody, the platform, or both the
+    /// platform and the ledger.
     pub killed: &'a [AtomicU64; 3],
     pub platform: &'a Platform,
     pub rng: StdRng,

@@ -52,12 +52,12 @@ impl Moment {
 
 fn replaced(text: &[u8], from: &str, to: &str) -> Vec<u8> {
     let mut found = Vec::with_capacity(text.len());
-    let mut rest = text;
-    while let Some(offset) = rest.windows(from.len()).position(|part| part == from.as_bytes()) {
-        found.extend([&rest[..offset], to.as_bytes()].concat());
-        rest = &rest[offset + from.len()..];
+    let mut remaining = text;
+    while let Some(offset) = remaining.windows(from.len()).position(|part| part == from.as_bytes()) {
+        found.extend([&remaining[..offset], to.as_bytes()].concat());
+        remaining = &remaining[offset + from.len()..];
     }
-    [&found, rest].concat()
+    [&found, remaining].concat()
 }
 
 /// A message as the hospital sends it now.
@@ -81,7 +81,8 @@ fn normalised(answer: &str, now: &Moment, hospital: &str) -> String {
             text = text.replace(&format!("\"{name}\":\"{value}\""), &format!("\"{name}\":\"…\""));
         }
     }
-    let number = text.split("流水号:").nth(1).and_then(|rest| rest.split('"').next()).map(str::to_owned);
+    let number =
+        text.split("流水号:").nth(1).and_then(|after_label| after_label.split('"').next()).map(str::to_owned);
     let text = number.map_or(text.clone(), |number| text.replace(&number, "…"));
     let text = text.replace(&now.digits, RECORDED_TIME).replace(&now.digits[2..], &RECORDED_TIME[2..]);
     text.replace(hospital, HOSPITALS[0])

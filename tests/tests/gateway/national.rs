@@ -292,7 +292,8 @@ impl Books {
         if is_gbk { GB18030.encode(&text).0.into_owned().into_response() } else { text.into_response() }
     }
 
-    /// The rows of a hospital, as a hospital must send them: id, and fee, fund and account.
+    /// The rows of a hospital, as a hospital must send them: each has its id, and the total fee, the
+    /// fund's part and the account's part.
     fn rows(&self, institution: &str, request: &Value) -> Vec<(String, [i64; 3])> {
         let text = |name: &str| request[name].as_str();
         let days = text("stmt_begndate").or(text("begndate"))..=text("stmt_enddate").or(text("enddate"));

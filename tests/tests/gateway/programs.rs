@@ -148,16 +148,16 @@ impl Program<'_> {
             self.done("1101", json!({"data": {"psn_cert_type": "01", "certno": patient}})).await;
         let psn_no = &person["output"]["baseinfo"]["psn_no"];
         let reversal = |original: &str, infno: &str| json!({"data": {"psn_no": psn_no, "omsgid": original, "oinfno": infno}});
-        let (_, kept) = self.settle(psn_no).await;
+        let (_, standing) = self.settle(psn_no).await;
         let (_, cancelled) = self.settle(psn_no).await;
         let refund = Row::of(&self.done("2208", json!({"data": cancelled.cancellation_data()})).await.1);
         assert_eq!(refund.aid(), -cancelled.aid(), "{}", self.shape.name);
         let (unanswered, _) = self.settle(psn_no).await;
         self.done("2601", reversal(&unanswered, "2207")).await;
-        let (unanswered, _) = self.done("2208", json!({"data": kept.cancellation_data()})).await;
+        let (unanswered, _) = self.done("2208", json!({"data": standing.cancellation_data()})).await;
         self.done("2601", reversal(&unanswered, "2208")).await;
-        let aid = kept.aid();
-        book.extend([kept, cancelled, refund]);
+        let aid = standing.aid();
+        book.extend([standing, cancelled, refund]);
         for sums in groups(book) {
             let (_, answer) = self.done("3201", json!({"data": sums})).await;
             let result = &answer["output"]["stmtinfo"]["stmt_rslt"];

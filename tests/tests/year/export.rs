@@ -9,7 +9,7 @@ use std::path::Path;
 /// The mutual aid that was paid in each month ("2026-10"), less refunds, in fen.
 pub type Aid = BTreeMap<String, i128>;
 
-/// Checks that the export has a line for each decision, with its place, its outcome and its amounts.
+/// Checks that the export has a line for each decision, with its log position, its outcome and its amounts.
 pub fn check(journal: &Path, entries: &[Entry]) -> Aid {
     let export = std::fs::read_to_string(journal).expect("the export");
     let mut lines = export.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));

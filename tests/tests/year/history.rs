@@ -6,7 +6,7 @@ use ledger::rules::SetPolicy;
 use ledger::stamp::{DAY_MS, Month};
 use ledger::{Answer, Caller, Policy, Position, Province, Stamp, Transaction};
 
-/// The most transactions of an entry.
+/// The maximum number of transactions of an entry.
 const MAX_ENTRY_TRANSACTIONS: u64 = 4;
 /// Entries at the same time, on average.
 const ENTRIES_PER_INSTANT: u64 = 10;

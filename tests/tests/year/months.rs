@@ -4,7 +4,7 @@ use super::export::{Aid, fen};
 use client::Client;
 use std::collections::BTreeMap;
 
-/// The most rows of a page.
+/// The maximum number of rows of a page.
 const PAGE_ROWS: u32 = 1_000;
 
 /// The position of a province in a month, in fen.

@@ -9,24 +9,24 @@ use std::fs;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_book_is_compared_as_of_its_index_and_every_difference_is_named() {
     let secured = Secured::new().await;
-    let one = &secured.one;
-    populate(one, yuan("500.00")).await;
-    bind(one, yuan("200.00")).await;
-    let index = one.index().to_string();
+    let cluster = &secured.cluster;
+    populate(cluster, yuan("500.00")).await;
+    bind(cluster, yuan("200.00")).await;
+    let index = cluster.index().to_string();
     let list = secured.run("32", &["accounts", "list"]).await.done("");
     let head = "person,area,available,reserved,held,total,credited,debited";
     assert_eq!(list.out, format!("{head}\n{DAUGHTER},320500,300.00,200.00,0.00,500.00,500.00,0.00\n"));
     secured.run("41", &["accounts", "list", "--province", "32"]).await.failed(7, "");
 
     // The ledger goes on: a payment in Henan, a refund, and a new account.
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let suzhou = one.acting_as(Caller::agency(SUZHOU));
-    let paid = one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
-    one.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("8.60"))).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
+    let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
+    cluster.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("8.60"))).await;
     let new = DAUGHTER.replace("6f", "7f");
     let stranger = DAUGHTER.replace("6f", "8f");
-    one.done(suzhou.enrol_person(&new, Insurance::Employee, SUZHOU)).await;
-    one.done(suzhou.credit_account(&new, yuan("7.00"), "2026-10")).await;
+    cluster.done(suzhou.enrol_person(&new, Insurance::Employee, SUZHOU)).await;
+    cluster.done(suzhou.credit_account(&new, yuan("7.00"), "2026-10")).await;
     secured.run("320500", &["accounts", "sum"]).await.done("417.00").done("as of index");
 
     let book = secured.path("book.csv");
@@ -56,5 +56,5 @@ async fn a_book_is_compared_as_of_its_index_and_every_difference_is_named() {
         output.out.contains(&format!("line 2: other amount: {DAUGHTER}, book 500.00, ledger 410.00")),
         "{output:?}"
     );
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }

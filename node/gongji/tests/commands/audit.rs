@@ -1,7 +1,7 @@
 //! `gongji audit`, over a running node and over the files of a stopped one.
 
 use crate::family::{DAUGHTER, populate, yuan};
-use crate::program::{HANG_TIMEOUT, gongji, one, text};
+use crate::program::{HANG_TIMEOUT, gongji, start_single_node, text};
 use crate::single_node::{NODE, SingleNode, address, sent, settings};
 use client::v1::{self, audit_response::Kind};
 use client::{Insurance, Reason};
@@ -28,33 +28,33 @@ fn forge(data: &Path) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_running_node_is_audited() {
-    let (_dir, one) = one().await;
-    populate(&one, yuan("500.00")).await;
-    let index = one.index();
-    let output = one.gongji(["audit"]).await.done("all 19 invariants hold\n");
+    let (_dir, cluster) = start_single_node().await;
+    populate(&cluster, yuan("500.00")).await;
+    let index = cluster.index();
+    let output = cluster.gongji(["audit"]).await.done("all 19 invariants hold\n");
     assert!(output.out.starts_with(&format!("state of {NODE} 江苏 at index {index}, digest ")), "{output:?}");
     let rows =
         output.out.lines().filter(|line| line.trim_start().starts_with(|c: char| c.is_ascii_digit())).count();
     assert_eq!(rows, Audit::default().checks.len() + 1, "the ledger's, and the disk's: {}", output.out);
-    let json = one.gongji(["audit", "-o", "json"]).await.json(0);
+    let json = cluster.gongji(["audit", "-o", "json"]).await.json(0);
     assert_eq!(json["index"], index.to_string());
     assert_eq!(json["invariants"].as_array().map(Vec::len), Some(19));
     let checked =
         |number: usize| json["invariants"][number - 1]["checked"].as_str().expect("a number") != "0";
     assert!(checked(1) && checked(18), "persons and the digest were looked at: {json}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopped_node_is_audited_from_its_files_and_what_is_wrong_is_found() {
-    let (dir, one) = one().await;
+    let (dir, cluster) = start_single_node().await;
     let data = dir.path().join("node");
-    populate(&one, yuan("500.00")).await;
-    let index = one.index();
+    populate(&cluster, yuan("500.00")).await;
+    let index = cluster.index();
     let busy = gongji(["audit", "--data-dir", text(&data)]).await;
     assert!(busy.err.contains("in use"), "{busy:?}");
     busy.failed(9, "gongji audit --addr");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 
     let output = gongji(["audit", "--data-dir", text(&data)]).await;
     output.done(&format!("at index {index}")).done("all 19 invariants hold");
@@ -79,16 +79,16 @@ async fn a_stopped_node_is_audited_from_its_files_and_what_is_wrong_is_found() {
 }
 
 /// A state of some thousand records.
-async fn enrol_many(one: &SingleNode) {
-    let agency = one.client.acting_as(client::Caller::agency("320500"));
-    sent(one.national().register_area("320500")).await.done().expect("done");
+async fn enrol_many(cluster: &SingleNode) {
+    let agency = cluster.client.acting_as(client::Caller::agency("320500"));
+    sent(cluster.national().register_area("320500")).await.done().expect("done");
     for _ in 0..8 {
         let calls: Vec<client::Prepared> = (0..1_000)
             .map(|_| {
                 agency.enrol_person(uuid::Uuid::now_v7().to_string(), Insurance::Employee, "320500").into()
             })
             .collect();
-        for outcome in one.client.submit_batch(&calls).await {
+        for outcome in cluster.client.submit_batch(&calls).await {
             outcome.expect("sent").done().expect("enrolled");
         }
     }
@@ -96,11 +96,11 @@ async fn enrol_many(one: &SingleNode) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
-    let (_dir, one) = one().await;
-    enrol_many(&one).await;
-    let mut stub = v1::cluster_client::ClusterClient::new(one.client.channel());
+    let (_dir, cluster) = start_single_node().await;
+    enrol_many(&cluster).await;
+    let mut stub = v1::cluster_client::ClusterClient::new(cluster.client.channel());
     // A running check of the disk blocks an audit, so the audit lasts as long as this test wants.
-    let state = one.node.state().clone();
+    let state = cluster.node.state().clone();
     let (begun, begins) = channel();
     let (done, ends) = channel::<()>();
     let reading = std::thread::spawn(move || {
@@ -115,7 +115,7 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
     let second = stub.audit(v1::AuditRequest {}).await.expect_err("one at a time");
     assert_eq!(proto::status::reason_of(&second), Some(Reason::AuditUnderWay), "{second}");
     // The node serves meanwhile.
-    sent(one.national().register_area("320600")).await.done().expect("done");
+    sent(cluster.national().register_area("320600")).await.done().expect("done");
     // The caller of the first audit goes away, so another audit can start.
     drop(first);
     drop(done);
@@ -142,5 +142,5 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
     assert!(report.findings.is_empty() && report.invariants[0].checked >= 8_000, "{report:?}");
     // A node that stops does not wait for an audit.
     let _under_way = stub.audit(v1::AuditRequest {}).await.expect("begun");
-    tokio::time::timeout(HANG_TIMEOUT, one.node.shutdown()).await.expect("it stops");
+    tokio::time::timeout(HANG_TIMEOUT, cluster.node.shutdown()).await.expect("it stops");
 }

@@ -1,7 +1,7 @@
 //! `gongji backup`: changes, damaged files, and gaps in the archived log.
 
 use crate::family::{populate, yuan};
-use crate::program::{gongji, one, text, with_addresses};
+use crate::program::{gongji, start_single_node, text, with_addresses};
 use crate::single_node::{NODE, SingleNode, sent};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -9,36 +9,37 @@ use std::time::{Duration, SystemTime};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn changes_are_restored_with_their_backup_and_keep_it_from_growing_old() {
-    let (dir, one) = one().await;
+    let (dir, cluster) = start_single_node().await;
     let folder = dir.path().join("backups");
     fs::create_dir(&folder).expect("a folder");
-    let save = async || one.gongji(["backup", "save", "--changes", "--out", text(&folder)]).await;
-    // The first one is whole.
+    let save = async || cluster.gongji(["backup", "save", "--changes", "--out", text(&folder)]).await;
+    // The first backup is a full one.
     save().await.done(".backup\n");
-    let whole = fs::read_dir(&folder).expect("a folder").next().expect("a backup").expect("a file").path();
-    let base = one.index();
+    let full_backup =
+        fs::read_dir(&folder).expect("a folder").next().expect("a backup").expect("a file").path();
+    let base = cluster.index();
     let month_ago = SystemTime::now() - Duration::from_secs(30 * 86_400);
-    File::open(&whole).and_then(|file| file.set_modified(month_ago)).expect("made old");
-    populate(&one, yuan("500.00")).await;
+    File::open(&full_backup).and_then(|file| file.set_modified(month_ago)).expect("made old");
+    populate(&cluster, yuan("500.00")).await;
     save().await.done(".changes\n");
-    sent(one.national().register_area("320600")).await.done().expect("done");
+    sent(cluster.national().register_area("320600")).await.done().expect("done");
     save().await.done(&format!("only the changes since the backup of log index {base}\n"));
-    assert!(whole.metadata().and_then(|metadata| metadata.modified()).expect("its time") > month_ago);
+    assert!(full_backup.metadata().and_then(|metadata| metadata.modified()).expect("its time") > month_ago);
 
     let verified = gongji(["backup", "verify", "--from", text(&folder)]).await.done("all 19 invariants hold");
-    let digest = &blake3::Hash::from(one.node.state().applied().digest).to_hex()[..8];
-    assert!(verified.out.contains(&format!("at index {}, digest {digest}", one.index())), "{verified:?}");
+    let digest = &blake3::Hash::from(cluster.node.state().applied().digest).to_hex()[..8];
+    assert!(verified.out.contains(&format!("at index {}, digest {digest}", cluster.index())), "{verified:?}");
 
     let file = dir.path().join("a.backup");
-    let output = one.gongji(["backup", "save", "--changes", "--out", text(&file)]).await;
+    let output = cluster.gongji(["backup", "save", "--changes", "--out", text(&file)]).await;
     output.failed(2, "--changes needs the folder of the backups");
-    fs::remove_file(&whole).expect("removed");
+    fs::remove_file(&full_backup).expect("removed");
     let output = gongji(["backup", "verify", "--from", text(&folder)]).await;
     assert!(
         output.code != 0 && output.err.contains(&format!("backup of log index {base}, which is not in")),
         "{output:?}"
     );
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 /// The files of a folder with this extension.
@@ -47,7 +48,7 @@ fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
     all.filter(|path| path.extension().is_some_and(|found| found == extension)).collect()
 }
 
-/// Flips a bit in the only whole backup of a folder, and makes it old.
+/// Flips a bit in the only full backup of a folder, and makes it old.
 fn damage(folder: &Path) {
     let [path] = &files(folder, "backup")[..] else { panic!("not one backup") };
     let mut bytes = fs::read(path).expect("a backup");
@@ -59,17 +60,18 @@ fn damage(folder: &Path) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_backup_is_replaced_and_never_passes_for_fresh() {
-    let (dir, one) = one().await;
+    let (dir, cluster) = start_single_node().await;
     let folder = dir.path().join("backups");
     fs::create_dir(&folder).expect("a folder");
-    let save =
-        async |more: &[&str]| one.gongji([&["backup", "save", "--out", text(&folder)], more].concat()).await;
-    populate(&one, yuan("500.00")).await;
+    let save = async |more: &[&str]| {
+        cluster.gongji([&["backup", "save", "--out", text(&folder)], more].concat()).await
+    };
+    populate(&cluster, yuan("500.00")).await;
     save(&[]).await.done("saved ");
     save(&[]).await.done("nothing new");
     for (more, areas) in [(&[][..], 0), (&["--changes"][..], 0), (&["--changes"][..], 1)] {
         damage(&folder);
-        one.register_areas(areas).await;
+        cluster.register_areas(areas).await;
         let output = save(more).await.done("saved ").done(".backup\n");
         assert!(output.err.contains("the damaged file is now"), "{output:?}");
         gongji(["backup", "verify", "--from", text(&folder)]).await.done("invariants hold");
@@ -81,7 +83,7 @@ async fn a_damaged_backup_is_replaced_and_never_passes_for_fresh() {
         fs::remove_file(aside).expect("removed");
     }
     assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 1);
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -90,29 +92,31 @@ async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
     let folder = dir.path().join("backups");
     let data = dir.path().join("node");
     let settings = with_addresses(NODE, &data);
-    let one = SingleNode::with(settings.clone()).await;
+    let cluster = SingleNode::with(settings.clone()).await;
     fs::create_dir(&folder).expect("a folder");
-    let backup =
-        async |one: &SingleNode, word: &str| one.gongji(["backup", word, "--out", text(&folder)]).await;
-    let register =
-        async |one: &SingleNode, area: &str| one.done(one.national().register_area(area)).await.index;
-    backup(&one, "save").await.done("saved ");
-    register(&one, "320100").await;
-    backup(&one, "log").await.done("log entries ");
-    let lost = register(&one, "320200").await;
-    one.node.state().build_snapshot().expect("a snapshot");
-    one.node.shutdown().await;
+    let backup = async |cluster: &SingleNode, word: &str| {
+        cluster.gongji(["backup", word, "--out", text(&folder)]).await
+    };
+    let register = async |cluster: &SingleNode, area: &str| {
+        cluster.done(cluster.national().register_area(area)).await.index
+    };
+    backup(&cluster, "save").await.done("saved ");
+    register(&cluster, "320100").await;
+    backup(&cluster, "log").await.done("log entries ");
+    let lost = register(&cluster, "320200").await;
+    cluster.node.state().build_snapshot().expect("a snapshot");
+    cluster.node.shutdown().await;
     fs::remove_dir_all(data.join("journal")).expect("removed");
 
-    let one = SingleNode::restart(settings).await;
-    register(&one, "320300").await;
-    backup(&one, "log").await.failed(4, "gongji backup save into the same folder");
-    backup(&one, "save").await.done("saved ");
-    register(&one, "320400").await;
-    let output = backup(&one, "log").await.done("log entries ");
+    let cluster = SingleNode::restart(settings).await;
+    register(&cluster, "320300").await;
+    backup(&cluster, "log").await.failed(4, "gongji backup save into the same folder");
+    backup(&cluster, "save").await.done("saved ");
+    register(&cluster, "320400").await;
+    let output = backup(&cluster, "log").await.done("log entries ");
     assert!(output.err.contains(&format!("has log entries {lost} to ")), "{output:?}");
-    let last = register(&one, "320500").await;
-    assert_eq!(backup(&one, "log").await.done("log entries ").err, "");
+    let last = register(&cluster, "320500").await;
+    assert_eq!(backup(&cluster, "log").await.done("log entries ").err, "");
     gongji(["backup", "verify", "--from", text(&folder)]).await.done(&format!("and the log to index {last}"));
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }

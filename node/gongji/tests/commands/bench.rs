@@ -1,14 +1,14 @@
 //! `gongji bench` on a schedule, and with a delay.
 
-use crate::program::{gongji, one};
+use crate::program::{gongji, start_single_node};
 use serde_json::Value;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rate_is_kept_and_waiting_counts_as_latency() {
-    let (_dir, one) = one().await;
+    let (_dir, cluster) = start_single_node().await;
     let bench = async |flags: &str| {
         let line = format!("bench --couples 5 --warm-up 0 --seconds 2 -o json {flags}");
-        one.gongji(line.split(' ')).await.json(0)
+        cluster.gongji(line.split(' ')).await.json(0)
     };
     let number = |value: &Value| value.as_f64().expect("a number");
 

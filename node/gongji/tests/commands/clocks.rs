@@ -52,7 +52,7 @@ impl ThreeVoters {
         wait_until(what, async || holds(self)).await;
     }
 
-    /// The lead of ledger time, as each node sees it.
+    /// The time by which ledger time is ahead of the time of day, as each node sees it.
     fn ledger_ahead_ms(&self) -> Vec<i64> {
         self.nodes.iter().map(|node| node.consensus().ledger_ahead_ms()).collect()
     }
@@ -75,8 +75,12 @@ async fn a_node_whose_clock_is_days_off_does_not_lead_and_does_no_harm() {
         assert!(matches!(outcome, Outcome::Done(_)), "{days} days: {outcome:?}");
         voters.until("another leader", |voters| voters.leader().is_some_and(|leader| leader != wrong)).await;
         for node in &voters.nodes {
-            let ahead = node.consensus().ledger_ahead_ms();
-            assert!(ahead < 60_000, "ledger time is {} with a clock {days} days ahead", describe_skew(ahead));
+            let skew_ms = node.consensus().ledger_ahead_ms();
+            assert!(
+                skew_ms < 60_000,
+                "ledger time is {} with a clock {days} days ahead",
+                describe_skew(skew_ms)
+            );
         }
         let shown = voters.status((wrong + 1) % 3).await;
         let expected = format!("clock is {}: set it", describe_skew(days * DAY_MS));
@@ -105,7 +109,9 @@ async fn ledger_time_that_all_clocks_moved_ahead_is_set_back() {
     voters.clocks.iter().for_each(|clock| clock.set_offset_ms(0));
     let outcome = voters.register_area().await;
     assert!(expired(&outcome), "right clocks alone do not help: {outcome:?}");
-    voters.until("all see it", |voters| voters.ledger_ahead_ms().iter().all(|ahead| *ahead > DAY_MS)).await;
+    voters
+        .until("all see it", |voters| voters.ledger_ahead_ms().iter().all(|skew_ms| *skew_ms > DAY_MS))
+        .await;
     let shown = voters.status(0).await;
     assert!(shown.contains("ledger time is 3 days ahead of the time of day"), "{shown}");
 
@@ -116,26 +122,49 @@ async fn ledger_time_that_all_clocks_moved_ahead_is_set_back() {
 
     let outcome = voters.register_area().await;
     assert!(matches!(outcome, Outcome::Done(_)), "{outcome:?}");
-    voters.until("all see it", |voters| voters.ledger_ahead_ms().iter().all(|ahead| *ahead < 1_000)).await;
+    voters
+        .until("all see it", |voters| voters.ledger_ahead_ms().iter().all(|skew_ms| *skew_ms < 1_000))
+        .await;
     let shown = voters.status(0).await;
     assert!(!shown.contains("ledger time"), "{shown}");
     gongji(["audit", "--addr", &address]).await.done("");
     shutdown(voters.nodes).await;
 }
 
-/// A vote as it is sent: term, node, whether a majority gave it.
-type Vote = (u64, u64, bool);
+/// A Raft vote.
+#[derive(Clone, Copy)]
+struct Vote {
+    term: u64,
+    node: u64,
+    /// True if a quorum has granted it.
+    is_committed: bool,
+}
 
-/// An append request with one entry of no transactions, or with none.
+impl Vote {
+    fn of_leader(term: u64, node: u64) -> Vote {
+        Vote { term, node, is_committed: true }
+    }
+
+    fn of_candidate(term: u64, node: u64) -> Vote {
+        Vote { term, node, is_committed: false }
+    }
+
+    /// The fields in the order in which they are sent.
+    fn to_wire(self) -> (u64, u64, bool) {
+        (self.term, self.node, self.is_committed)
+    }
+}
+
+/// Encodes an append request. With `previous` and `stamp` it has one entry, whose batch is empty.
 fn append(vote: Vote, previous: Option<LogId>, stamp: Option<u64>) -> Vec<u8> {
-    let (term, node, _) = vote;
-    let head = codec::encode(&(vote, previous, None::<LogId>, u32::from(stamp.is_some())));
+    let Vote { term, node, .. } = vote;
+    let head = codec::encode(&(vote.to_wire(), previous, None::<LogId>, u32::from(stamp.is_some())));
     let mut out = (head.len() as u32).to_le_bytes().to_vec();
     out.extend(head);
     if let (Some(stamp), Some(previous)) = (stamp, previous) {
         let batch = codec::encode(&(stamp, Vec::<u8>::new()));
         let log_id = LogId { term, node, index: previous.index + 1 };
-        // 1: an entry with transactions.
+        // The tag 1 marks an entry with transactions.
         let head = codec::encode(&(log_id, 1_u32, batch.len() as u32, crc32fast::hash(&batch)));
         let length = head.len() as u32;
         for word in [length, !length, crc32fast::hash(&head)] {
@@ -172,11 +201,12 @@ async fn no_message_moves_terms_or_ledger_time_far_ahead() {
         Some(pb::PeerHeader { cluster, from, to: victim.id(), instance, promise: None })
     };
     for term in [u64::MAX, u64::MAX / 2, status.term + 2_000_000] {
-        let body = append((term, from, true), None, None).into();
+        let body = append(Vote::of_leader(term, from), None, None).into();
         let answer = peer.append(pb::AppendRequest { header: header(), body }).await;
         let message = answer.expect_err("no such term was reached").message().to_string();
         assert!(message.contains("is far above"), "{message}");
-        let vote_body: bytes::Bytes = codec::encode(&((term, from, false), None::<LogId>, true)).into();
+        let vote = Vote::of_candidate(term, from);
+        let vote_body: bytes::Bytes = codec::encode(&(vote.to_wire(), None::<LogId>, true)).into();
         let answer = peer.vote(pb::VoteRequest { header: header(), body: vote_body.clone() }).await;
         assert!(answer.expect_err("no such term was reached").message().contains("is far above"));
         let answer = peer.pre_vote(pb::PreVoteRequest { header: header(), body: vote_body }).await;
@@ -185,7 +215,7 @@ async fn no_message_moves_terms_or_ledger_time_far_ahead() {
 
     let last = victim.state().applied().log;
     let in_2099 = 4_070_908_800_000;
-    let body: bytes::Bytes = append((status.term, from, true), last, Some(in_2099)).into();
+    let body: bytes::Bytes = append(Vote::of_leader(status.term, from), last, Some(in_2099)).into();
     let answer = peer.append(pb::AppendRequest { header: header(), body: body.clone() }).await;
     let message = answer.expect_err("nobody has such a clock").message().to_string();
     assert!(message.contains("is stamped") && message.contains("days ahead of the time"), "{message}");

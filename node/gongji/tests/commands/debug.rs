@@ -55,7 +55,7 @@ async fn a_bundle_has_every_node_that_answers_and_no_id() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_an_operator_gets_a_bundle() {
     let secured = Secured::new().await;
-    let api_address = secured.one.node.api_address().to_string();
+    let api_address = secured.cluster.node.api_address().to_string();
     let out = secured.path("bundle.zip");
     let with = async |certs: &str| {
         gongji(["debug", "bundle", "--addr", &api_address, "--out", &out, "--certs", &secured.path(certs)])

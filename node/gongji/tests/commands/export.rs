@@ -1,7 +1,7 @@
 //! `gongji ledger export`, from a real node to real files.
 
 use crate::family::{FATHER, HOSPITAL, bind, populate, yuan};
-use crate::program::{HANG_TIMEOUT, Secured, gongji, one, shutdown, text};
+use crate::program::{HANG_TIMEOUT, Secured, gongji, shutdown, start_single_node, text};
 use crate::single_node::{NODE, address, form, sent, settings};
 use client::trust::Keyring;
 use client::v1;
@@ -38,20 +38,20 @@ fn number(value: &Value) -> u64 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
-    let (dir, one) = one().await;
-    one.register_areas(5).await;
-    let repeated = one.national().register_area("320500");
+    let (dir, cluster) = start_single_node().await;
+    cluster.register_areas(5).await;
+    let repeated = cluster.national().register_area("320500");
     sent(repeated.clone()).await.done().expect("done");
     sent(repeated.clone()).await.done().expect("done, as before");
-    sent(one.national().register_area("320500")).await.done().expect_err("refused");
+    sent(cluster.national().register_area("320500")).await.done().expect_err("refused");
 
     let file = dir.path().join("all.jsonl");
-    let first_last = one.index();
-    let output = one.gongji(["ledger", "export", "--out", text(&file)]).await;
+    let first_last = cluster.index();
+    let output = cluster.gongji(["ledger", "export", "--out", text(&file)]).await;
     output.done(&format!("indexes 1 to {first_last}"));
     let (lines, check) = read(&file);
     assert_eq!((number(&check["from"]), number(&check["until"])), (1, first_last));
-    let digest: String = hex::encode(one.node.state().applied().digest);
+    let digest: String = hex::encode(cluster.node.state().applied().digest);
     assert_eq!(check["digest"], digest);
 
     // The export has the genesis, the provinces and all later requests. The repeated request occurs once.
@@ -69,22 +69,22 @@ async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
     assert!(positions.is_sorted() && positions.windows(2).all(|two| two[0] != two[1]), "{positions:?}");
 
     // A file that is there is never written over.
-    one.gongji(["ledger", "export", "--out", text(&file)]).await.failed(2, "already exists");
+    cluster.gongji(["ledger", "export", "--out", text(&file)]).await.failed(2, "already exists");
 
     // Day by day into a folder.
     let folder = dir.path().join("days");
     fs::create_dir(&folder).expect("a folder");
     let until = (first_last - 3).to_string();
-    one.gongji(["ledger", "export", "--out", text(&folder), "--until", &until]).await.done("");
-    one.register_areas(0).await;
-    sent(one.national().register_area("320600")).await.done().expect("done");
+    cluster.gongji(["ledger", "export", "--out", text(&folder), "--until", &until]).await.done("");
+    cluster.register_areas(0).await;
+    sent(cluster.national().register_area("320600")).await.done().expect("done");
     let from = (first_last - 2).to_string();
-    one.gongji(["ledger", "export", "--out", text(&folder), "--from", &from]).await.done("");
+    cluster.gongji(["ledger", "export", "--out", text(&folder), "--from", &from]).await.done("");
     let mut names: Vec<_> =
         fs::read_dir(&folder).expect("listed").flatten().map(|entry| entry.path()).collect();
     names.sort();
     let [one_day, next_day] = &names[..] else { panic!("{names:?}") };
-    let last = one.index();
+    let last = cluster.index();
     let name = format!("journal-{:012}-{last:012}.jsonl", first_last - 2);
     assert!(text(next_day).ends_with(&name), "{names:?}");
     let (mut both, first_check) = read(one_day);
@@ -96,26 +96,26 @@ async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
 
     // Nothing new is no error, and leaves no file.
     let from = (last + 1).to_string();
-    let output = one.gongji(["ledger", "export", "--out", text(&folder), "--from", &from]).await;
+    let output = cluster.gongji(["ledger", "export", "--out", text(&folder), "--from", &from]).await;
     assert!(output.code == 0 && output.err.contains("nothing new"), "{output:?}");
     assert_eq!(fs::read_dir(&folder).expect("listed").count(), 2);
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_exported_can_be_submitted_again() {
-    let (dir, one) = one().await;
-    one.register_areas(3).await;
+    let (dir, cluster) = start_single_node().await;
+    cluster.register_areas(3).await;
     let file = dir.path().join("all.jsonl");
-    one.gongji(["ledger", "export", "--out", text(&file)]).await.done("");
+    cluster.gongji(["ledger", "export", "--out", text(&file)]).await.done("");
     let (lines, _) = read(&file);
     let transactions: String = lines.iter().map(|line| format!("{}\n", line["transaction"])).collect();
     let transactions_file = dir.path().join("wishes.jsonl");
     fs::write(&transactions_file, transactions).expect("written");
-    let output = one.gongji(["submit", "--file", text(&transactions_file)]).await.done("");
+    let output = cluster.gongji(["submit", "--file", text(&transactions_file)]).await.done("");
     let repeated = output.out.lines().filter(|line| line.contains("\"repeated\":true")).count();
     assert_eq!(repeated, lines.len(), "the same transactions, known by their ids: {}", output.out);
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -164,7 +164,7 @@ async fn an_export_that_cannot_be_says_why() {
     let out = dir.path().join("all.jsonl");
     let nobody = gongji(["ledger", "export", "--addr", "http://127.0.0.1:1", "--out", text(&out)]).await;
     nobody.failed(5, "cannot reach 127.0.0.1:1");
-    let (_dir, one) = one().await;
+    let (_dir, cluster) = start_single_node().await;
     let nowhere = dir.path().join("no/such/file");
     for (arguments, expected) in [
         (&["--out", text(&out), "--until", "100000"][..], "not decided yet"),
@@ -173,24 +173,24 @@ async fn an_export_that_cannot_be_says_why() {
         (&["--out", "/dev/full"], "already exists"),
         (&["--out", text(&out), "--from", "2", "--until", "1"], "is after"),
     ] {
-        one.gongji([&["ledger", "export"], arguments].concat()).await.failed(2, expected);
+        cluster.gongji([&["ledger", "export"], arguments].concat()).await.failed(2, expected);
     }
     assert!(!out.exists() && !dir.path().join("all.jsonl.part").exists());
-    let mut stub = v1::cluster_client::ClusterClient::new(one.client.channel());
+    let mut stub = v1::cluster_client::ClusterClient::new(cluster.client.channel());
     let status = stub.status(v1::StatusRequest { local: true, digest_index: 1 << 40 }).await;
     let status = status.expect("an answer").into_inner();
     assert_eq!(status.nodes[0].digest, "", "no digest of an index that is not there");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_disk_ends_an_export_and_leaves_nothing_behind() {
-    let (dir, one) = one().await;
+    let (dir, cluster) = start_single_node().await;
     let out = dir.path().join("all.jsonl");
     // No file may grow beyond 4 KiB. A larger write fails with an error instead of a signal.
     let script = "trap '' XFSZ; ulimit -f 8; exec \"$@\"";
     let program =
-        [env!("CARGO_BIN_EXE_gongji"), "ledger", "export", "--addr", &one.address(), "--out", text(&out)];
+        [env!("CARGO_BIN_EXE_gongji"), "ledger", "export", "--addr", &cluster.address(), "--out", text(&out)];
     let output = Command::new("sh")
         .args(["-c", script, "sh"])
         .args(program)
@@ -202,7 +202,7 @@ async fn a_full_disk_ends_an_export_and_leaves_nothing_behind() {
     assert_eq!(output.status.code(), Some(10), "{stderr}");
     assert!(stderr.contains("cannot write") && stderr.contains("try: df -h"), "{stderr}");
     assert!(!out.exists() && !dir.path().join("all.jsonl.part").exists());
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 /// A proxy in front of a node. Each connection hangs once it has forwarded so many bytes of responses, and
@@ -242,17 +242,17 @@ fn is_sleeping(id: u32) -> bool {
     threads.map(|thread| thread.path().join("stat")).all(|stat| {
         // The state follows the name, which is in brackets.
         let stat = fs::read_to_string(stat).unwrap_or_default();
-        stat.rsplit_once(") ").is_none_or(|(_, rest)| rest.starts_with('S'))
+        stat.rsplit_once(") ").is_none_or(|(_, after_name)| after_name.starts_with('S'))
     })
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_interrupted_export_keeps_what_it_has_and_says_how_to_go_on() {
-    let (dir, one) = one().await;
-    one.register_areas(99).await;
+    let (dir, cluster) = start_single_node().await;
+    cluster.register_areas(99).await;
     let folder = dir.path().join("days");
     fs::create_dir(&folder).expect("a folder");
-    let (address, mut hangs) = hanging_proxy(one.address(), 12_000).await;
+    let (address, mut hangs) = hanging_proxy(cluster.address(), 12_000).await;
     let mut program = Command::new(env!("CARGO_BIN_EXE_gongji"));
     program.args(["ledger", "export", "--addr", &address, "--out", text(&folder)]).env("GONGJI_LANG", "en");
     let program = program.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
@@ -276,21 +276,21 @@ async fn an_interrupted_export_keeps_what_it_has_and_says_how_to_go_on() {
         fs::read_dir(&folder).expect("listed").flatten().map(|entry| entry.path()).next().expect("a part");
     let (lines, check) = read(&made);
     let reached = number(&check["until"]);
-    assert!(lines.len() > 33 && reached < one.index(), "{check}");
+    assert!(lines.len() > 33 && reached < cluster.index(), "{check}");
     assert_eq!(lines.last().map(|line| number(&line["index"])), Some(reached));
     assert!(text(&made).ends_with(&format!("-{reached:012}.jsonl")), "{made:?}");
-    let next = format!("try: gongji ledger export --from {} --until {}", reached + 1, one.index());
+    let next = format!("try: gongji ledger export --from {} --until {}", reached + 1, cluster.index());
     assert!(stderr.contains(&next), "{stderr}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_by_party_has_what_others_did_with_our_money_and_says_so() {
     let secured = Secured::new().await;
-    populate(&secured.one, yuan("500.00")).await;
-    bind(&secured.one, yuan("200.00")).await;
-    let hospital = secured.one.acting_as(client::Caller::institution(HOSPITAL));
-    secured.one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
+    populate(&secured.cluster, yuan("500.00")).await;
+    bind(&secured.cluster, yuan("200.00")).await;
+    let hospital = secured.cluster.acting_as(client::Caller::institution(HOSPITAL));
+    secured.cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
     let own = secured.path("own.jsonl");
     let party = secured.path("party.jsonl");
     secured.run("32", &["ledger", "export", "--out", &own]).await.done("");
@@ -305,12 +305,12 @@ async fn an_export_by_party_has_what_others_did_with_our_money_and_says_so() {
         .failed(2, "an export by party");
     let new = ["--data-dir", &secured.path("new"), "--node", "11000009=127.0.0.1:7700,127.0.0.1:7701"];
     gongji([&["ledger", "import", &party][..], &new].concat()).await.failed(2, "an export by party");
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_a_leader_does_not_pass_for_current() {
-    let (dir, healthy) = one().await;
+    let (dir, healthy) = start_single_node().await;
     let start =
         async |id: u64| Node::start(settings(id, &dir.path().join(id.to_string()))).await.expect("it starts");
     let nodes = [start(11_000_001).await, start(12_000_001).await];

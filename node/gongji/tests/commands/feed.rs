@@ -8,14 +8,16 @@ use std::fs;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_gets_every_event_once_through_a_kill() {
     let secured = Secured::new().await;
-    let one = &secured.one;
-    populate(one, yuan("500.00")).await;
-    bind(one, yuan("200.00")).await;
+    let cluster = &secured.cluster;
+    populate(cluster, yuan("500.00")).await;
+    bind(cluster, yuan("200.00")).await;
     let pay = async |amount| {
-        one.done(one.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan(amount))).await
+        cluster
+            .done(cluster.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan(amount)))
+            .await
     };
     let file = secured.path("feed.csv");
-    let address = one.node.api_address().to_string();
+    let address = cluster.node.api_address().to_string();
     let certs = secured.path("32");
     let read = || fs::read_to_string(&file).unwrap_or_default();
     let feed = ["feed", "-o", "csv", "--out", &file];
@@ -43,5 +45,5 @@ async fn a_file_gets_every_event_once_through_a_kill() {
     fs::remove_file(format!("{file}.cursor")).expect("removed");
     secured.run("32", &feed).await.failed(2, "already exists");
     assert_eq!(read(), "notes");
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }

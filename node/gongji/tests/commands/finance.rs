@@ -19,36 +19,43 @@ const HEADINGS: usize = 2;
 
 /// Moves to the second day of the next month.
 fn next_month(secured: &Secured) {
-    set(&secured.one.clock, secured.one.clock.now().month().next().start().0 + 86_400_000);
+    set(&secured.cluster.clock, secured.cluster.clock.now().month().next().start().0 + 86_400_000);
 }
 
-/// A month in which Suzhou pays 650.00 in Zhengzhou, and 300.00 in Luoyang. Jiangsu's fund has 400.00. Returns the
-/// month, and the first payment.
-async fn spend(secured: &Secured) -> (String, String) {
-    close(secured, &month(&secured.one)).await;
-    let one = &secured.one;
-    let national = secured.one.national();
-    one.done(national.register_area(LUOYANG)).await;
-    one.done(national.set_area_open(LUOYANG, one.now() + Duration::from_secs(60))).await;
-    one.later(Duration::from_secs(120));
-    populate(one, yuan("5000.00")).await;
-    bind(one, yuan("2000.00")).await;
-    let henan = one.acting_as(Caller::province("41"));
-    one.done(henan.register_institution(CLINIC, InstitutionKind::Hospital, LUOYANG, true)).await;
-    one.done(national.adjust_prepayment("32", yuan("400.00"))).await;
-    one.done(one.acting_as(Caller::province("32")).fund_prepayment("32", yuan("400.00"))).await;
+/// The result of [`spend`].
+struct Spending {
+    month: String,
+    /// The id of the first payment.
+    payment: String,
+}
+
+/// A month in which Suzhou pays 650.00 in Zhengzhou, and 300.00 in Luoyang. Jiangsu's fund has 400.00.
+async fn spend(secured: &Secured) -> Spending {
+    close(secured, &month(&secured.cluster)).await;
+    let cluster = &secured.cluster;
+    let national = secured.cluster.national();
+    cluster.done(national.register_area(LUOYANG)).await;
+    cluster.done(national.set_area_open(LUOYANG, cluster.now() + Duration::from_secs(60))).await;
+    cluster.later(Duration::from_secs(120));
+    populate(cluster, yuan("5000.00")).await;
+    bind(cluster, yuan("2000.00")).await;
+    let henan = cluster.acting_as(Caller::province("41"));
+    cluster.done(henan.register_institution(CLINIC, InstitutionKind::Hospital, LUOYANG, true)).await;
+    cluster.done(national.adjust_prepayment("32", yuan("400.00"))).await;
+    cluster.done(cluster.acting_as(Caller::province("32")).fund_prepayment("32", yuan("400.00"))).await;
     let pay = async |at: &str, amount: &str| {
-        let paid = one.done(one.acting_as(Caller::institution(at)).settle(FATHER, at, yuan(amount))).await;
+        let paid =
+            cluster.done(cluster.acting_as(Caller::institution(at)).settle(FATHER, at, yuan(amount))).await;
         paid.settled().expect("a payment").payment.clone()
     };
     let first = pay(HOSPITAL, "650.00").await;
     pay(CLINIC, "300.00").await;
-    (month(one), first)
+    Spending { month: month(cluster), payment: first }
 }
 
 async fn close(secured: &Secured, month: &str) {
     next_month(secured);
-    secured.one.done(secured.one.national().close_period(month)).await;
+    secured.cluster.done(secured.cluster.national().close_period(month)).await;
 }
 
 /// A workbook that a clerk has built and opened.
@@ -69,7 +76,8 @@ async fn build<'a>(secured: &'a Secured, who: &'static str, month: &str) -> Open
 }
 
 impl OpenWorkbook<'_> {
-    /// The place of the cell below a heading, in the first row that has this name.
+    /// Finds the cell below a heading, in the first row that has this name. Returns the index of the
+    /// sheet, and the row and column.
     fn find_cell(&self, sheet: &str, name: &str, heading: &str) -> (usize, (u32, u32)) {
         let number = self.sheets.iter().position(|(known, _)| known == sheet).expect(sheet);
         let rows: Vec<&[Data]> = self.sheets[number].1.rows().collect();
@@ -144,12 +152,14 @@ async fn a_month_is_paid_from_the_sheets_alone() {
     const CONFIRM: &[(&str, &str)] = &[("处理", "确认")];
     const ORDERED: [&str; 3] = ["付给收方", "归还预付金", "待双方确认"];
     let secured = Secured::new().await;
-    let one = &secured.one;
+    let cluster = &secured.cluster;
     let mut bank = Bank::default();
-    let (first, payment) = spend(&secured).await;
+    let Spending { month: first, payment } = spend(&secured).await;
     close(&secured, &first).await;
-    let second = month(one);
-    one.done(one.acting_as(Caller::institution(HOSPITAL)).refund(&payment).only(yuan("250.00"))).await;
+    let second = month(cluster);
+    cluster
+        .done(cluster.acting_as(Caller::institution(HOSPITAL)).refund(&payment).only(yuan("250.00")))
+        .await;
 
     // Henan has the advance, and confirms everything. Jiangsu disputes one line.
     let henan = build(&secured, "41", &first).await;
@@ -216,32 +226,32 @@ async fn a_month_is_paid_from_the_sheets_alone() {
 
     assert_eq!(bank.0, [(SUZHOU, -700), (ZHENGZHOU, 400), (LUOYANG, 300), ("Henan", 0), ("fund", 0)].into());
     for month in [&first, &second] {
-        let lines = one.client.clearing(month).all().await.expect("lines");
+        let lines = cluster.client.clearing(month).all().await.expect("lines");
         assert!(!lines.is_empty() && lines.iter().all(|line| line.outstanding == "0.00"), "{lines:?}");
     }
     let fund = secured.run("32", &["query", "fund", "32", "-o", "json"]).await.json(0);
     assert_eq!(fund["fund"]["balance"], "400.00");
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_city_has_its_statement_and_a_hospital_its_month() {
     let secured = Secured::new().await;
-    let one = &secured.one;
-    let (month, payment) = spend(&secured).await;
+    let cluster = &secured.cluster;
+    let Spending { month, payment } = spend(&secured).await;
     // Nanjing owes Zhengzhou, too, and Suzhou must not see it.
     let nanjing = "320100";
     let other = "6f9619ff-8b86-4011-b42d-00c04fc96401";
-    one.done(one.national().register_area(nanjing)).await;
-    one.done(one.national().set_area_open(nanjing, one.now() + Duration::from_secs(60))).await;
-    one.later(Duration::from_secs(86_400));
-    let agency = one.acting_as(Caller::agency(nanjing));
-    one.done(agency.enrol_person(other, client::Insurance::Employee, nanjing)).await;
-    one.done(agency.credit_account(other, yuan("90.00"), &month)).await;
-    one.done(one.acting_as(Caller::person(other)).activate_wallet(other)).await;
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let own = one.done(hospital.settle(other, HOSPITAL, yuan("7.00"))).await;
-    one.done(hospital.refund(&payment).only(yuan("50.00"))).await;
+    cluster.done(cluster.national().register_area(nanjing)).await;
+    cluster.done(cluster.national().set_area_open(nanjing, cluster.now() + Duration::from_secs(60))).await;
+    cluster.later(Duration::from_secs(86_400));
+    let agency = cluster.acting_as(Caller::agency(nanjing));
+    cluster.done(agency.enrol_person(other, client::Insurance::Employee, nanjing)).await;
+    cluster.done(agency.credit_account(other, yuan("90.00"), &month)).await;
+    cluster.done(cluster.acting_as(Caller::person(other)).activate_wallet(other)).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let own = cluster.done(hospital.settle(other, HOSPITAL, yuan("7.00"))).await;
+    cluster.done(hospital.refund(&payment).only(yuan("50.00"))).await;
 
     let file = secured.path("theirs.csv");
     let own = &own.settled().expect("a payment").payment;
@@ -252,7 +262,8 @@ async fn a_city_has_its_statement_and_a_hospital_its_month() {
     let running = secured.run(HOSPITAL, &[&reconcile[..], &["-o", "json"]].concat()).await.json(0);
     assert!(running["month_over"] == false && running["compared"]["centre"]["rows"] == "3", "{running}");
     assert!(
-        running["days"][1]["day"] == today(one) && running["days"][1]["amounts"]["psn_part_amt"] == "-43.00",
+        running["days"][1]["day"] == today(cluster)
+            && running["days"][1]["amounts"]["psn_part_amt"] == "-43.00",
         "{running}"
     );
     close(&secured, &month).await;
@@ -281,5 +292,5 @@ async fn a_city_has_its_statement_and_a_hospital_its_month() {
             secured.run(who, &[&["statement", "build", &month, "--out", &out], &scope[..]].concat()).await;
         assert_eq!(output.code, 7, "{who}: {output:?}");
     }
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }

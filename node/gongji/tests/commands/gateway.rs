@@ -5,8 +5,8 @@ mod process;
 use crate::family::HOSPITAL;
 use crate::single_node::{SingleNode, address};
 use process::{
-    GatewayProcess, Identity, PRIVATE, TIMEOUT, command, configure, platform, post, section, send, signed,
-    signed_at,
+    GatewayProcess, IdentifiedBy, Identity, PRIVATE, TIMEOUT, command, configure, platform, post, section,
+    send, signed, signed_at,
 };
 use rustix::process::Signal;
 use std::collections::BTreeSet;
@@ -21,18 +21,18 @@ const TLS: &str =
 /// A folder, and a ledger in it.
 async fn ledger() -> (tempfile::TempDir, SingleNode) {
     let folder = tempfile::tempdir().expect("a folder");
-    let one = SingleNode::formed(&folder.path().join("node")).await;
-    (folder, one)
+    let cluster = SingleNode::formed(&folder.path().join("node")).await;
+    (folder, cluster)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn both_sides_have_tls_and_get_new_certificates_without_a_restart() {
-    let (folder, one) = ledger().await;
+    let (folder, cluster) = ledger().await;
     let folder = folder.path();
     let (upstream, _status) = platform(Some(Identity::new(folder, "platform").acceptor)).await;
     let first = Identity::new(folder, "door");
     configure(folder, &upstream, TLS);
-    let mut gateway = GatewayProcess::start(folder, &address(&one.node)).await;
+    let mut gateway = GatewayProcess::start(folder, &address(&cluster.node)).await;
     assert!(!gateway.send(signed(HOSPITAL, "a")).await.contains("HTTP"));
     gateway.wait_for_log(&[r#""reason":"tls""#]).await;
     gateway.tls = Some(first.connector);
@@ -61,19 +61,26 @@ async fn both_sides_have_tls_and_get_new_certificates_without_a_restart() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged() {
-    let (folder, one) = ledger().await;
+    let (folder, cluster) = ledger().await;
     let folder = folder.path();
     let (upstream, _status) = platform(None).await;
     configure(folder, &upstream, &section(folder, HOSPITAL, "first"));
-    let gateway = GatewayProcess::start(folder, &address(&one.node)).await;
+    let gateway = GatewayProcess::start(folder, &address(&cluster.node)).await;
     gateway.assert_response(signed(HOSPITAL, "first"), DONE).await;
-    gateway.assert_response(signed_at(HOSPITAL, "first", SystemTime::now(), false), DONE).await;
+    gateway
+        .assert_response(signed_at(HOSPITAL, "first", SystemTime::now(), IdentifiedBy::KeyOnly), DONE)
+        .await;
     let long_ago = SystemTime::now() - Duration::from_secs(3_600);
     for (request, answer, reason, named) in [
         (signed("ZhangSan", "first"), " 401 ", "unlisted", "1101"),
         (signed(PHARMACY, "other"), " 401 ", "unlisted", PHARMACY),
         (signed(HOSPITAL, "second"), "www-authenticate", "signature", HOSPITAL),
-        (signed_at(HOSPITAL, "first", long_ago, true), " 401 ", "signature_time", HOSPITAL),
+        (
+            signed_at(HOSPITAL, "first", long_ago, IdentifiedBy::KeyAndCode),
+            " 401 ",
+            "signature_time",
+            HOSPITAL,
+        ),
         (post("", &PRIVATE.concat()), r#""infcode":-1"#, "unreadable", ""),
         (format!("{}\r\n\r\n", PRIVATE.concat()), " 400 ", "not_http", ""),
     ] {
@@ -117,11 +124,11 @@ async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn readiness_knows_platform_and_ledger() {
-    let (folder, one) = ledger().await;
+    let (folder, cluster) = ledger().await;
     let folder = folder.path();
     let (upstream, status) = platform(None).await;
     configure(folder, &upstream, "");
-    let gateway = GatewayProcess::start(folder, &address(&one.node)).await;
+    let gateway = GatewayProcess::start(folder, &address(&cluster.node)).await;
     gateway.wait_for_page("/readyz", &[" 200 ", "platform up\nledger up\n"]).await;
     gateway.assert_response("GET /metrics HTTP/1.0\r\n\r\n".into(), &[" 404 "]).await;
     gateway.assert_response("GET /readyz HTTP/1.0\r\n\r\n".into(), &["platform "]).await;
@@ -129,7 +136,7 @@ async fn readiness_knows_platform_and_ledger() {
     gateway.wait_for_page("/readyz", &[" 503 ", "platform down\nledger up\n"]).await;
     gateway.wait_for_log(&["the platform does not answer"]).await;
     status.send_replace(404);
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
     gateway.wait_for_page("/readyz", &[" 503 ", "platform up\nledger down\n"]).await;
     gateway.wait_for_page("/readyz?exclude=ledger", &[" 200 "]).await;
     gateway.assert_response("GET / HTTP/1.0\r\n\r\n".into(), &[" 200 "]).await;
@@ -137,11 +144,11 @@ async fn readiness_knows_platform_and_ledger() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn limits_refuse_clearly_and_a_stop_waits_for_answers() {
-    let (folder, one) = ledger().await;
+    let (folder, cluster) = ledger().await;
     let folder = folder.path();
     let (upstream, status) = platform(None).await;
     configure(folder, &upstream, "max_request_mib = 1\nmax_requests = 1\nmax_connections = 3");
-    let mut gateway = GatewayProcess::start(folder, &address(&one.node)).await;
+    let mut gateway = GatewayProcess::start(folder, &address(&cluster.node)).await;
     let large = " ".repeat(8 << 20);
     let head = "POST / HTTP/1.1\r\nhost: a\r\n";
     for request in [
@@ -179,13 +186,15 @@ async fn limits_refuse_clearly_and_a_stop_waits_for_answers() {
 /// The pages explain each metric, and the alerts use no others.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_of_the_gateway_are_published() {
-    let (folder, one) = ledger().await;
+    let (folder, cluster) = ledger().await;
     let folder = folder.path();
     let (upstream, _status) = platform(Some(Identity::new(folder, "platform").acceptor)).await;
     Identity::new(folder, "door");
     configure(folder, &upstream, TLS);
-    let text =
-        GatewayProcess::start(folder, &address(&one.node)).await.wait_for_page("/metrics", &["# EOF"]).await;
+    let text = GatewayProcess::start(folder, &address(&cluster.node))
+        .await
+        .wait_for_page("/metrics", &["# EOF"])
+        .await;
     let series = text.lines().filter_map(|line| line.strip_prefix("gongji_gateway_")?.split(' ').next());
     let series: BTreeSet<&str> =
         series.filter_map(|name| name.split("{le=").next()?.split("{version=").next()).collect();
@@ -198,11 +207,13 @@ async fn metrics_of_the_gateway_are_published() {
         let name = format!("`{}`", name.trim_end_matches("_bucket"));
         assert!(pages.iter().all(|page| page.contains(&name)), "{name}");
     }
-    for rest in
+    for after_prefix in
         include_str!("../../../../docs/monitoring/gateway-alerts.yml").split("gongji_gateway_").skip(1)
     {
-        let name =
-            rest.split(|letter: char| !letter.is_ascii_lowercase() && letter != '_').next().expect("a name");
+        let name = after_prefix
+            .split(|letter: char| !letter.is_ascii_lowercase() && letter != '_')
+            .next()
+            .expect("a name");
         assert!(names.contains(name), "{name}");
     }
     published::check("gateway-metrics", series.into_iter().map(|name| format!("gongji_gateway_{name}")));

@@ -1,7 +1,7 @@
 //! `gongji load`, as a province's engineer uses it.
 
 use crate::export::hanging_proxy;
-use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, one, spawn, text};
+use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, spawn, start_single_node, text};
 use client::{Caller, InsuranceStatus, v1};
 use gateway::PersonKey;
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ impl Secured {
     async fn with_areas() -> Secured {
         let secured = Secured::new().await;
         for area in ["320100", "320500", "410100"] {
-            secured.one.done(secured.one.national().register_area(area)).await;
+            secured.cluster.done(secured.cluster.national().register_area(area)).await;
         }
         fs::write(secured.path("key"), format!("\u{feff}{KEY}\r\n")).expect("written");
         secured
@@ -47,7 +47,7 @@ impl Secured {
     }
 
     async fn person(&self, number: &str) -> v1::Person {
-        self.one.client.person(id(number)).await.expect("a person").value
+        self.cluster.client.person(id(number)).await.expect("a person").value
     }
 
     async fn account(&self, number: &str) -> v1::Account {
@@ -76,7 +76,7 @@ async fn persons_and_balances_are_loaded_once_and_rejects_are_corrected() {
         "{PERSONS}测试丁,01,4.1E+17,310,320500,正常\n测试甲,01,test-1,390,320500,正常\n测试戊,01,TEST-5,310,410100,正常\n合计,,6"
     );
     secured.load("32", "persons", "p.csv", &table, &["--count", "7"]).await.failed(8, "it has 6 rows");
-    assert!(secured.one.client.person(id("TEST-1")).await.is_err(), "nothing was sent");
+    assert!(secured.cluster.client.person(id("TEST-1")).await.is_err(), "nothing was sent");
     let report = secured
         .load("32", "persons", "p.csv", &table, &["--count", "6", "--ids-out", &secured.path("ids")])
         .await
@@ -119,9 +119,9 @@ async fn persons_and_balances_are_loaded_once_and_rejects_are_corrected() {
     check_reasons(&report, &["ACCOUNT_MISSING", "negative", "load the persons first"]);
 
     // Another file, after a move and a contribution.
-    let jiangsu = secured.one.acting_as(Caller::province("32"));
-    secured.one.done(jiangsu.move_within_province(id("TEST-1"), "320100")).await;
-    secured.one.done(jiangsu.credit_account(id("TEST-4"), crate::family::yuan("9.00"), "2026-10")).await;
+    let jiangsu = secured.cluster.acting_as(Caller::province("32"));
+    secured.cluster.done(jiangsu.move_within_province(id("TEST-1"), "320100")).await;
+    secured.cluster.done(jiangsu.credit_account(id("TEST-4"), crate::family::yuan("9.00"), "2026-10")).await;
     let table = format!("person,amount\n{},1000\n{},31\n{},4\n", id("TEST-1"), id("TEST-3"), id("TEST-4"));
     let report = secured.load("32", "balances", "other.csv", &table, &[]).await.json(3);
     assert_eq!(counts(&report), [0, 1, 2]);
@@ -131,7 +131,7 @@ async fn persons_and_balances_are_loaded_once_and_rejects_are_corrected() {
     for (number, credited) in [("TEST-1", "1000.00"), ("TEST-3", "30.00"), ("TEST-4", "13.00")] {
         assert_eq!(secured.account(number).await.credited, credited);
     }
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -154,8 +154,8 @@ async fn a_binding_is_finished_by_the_next_run_and_does_not_come_back() {
 
     for relation in secured.person("TEST-2").await.donors {
         secured
-            .one
-            .done(secured.one.acting_as(Caller::person(id("TEST-2"))).release_relation(relation))
+            .cluster
+            .done(secured.cluster.acting_as(Caller::person(id("TEST-2"))).release_relation(relation))
             .await;
     }
     secured.load("32", "bindings", "copy.csv", table, &[]).await.json(3);
@@ -163,7 +163,7 @@ async fn a_binding_is_finished_by_the_next_run_and_does_not_come_back() {
     let report = secured.load("32", "bindings", "copy.csv", table, &["--restart"]).await.json(3);
     check_reasons(&report, &["has ended since", "no such beneficiary"]);
     assert_eq!(secured.account("TEST-1").await.reserved, "0.00");
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -172,7 +172,7 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
     let keeping = ["scheme", "keeping", "outside", "--province", "32", "--from", "soon"];
     fs::write(secured.path("keeping"), crate::program::gongji(keeping).await.done("").out).expect("written");
     secured.run("32", &["submit", "--file", &secured.path("keeping")]).await.done("account_keeping_set");
-    secured.one.later(Duration::from_secs(61));
+    secured.cluster.later(Duration::from_secs(61));
     secured.load("32", "persons", "p.csv", PERSONS, &[]).await.done("");
     secured
         .load("32", "balances", "b.csv", "certno,balance\nTEST-1,1000\n", &[])
@@ -192,13 +192,13 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
     let compare =
         ["accounts", "compare", "--theirs", &secured.path("book.csv"), "--person-key", &secured.path("key")];
     secured.run("32", &compare).await.done("the books agree");
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
-    let (dir, one) = one().await;
-    one.done(one.national().register_area("320500")).await;
+    let (dir, cluster) = start_single_node().await;
+    cluster.done(cluster.national().register_area("320500")).await;
     // Rows that need no transaction make many batches at little cost.
     let person = |number: u64| uuid::Uuid::from_u64_pair(1, number);
     let row = |number: u64| match number {
@@ -218,21 +218,24 @@ async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
 
     for (kind, bytes, expected) in [("persons", 30_000, [597, 3, 11_400]), ("balances", 100_000, [597, 3, 0])]
     {
-        one.gongji(["load", kind, text(&before), "--area", "320500"]).await.done("");
+        cluster.gongji(["load", kind, text(&before), "--area", "320500"]).await.done("");
         let load = ["load", kind, text(&file), "--area", "320500", "-o", "json"];
-        // The answers stop after so many bytes, behind the list of accounts, while further batches are done.
-        let (address, mut hangs) = hanging_proxy(one.address(), bytes).await;
+        // The responses stop after so many bytes, once the accounts are listed. Further batches are
+        // still done.
+        let (address, mut hangs) = hanging_proxy(cluster.address(), bytes).await;
         let mut program = spawn(&[&load[..], &["--addr", &address]].concat());
         tokio::time::timeout(HANG_TIMEOUT, hangs.recv()).await.expect("in time").expect("it hangs");
         program.kill().await.expect("killed");
 
         fs::write(&file, all.replace("1.50", "1.60")).expect("written");
-        one.gongji(load).await.failed(8, "has changed since");
+        cluster.gongji(load).await.failed(8, "has changed since");
         fs::write(&file, &all).expect("written");
-        one.later(Duration::from_secs(3 * 86_400));
+        cluster.later(Duration::from_secs(3 * 86_400));
         // With the next entry, the ledger forgets all request ids.
-        one.done(one.national().register_area(if kind == "persons" { "320600" } else { "320700" })).await;
-        let output = one.gongji(load).await;
+        cluster
+            .done(cluster.national().register_area(if kind == "persons" { "320600" } else { "320700" }))
+            .await;
+        let output = cluster.gongji(load).await;
         assert!(output.err.contains("going on with an earlier load"), "{output:?}");
         assert_eq!(counts(&output.json(if expected[2] > 0 { 3 } else { 0 })), expected);
     }
@@ -243,11 +246,11 @@ async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
     );
     for number in (400..=12_000).step_by(400) {
         assert_eq!(
-            one.client.person(person(number)).await.expect("a person").value.status(),
+            cluster.client.person(person(number)).await.expect("a person").value.status(),
             InsuranceStatus::Stopped
         );
     }
-    let sums = one.gongji(["accounts", "sum", "--area", "320500", "-o", "json"]).await.json(0);
+    let sums = cluster.gongji(["accounts", "sum", "--area", "320500", "-o", "json"]).await.json(0);
     assert_eq!((&sums["count"], &sums["total"]), (&json!("600"), &json!("1185.00")));
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }

@@ -13,29 +13,34 @@ const KEY: &str = "made-up-key";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_cash() {
     let secured = Secured::new().await;
-    let one = &secured.one;
+    let cluster = &secured.cluster;
     let father = PersonKey::new(KEY).person("01", NUMBER);
-    populate(one, yuan("5000.00")).await;
-    let suzhou = one.acting_as(Caller::agency(SUZHOU));
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    one.done(one.acting_as(Caller::agency(ZHENGZHOU)).enrol_person(&father, Insurance::Resident, ZHENGZHOU))
+    populate(cluster, yuan("5000.00")).await;
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    cluster
+        .done(cluster.acting_as(Caller::agency(ZHENGZHOU)).enrol_person(
+            &father,
+            Insurance::Resident,
+            ZHENGZHOU,
+        ))
         .await;
-    let bound = one.done(suzhou.import_relation(DAUGHTER, &father, Kinship::Parent, "2025-03-01")).await;
+    let bound = cluster.done(suzhou.import_relation(DAUGHTER, &father, Kinship::Parent, "2025-03-01")).await;
     let relation = bound.relation().expect("a relation");
-    one.done(suzhou.set_quota(relation, yuan("2000.00"))).await;
-    one.done(hospital.settle(&father, HOSPITAL, yuan("512.00"))).await;
+    cluster.done(suzhou.set_quota(relation, yuan("2000.00"))).await;
+    cluster.done(hospital.settle(&father, HOSPITAL, yuan("512.00"))).await;
     secured
         .run("41", &["query", "overview", &father])
         .await
         .done("1488.00 yuan would pay a bill in 410100 now");
-    one.done(suzhou.set_insurance_status(DAUGHTER, InsuranceStatus::Frozen)).await;
-    one.done(hospital.settle(&father, HOSPITAL, yuan("80.00"))).await;
+    cluster.done(suzhou.set_insurance_status(DAUGHTER, InsuranceStatus::Frozen)).await;
+    cluster.done(hospital.settle(&father, HOSPITAL, yuan("80.00"))).await;
 
     fs::write(secured.path("key"), KEY).expect("written");
     fs::write(secured.path("number"), format!("{}\r\n", NUMBER.to_lowercase())).expect("written");
     let mut command = Command::new(env!("CARGO_BIN_EXE_gongji"));
     command.args(["--lang", "zh", "query", "overview", "--person-key", &secured.path("key")]);
-    command.args(["--certs", &secured.path("41"), "--addr", &one.node.api_address().to_string()]);
+    command.args(["--certs", &secured.path("41"), "--addr", &cluster.node.api_address().to_string()]);
     let output =
         command.stdin(File::open(secured.path("number")).expect("a file")).output().await.expect("it runs");
     let page = String::from_utf8(output.stdout).expect("UTF-8");
@@ -44,7 +49,7 @@ async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_ca
     let (trail, _) = node::health::admin_log::read(&secured.dir.path().join("node")).expect("a trail");
     assert!(trail.concat().contains(&father) && !trail.concat().contains(&NUMBER[..17]), "{trail:?}");
 
-    one.done(suzhou.release_relation(relation)).await;
+    cluster.done(suzhou.release_relation(relation)).await;
     secured.run("320500", &["query", "overview", DAUGHTER]).await.done("Paid for relatives").done(" 512.00");
     let history =
         secured.run("320500", &["query", "history", DAUGHTER, "--side", "donor"]).await.done(" 512.00");
@@ -54,7 +59,7 @@ async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_ca
         .await
         .done("Relations that have ended")
         .done(relation);
-    secured.one.node.shutdown().await;
+    secured.cluster.node.shutdown().await;
 }
 
 #[tokio::test]

@@ -85,10 +85,10 @@ impl SingleNode {
 }
 
 /// A cluster of one node in the folder `node`, and the folder that contains it.
-pub async fn one() -> (tempfile::TempDir, SingleNode) {
+pub async fn start_single_node() -> (tempfile::TempDir, SingleNode) {
     let dir = tempfile::tempdir().expect("a folder");
-    let one = SingleNode::formed(&dir.path().join("node")).await;
-    (dir, one)
+    let cluster = SingleNode::formed(&dir.path().join("node")).await;
+    (dir, cluster)
 }
 
 /// The settings of a node whose addresses are known before it starts. Outgoing connections use 127.0.0.1, so its ports
@@ -125,7 +125,7 @@ pub async fn shutdown(nodes: impl IntoIterator<Item = Node>) {
 pub struct Secured {
     pub dir: tempfile::TempDir,
     /// Its client may do everything.
-    pub one: SingleNode,
+    pub cluster: SingleNode,
 }
 
 impl Secured {
@@ -161,7 +161,7 @@ impl Secured {
             .await
             .done("");
         let client = Client::connect_with(&Keyring::open(path("certs")).expect("a keyring"), [address]).await;
-        Secured { one: SingleNode { node, clock, client: client.expect("a client") }, dir }
+        Secured { cluster: SingleNode { node, clock, client: client.expect("a client") }, dir }
     }
 
     /// The path of a file in the folder.
@@ -171,7 +171,7 @@ impl Secured {
 
     /// Runs the program with the certificate of a province or an area.
     pub async fn run(&self, who: &str, arguments: &[&str]) -> CommandOutput {
-        let address = self.one.node.api_address().to_string();
+        let address = self.cluster.node.api_address().to_string();
         let certs = self.path(who);
         gongji([arguments, &["--addr", &address, "--certs", &certs]].concat()).await
     }

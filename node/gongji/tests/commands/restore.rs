@@ -1,6 +1,8 @@
 //! Exports, watches and feeds across a restore.
 
-use crate::program::{CommandOutput, HANG_TIMEOUT, gongji, one, text, wait_until, with_addresses};
+use crate::program::{
+    CommandOutput, HANG_TIMEOUT, gongji, start_single_node, text, wait_until, with_addresses,
+};
 use crate::single_node::{NODE, SingleNode, address, member, settings};
 use client::{Client, Error, Reason, v1};
 use node::{Node, Settings};
@@ -21,27 +23,27 @@ async fn start(dir: &Path, node: u64, command: &[&str]) -> SingleNode {
 }
 
 /// Registers an area. Returns the log index.
-async fn register(one: &SingleNode, area: &str) -> u64 {
-    one.done(one.national().register_area(area)).await.index
+async fn register(cluster: &SingleNode, area: &str) -> u64 {
+    cluster.done(cluster.national().register_area(area)).await.index
 }
 
-async fn export(one: &SingleNode, from: u64, out: &Path) -> CommandOutput {
-    one.gongji(["ledger", "export", "--from", &from.to_string(), "--out", text(out)]).await
+async fn export(cluster: &SingleNode, from: u64, out: &Path) -> CommandOutput {
+    cluster.gongji(["ledger", "export", "--from", &from.to_string(), "--out", text(out)]).await
 }
 
 /// Saves a backup. Returns its file.
-async fn save(one: &SingleNode, dir: &Path) -> PathBuf {
+async fn save(cluster: &SingleNode, dir: &Path) -> PathBuf {
     let backup = dir.join("a.backup");
-    one.gongji(["backup", "save", "--out", text(&backup)]).await.done("saved ");
+    cluster.gongji(["backup", "save", "--out", text(&backup)]).await.done("saved ");
     backup
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn exports_from_before_and_after_a_restore_import_together() {
-    let (dir, old) = one().await;
+    let (dir, old) = start_single_node().await;
     let dir = dir.path();
     let [before, lost, after, late, other] = ["1", "2", "3", "4", "5"].map(|name| dir.join(name));
-    let kept = register(&old, "320100").await;
+    let restored_index = register(&old, "320100").await;
     let backup = save(&old, dir).await;
     let seen = register(&old, "320200").await;
     export(&old, 1, &before).await.done("");
@@ -53,10 +55,10 @@ async fn exports_from_before_and_after_a_restore_import_together() {
     // This would be refused if the lost entries counted.
     register(&new, "320200").await;
     let last = register(&new, "320300").await;
-    export(&new, kept + 1, &after).await.done("");
+    export(&new, restored_index + 1, &after).await.done("");
     export(&new, last, &late).await.done("");
     new.node.shutdown().await;
-    let (_stranger_dir, stranger) = one().await;
+    let (_stranger_dir, stranger) = start_single_node().await;
     export(&stranger, 1, &other).await.done("");
     stranger.node.shutdown().await;
 
@@ -65,14 +67,21 @@ async fn exports_from_before_and_after_a_restore_import_together() {
         create(&with_addresses(NODE + 2, &dir.join("again")), &[&["ledger", "import"], &files[..]].concat())
             .await
     };
-    import(&[&before, &late]).await.failed(2, &format!("begins at log index {last}, not at {}", kept + 1));
+    import(&[&before, &late])
+        .await
+        .failed(2, &format!("begins at log index {last}, not at {}", restored_index + 1));
     import(&[&other, &lost]).await.failed(2, "is not known to continue cluster");
     let output = import(&[&before, &after, &lost]).await.done("the digest is that of the export, too");
-    assert_eq!(output.err.matches(&format!("was restored to log index {kept}")).count(), 2, "{output:?}");
+    assert_eq!(
+        output.err.matches(&format!("was restored to log index {restored_index}")).count(),
+        2,
+        "{output:?}"
+    );
 }
 
-/// Checks that a node refuses a watch and a feed from an index, because the ledger was restored to another.
-async fn assert_reports_restore(node: &Node, from: u64, kept: u64) {
+/// Checks that a node refuses a watch and a feed from an index, because the ledger was restored to
+/// `restored_index`.
+async fn assert_reports_restore(node: &Node, from: u64, restored_index: u64) {
     let client = Client::connect([address(node)]).await.expect("a client");
     let mut watch = client.watch(from);
     let mut feed = client.feed(Some(from));
@@ -81,19 +90,22 @@ async fn assert_reports_restore(node: &Node, from: u64, kept: u64) {
         let Err(Error::Rejected { reason: Some(Reason::IndexInFuture), message, .. }) = &result else {
             panic!("{result:?}")
         };
-        assert!(message.contains(&format!("restored to index {kept}: forget")), "{message}");
+        assert!(message.contains(&format!("restored to index {restored_index}: forget")), "{message}");
     }
-    assert_eq!([watch.lost(), feed.lost()].map(|lost| lost.map(|lost| lost.start)), [Some(kept + 1); 2]);
+    assert_eq!(
+        [watch.lost(), feed.lost()].map(|lost| lost.map(|lost| lost.start)),
+        [Some(restored_index + 1); 2]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_one() {
-    let (dir, old) = one().await;
+    let (dir, old) = start_single_node().await;
     let dir = dir.path();
     let events = dir.join("events");
     let journal = dir.join("journal");
     let file = dir.join("day.jsonl");
-    let kept = register(&old, "320100").await;
+    let restored_index = register(&old, "320100").await;
     let backup = save(&old, dir).await;
     let seen = register(&old, "320200").await;
     old.gongji(["feed", "--out", text(&events)]).await.done("");
@@ -104,9 +116,9 @@ async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_
 
     let new = start(dir, NODE + 1, &["restore", "--from", text(&backup)]).await;
     let first = register(&new, "320300").await;
-    assert_reports_restore(&new.node, seen + 1, kept).await;
-    assert_eq!(new.client.watch(kept + 1).next().await.expect("it goes on").index, first);
-    let expected = format!("restored to log index {kept}: forget");
+    assert_reports_restore(&new.node, seen + 1, restored_index).await;
+    assert_eq!(new.client.watch(restored_index + 1).next().await.expect("it goes on").index, first);
+    let expected = format!("restored to log index {restored_index}: forget");
     export(&new, seen + 1, &journal).await.failed(8, &expected);
     new.gongji(["feed", "--out", text(&events)]).await.failed(8, &expected);
     new.gongji(["feed", "--from", &(seen + 1).to_string()]).await.failed(8, &expected);
@@ -124,13 +136,13 @@ async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_
         .await
         .expect("it joins");
     wait_until("it has caught up", async || joined.state().applied().index() >= first).await;
-    assert_reports_restore(&joined, seen + 1, kept).await;
+    assert_reports_restore(&joined, seen + 1, restored_index).await;
     joined.shutdown().await;
     new.node.shutdown().await;
 
     let survivor = dir.join((NODE + 1).to_string());
     let third = start(dir, NODE + 2, &["recover", "--accept-loss", "--from", text(&survivor)]).await;
-    assert_reports_restore(&third.node, seen + 1, kept).await;
-    assert_eq!(third.client.watch(kept + 1).next().await.expect("it goes on").index, first);
+    assert_reports_restore(&third.node, seen + 1, restored_index).await;
+    assert_eq!(third.client.watch(restored_index + 1).next().await.expect("it goes on").index, first);
     third.node.shutdown().await;
 }

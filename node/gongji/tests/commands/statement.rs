@@ -24,21 +24,21 @@ async fn open(dir: &Path) -> SingleNode {
     SingleNode::with(settings).await
 }
 
-async fn gongji_json(one: &SingleNode, arguments: &[&str], code: i32) -> Value {
-    one.gongji([arguments, &["-o", "json"]].concat()).await.json(code)
+async fn gongji_json(cluster: &SingleNode, arguments: &[&str], code: i32) -> Value {
+    cluster.gongji([arguments, &["-o", "json"]].concat()).await.json(code)
 }
 
 /// Makes three payments and a refund, and returns their ids in the order of the log.
-async fn spend(one: &SingleNode) -> Vec<String> {
-    populate(one, yuan("5000.00")).await;
-    bind(one, yuan("2000.00")).await;
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
+async fn spend(cluster: &SingleNode) -> Vec<String> {
+    populate(cluster, yuan("5000.00")).await;
+    bind(cluster, yuan("2000.00")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
     let mut ids = Vec::new();
     for (person, amount) in [(FATHER, "98.60"), (FATHER, "50.00"), (DAUGHTER, "7.00")] {
-        let settled = one.done(hospital.settle(person, HOSPITAL, yuan(amount))).await;
+        let settled = cluster.done(hospital.settle(person, HOSPITAL, yuan(amount))).await;
         ids.push(settled.settled().expect("a settlement").payment.clone());
     }
-    let refunded = one.done(hospital.refund(&ids[0]).only(yuan("8.60"))).await;
+    let refunded = cluster.done(hospital.refund(&ids[0]).only(yuan("8.60"))).await;
     ids.push(refunded.refunded().expect("a refund").refund.clone());
     ids
 }
@@ -50,22 +50,22 @@ fn read(path: &Path) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_month_is_stated_closed_and_compared() {
     let dir = tempfile::tempdir().expect("a folder");
-    let one = open(&dir.path().join("node")).await;
-    let ids = spend(&one).await;
+    let cluster = open(&dir.path().join("node")).await;
+    let ids = spend(&cluster).await;
     let folder = |name: &str| dir.path().join(name).display().to_string();
 
     // The SDK reads the movements in pages of any size. A province that takes no part has none.
-    let movements = one.client.movements("2026-10").page_size(1).all().await.expect("answered");
+    let movements = cluster.client.movements("2026-10").page_size(1).all().await.expect("answered");
     let listed: Vec<(&str, &str)> =
         movements.iter().map(|row| (row.position.as_str(), row.amount.as_str())).collect();
     let expected = [(&ids[0], "98.60"), (&ids[1], "50.00"), (&ids[2], "7.00"), (&ids[3], "-8.60")];
     assert_eq!(listed, expected.map(|(id, amount)| (id.as_str(), amount)));
     assert_eq!(movements[3].kind(), pb::MovementKind::Refund);
     assert_eq!(movements[3].payment, ids[0]);
-    assert!(one.client.movements("2026-10").province("44").all().await.expect("answered").is_empty());
-    let bad = one.client.movements("2026-13").all().await;
+    assert!(cluster.client.movements("2026-10").province("44").all().await.expect("answered").is_empty());
+    let bad = cluster.client.movements("2026-13").all().await;
     assert!(matches!(bad, Err(client::Error::Malformed { field, .. }) if field == "month"));
-    let mut stub = pb::query_client::QueryClient::new(one.client.channel());
+    let mut stub = pb::query_client::QueryClient::new(cluster.client.channel());
     let request = pb::ListMovementsRequest { month: "2026-10".into(), page_size: 1, ..Default::default() };
     let page = stub.list_movements(request.clone()).await.expect("a page").into_inner();
     let other =
@@ -75,23 +75,23 @@ async fn a_month_is_stated_closed_and_compared() {
 
     // The statement of an open month needs a flag, and is marked as preliminary.
     let build = ["statement", "build", "2026-10", "--province", "32", "--out"];
-    let CommandOutput { code, err, .. } = one.gongji([&build[..], &[&folder("32")]].concat()).await;
+    let CommandOutput { code, err, .. } = cluster.gongji([&build[..], &[&folder("32")]].concat()).await;
     assert!(code == 3 && err.contains("2026-10 is not closed"), "{err}");
     assert!(err.contains("close_period") && err.contains("--open"), "{err}");
     assert!(!dir.path().join("32").exists(), "nothing is begun");
-    let open = gongji_json(&one, &[&build[..], &[&folder("open"), "--open"]].concat(), 0).await;
+    let open = gongji_json(&cluster, &[&build[..], &[&folder("open"), "--open"]].concat(), 0).await;
     assert!(open["closed"] == false && open["payable"] == "147.00", "{open}");
     assert!(read(&dir.path().join("open/gongji-2026-10-32-open-details.csv")).contains("PRELIMINARY"));
 
     // Both provinces build the statement of the closed month. A second build gives the same bytes.
-    set(&one.clock, NOVEMBER);
-    let national = one.national();
-    one.done(national.close_period("2026-10")).await;
+    set(&cluster.clock, NOVEMBER);
+    let national = cluster.national();
+    cluster.done(national.close_period("2026-10")).await;
     for province in ["32", "41"] {
         for copy in ["", "again"] {
             let out = folder(&format!("{province}{copy}"));
             let report = ["statement", "build", "2026-10", "--province", province, "--out", &out];
-            let report = gongji_json(&one, &report, 0).await;
+            let report = gongji_json(&cluster, &report, 0).await;
             assert!(report["agrees"] == true && report["movements"] == "4", "{report}");
             assert_eq!(report["checks"].as_array().map(Vec::len), Some(10), "{report}");
             assert_eq!(report["state_digest"].as_str().map(str::len), Some(64), "{report}");
@@ -103,7 +103,7 @@ async fn a_month_is_stated_closed_and_compared() {
             assert!(read("") == read("again"), "{name} has other bytes");
         }
     }
-    let built = one.gongji([&build[..], &[&folder("32")]].concat()).await;
+    let built = cluster.gongji([&build[..], &[&folder("32")]].concat()).await;
     built.done("payable 147.00 元").done("4 movements").done("10 of 10 checks agree");
 
     // Their receivable is our payable; until somebody changes a fen.
@@ -118,19 +118,19 @@ async fn a_month_is_stated_closed_and_compared() {
     let details = gongji([&both[..], &["-o", "json"]].concat()).await.json(8)["pages"][1].clone();
     assert!(details["equal"] == false && details["different"]["amount"] == "-1.00", "{details}");
     assert!(details["differences"][0]["ours"] == "50.00" && details["ours"]["rows"] == "4", "{details}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hospital_behind_a_gateway_reconciles_its_aid_by_the_platforms_ids() {
     let dir = tempfile::tempdir().expect("a folder");
-    let one = open(&dir.path().join("node")).await;
-    populate(&one, yuan("5000.00")).await;
-    bind(&one, yuan("2000.00")).await;
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
+    let cluster = open(&dir.path().join("node")).await;
+    populate(&cluster, yuan("5000.00")).await;
+    bind(&cluster, yuan("2000.00")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
     let mut ids = Vec::new();
     for (amount, bill) in [("80.00", "S1232520102"), ("30.00", "S1232520103")] {
-        let settled = one.done(hospital.settle(FATHER, HOSPITAL, yuan(amount)).bill(bill)).await;
+        let settled = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan(amount)).bill(bill)).await;
         ids.push(settled.settled().expect("a settlement").payment.clone());
     }
     for step in [pb::CancellationStep::Sent, pb::CancellationStep::Confirmed] {
@@ -138,16 +138,17 @@ async fn a_hospital_behind_a_gateway_reconciles_its_aid_by_the_platforms_ids() {
         let reference = "C-1".into();
         let number = "S1232520104".into();
         let step = pb::TrackCancellation { payment, reference, number, step: step.into(), booked_on: None };
-        one.done(hospital.call(step)).await;
+        cluster.done(hospital.call(step)).await;
     }
 
-    // The platform has paid 20.00 of each share from the own account. A sandbox names the second payment by its place.
+    // The platform has paid 20.00 of each share from the own account. A sandbox names the second payment
+    // by its log index and offset.
     let file = dir.path().join("theirs.csv");
-    let (index, place) = ids[1].split_once('-').expect("an id");
+    let (index, offset) = ids[1].split_once('-').expect("an id");
     let write = |aid: u32| {
         let rows = format!(
             "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\nS1232520102,100,100,80,0\n\
-             S1232520104,-100,-100,-80,0\n410100G{index:0>13}{place:0>4},50,50,{aid},0\nS1232520105,20,20,0,0\n"
+             S1232520104,-100,-100,-80,0\n410100G{index:0>13}{offset:0>4},50,50,{aid},0\nS1232520105,20,20,0,0\n"
         );
         fs::write(&file, rows).expect("kept");
     };
@@ -162,22 +163,22 @@ async fn a_hospital_behind_a_gateway_reconciles_its_aid_by_the_platforms_ids() {
         "--aid-only",
     ];
     write(30);
-    assert_eq!(gongji_json(&one, &day, 0).await["compared"]["theirs"]["rows"], "3");
+    assert_eq!(gongji_json(&cluster, &day, 0).await["compared"]["theirs"]["rows"], "3");
     write(31);
-    let differences = gongji_json(&one, &day, 8).await["compared"]["differences"].clone();
+    let differences = gongji_json(&cluster, &day, 8).await["compared"]["differences"].clone();
     assert!(differences[0]["setl_id"] == *ids[1] && differences[1].is_null(), "{differences}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_day_is_reconciled_and_the_report_is_printed() {
     let dir = tempfile::tempdir().expect("a folder");
-    let one = open(&dir.path().join("node")).await;
-    let ids = spend(&one).await;
+    let cluster = open(&dir.path().join("node")).await;
+    let ids = spend(&cluster).await;
 
     let day = ["reconcile", "--institution", HOSPITAL, "--day", "2026-10-03"];
-    one.gongji(day).await.done("net").done("147.00").done("-8.60");
-    let area = gongji_json(&one, &["reconcile", "--area", ZHENGZHOU, "--day", "2026-10-03"], 0).await;
+    cluster.gongji(day).await.done("net").done("147.00").done("-8.60");
+    let area = gongji_json(&cluster, &["reconcile", "--area", ZHENGZHOU, "--day", "2026-10-03"], 0).await;
     assert_eq!(area["totals"].as_array().map(Vec::len), Some(3), "{area}");
     assert!(area["compared"].is_null(), "{area}");
 
@@ -193,11 +194,11 @@ async fn a_day_is_reconciled_and_the_report_is_printed() {
     let [first, second, third, back] = [0, 1, 2, 3].map(|index| ids[index].as_str());
     let with = [&day[..], &["--theirs", text(&file)]].concat();
     write(&[(first, "0", "98.60"), (second, "0", "50.00"), (third, "7.00", "0"), (back, "0", "-8.60")]);
-    let equal = gongji_json(&one, &with, 0).await;
+    let equal = gongji_json(&cluster, &with, 0).await;
     assert_eq!(equal["compared"]["balanced"], true, "{equal}");
     // The refund is unknown to them, one amount is another, and they have one more.
     write(&[(first, "0", "98.60"), (second, "0", "50.01"), (third, "7.00", "0"), ("999999-0", "0", "1.00")]);
-    let differ = gongji_json(&one, &with, 8).await["compared"].clone();
+    let differ = gongji_json(&cluster, &with, 8).await["compared"].clone();
     let differences = differ["differences"].as_array().expect("differences").iter();
     let differences: Vec<_> =
         differences.map(|row| (row["setl_id"].as_str(), row["stmt_rslt"].as_str())).collect();
@@ -205,56 +206,56 @@ async fn a_day_is_reconciled_and_the_report_is_printed() {
         differences,
         [(Some(second), Some("3")), (Some(back), Some("1")), (Some("999999-0"), Some("2"))]
     );
-    let CommandOutput { out, .. } = one.gongji(&with).await;
+    let CommandOutput { out, .. } = cluster.gongji(&with).await;
     assert!(out.contains("balanced 2") && out.contains("centre has more 1"), "{out}");
 
-    let report = one.gongji(["statistics", "--until", "2026-10", "--scale", "1000000"]).await;
+    let report = cluster.gongji(["statistics", "--until", "2026-10", "--scale", "1000000"]).await;
     report.done("January to October").done("1000000 times").done("140,000,000.00 yuan");
-    let report = gongji_json(&one, &["statistics", "--until", "2026-10"], 0).await;
+    let report = gongji_json(&cluster, &["statistics", "--until", "2026-10"], 0).await;
     assert_eq!(report["statistics"]["total"]["sum"]["amount"], "140.00", "{report}");
     assert_eq!(report["scale"], 1);
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_month_of_a_province_with_its_own_book_adds_up() {
     let dir = tempfile::tempdir().expect("a folder");
-    let one = open(&dir.path().join("node")).await;
-    populate(&one, yuan("50.00")).await;
-    let jiangsu = one.acting_as(Caller::province("32"));
-    let hers = one.acting_as(Caller::person(DAUGHTER));
-    one.done(jiangsu.set_account_keeping("32", one.now() + Duration::from_secs(30), true)).await;
-    one.later(Duration::from_secs(60));
-    one.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-1")).await;
-    let bound = one.done(jiangsu.import_relation(DAUGHTER, FATHER, Kinship::Parent, "2025-03-01")).await;
+    let cluster = open(&dir.path().join("node")).await;
+    populate(&cluster, yuan("50.00")).await;
+    let jiangsu = cluster.acting_as(Caller::province("32"));
+    let hers = cluster.acting_as(Caller::person(DAUGHTER));
+    cluster.done(jiangsu.set_account_keeping("32", cluster.now() + Duration::from_secs(30), true)).await;
+    cluster.later(Duration::from_secs(60));
+    cluster.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-1")).await;
+    let bound = cluster.done(jiangsu.import_relation(DAUGHTER, FATHER, Kinship::Parent, "2025-03-01")).await;
     let relation = bound.relation().expect("a relation");
-    let applied = one.done(hers.set_quota(relation, yuan("300.00"))).await;
+    let applied = cluster.done(hers.set_quota(relation, yuan("300.00"))).await;
     let application = applied.application().expect("an application");
-    one.gongji(["query", "application", application, "--lang", "zh"]).await.done("待本省落实");
-    one.done(jiangsu.fund_application(application, "DJ-1")).await;
-    one.gongji(["query", "application", application]).await.done("  funded");
-    one.done(jiangsu.fund_quota(relation, yuan("100.00"), "DJ-2")).await;
+    cluster.gongji(["query", "application", application, "--lang", "zh"]).await.done("待本省落实");
+    cluster.done(jiangsu.fund_application(application, "DJ-1")).await;
+    cluster.gongji(["query", "application", application]).await.done("  funded");
+    cluster.done(jiangsu.fund_quota(relation, yuan("100.00"), "DJ-2")).await;
 
     // Frozen money is not debited, and the refusal says which relation holds it.
     let file = dir.path().join("debit.jsonl");
-    let debit = one.gongji(["submit", "--example", "debit_account"]).await;
+    let debit = cluster.gongji(["submit", "--example", "debit_account"]).await;
     fs::write(&file, debit.out).expect("written");
-    let refused = one.gongji(["submit", "--file", text(&file)]).await.json(3);
+    let refused = cluster.gongji(["submit", "--file", text(&file)]).await.json(3);
     assert_eq!(refused["possible"], serde_json::json!({"at_most": "0.00", "frozen_for": [relation]}));
 
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let paid = one.done(hospital.settle(FATHER, HOSPITAL, yuan("350.00"))).await;
-    one.done(hers.release_relation(relation)).await;
-    one.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-2")).await;
-    one.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("30.00"))).await;
-    one.done(jiangsu.debit_account(DAUGHTER, yuan("30.00"), DebitReason::Returned, "TH-3")).await;
-    set(&one.clock, NOVEMBER);
-    one.done(one.national().close_period("2026-10")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("350.00"))).await;
+    cluster.done(hers.release_relation(relation)).await;
+    cluster.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-2")).await;
+    cluster.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("30.00"))).await;
+    cluster.done(jiangsu.debit_account(DAUGHTER, yuan("30.00"), DebitReason::Returned, "TH-3")).await;
+    set(&cluster.clock, NOVEMBER);
+    cluster.done(cluster.national().close_period("2026-10")).await;
 
     let folder = |name: &str| dir.path().join(name).display().to_string();
     for (province, payable) in [("32", "320.00"), ("41", "0.00")] {
         let build = ["statement", "build", "2026-10", "--province", province, "--out", &folder(province)];
-        let report = gongji_json(&one, &build, 0).await;
+        let report = gongji_json(&cluster, &build, 0).await;
         assert!(
             report["agrees"] == true && report["movements"] == "2" && report["payable"] == payable,
             "{report}"
@@ -262,7 +263,7 @@ async fn a_month_of_a_province_with_its_own_book_adds_up() {
     }
     gongji(["statement", "diff", &folder("32"), &folder("41")]).await.done("equal");
     // The province owes what it has put in and not got back.
-    let sums = gongji_json(&one, &["accounts", "sum", "--province", "32"], 0).await;
+    let sums = gongji_json(&cluster, &["accounts", "sum", "--province", "32"], 0).await;
     assert!(sums["credited"] == "450.00" && sums["debited"] == "130.00" && sums["total"] == "0.00", "{sums}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }

@@ -1,6 +1,6 @@
 //! `gongji submit` of a file without request ids, interrupted in every way and sent again: nothing is booked twice.
 
-use crate::program::{CommandOutput, one, text};
+use crate::program::{CommandOutput, start_single_node, text};
 use crate::single_node::SingleNode;
 use client::v1::{StatusRequest, cluster_client::ClusterClient};
 use serde_json::Value;
@@ -27,16 +27,16 @@ fn credit(amount: &str) -> String {
 
 /// A cluster with a person, and a file to send.
 struct Fixture {
-    one: SingleNode,
+    cluster: SingleNode,
     file: PathBuf,
     _dir: tempfile::TempDir,
 }
 
 impl Fixture {
     async fn new() -> Fixture {
-        let (dir, one) = one().await;
+        let (dir, cluster) = start_single_node().await;
         let file = dir.path().join("day.jsonl");
-        let fixture = Fixture { one, file, _dir: dir };
+        let fixture = Fixture { cluster, file, _dir: dir };
         let first = fixture.file.with_file_name("first.jsonl");
         fs::write(&first, format!("{AREA}\n{}\n", enrol())).expect("written");
         fixture.submit(&first).await.done("");
@@ -44,7 +44,7 @@ impl Fixture {
     }
 
     async fn submit(&self, file: &Path) -> CommandOutput {
-        self.one.gongji(["submit", "--file", text(file)]).await
+        self.cluster.gongji(["submit", "--file", text(file)]).await
     }
 
     /// Sends the file, and gives the outcome of each line, and whether it had been done before.
@@ -61,7 +61,7 @@ impl Fixture {
     /// Sends the file in another way than [`Fixture::send`].
     fn program(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_gongji"));
-        command.args(["submit", "--addr", &self.one.address()]).args(arguments).env("GONGJI_LANG", "en");
+        command.args(["submit", "--addr", &self.cluster.address()]).args(arguments).env("GONGJI_LANG", "en");
         command.stdin(Stdio::null());
         command
     }
@@ -73,7 +73,7 @@ impl Fixture {
     }
 
     async fn credited(&self) -> String {
-        let found = self.one.gongji(["query", "person", PERSON, "-o", "json"]).await.json(0);
+        let found = self.cluster.gongji(["query", "person", PERSON, "-o", "json"]).await.json(0);
         found["person"]["account"]["credited"].as_str().unwrap_or_else(|| panic!("{found}")).to_owned()
     }
 }
@@ -127,7 +127,7 @@ async fn a_file_that_was_interrupted_is_sent_again_and_nothing_is_booked_twice()
     fs::copy(&fixture.file, &december).expect("copied");
     fixture.submit(&december).await.done("");
     assert_eq!(fixture.credited().await, "400.00");
-    fixture.one.node.shutdown().await;
+    fixture.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -148,8 +148,8 @@ async fn lines_that_were_wrong_or_refused_are_corrected_in_the_same_file() {
     // A process whose stderr is closed goes on, and prints the same results.
     let (reader, writer) = std::io::pipe().expect("a pipe");
     drop(reader);
-    let mut deaf = fixture.program(&["--file", text(&fixture.file)]);
-    let output = deaf.stderr(writer).output().expect("the program runs");
+    let mut without_stderr = fixture.program(&["--file", text(&fixture.file)]);
+    let output = without_stderr.stderr(writer).output().expect("the program runs");
     let results = String::from_utf8(output.stdout).expect("UTF-8");
     assert_eq!((output.status.code(), results.lines().count()), (Some(2), 4), "{results}");
     // The line below the corrected one was refused because it depends on it. Now both are done, in order.
@@ -157,7 +157,7 @@ async fn lines_that_were_wrong_or_refused_are_corrected_in_the_same_file() {
     assert_eq!(fixture.send().await, expect(&[(done, true), (done, false), (done, false), (done, true)]));
     assert_eq!(fixture.send().await, expect(&[(done, true); 4]));
     assert_eq!(fixture.credited().await, "2.00");
-    fixture.one.node.shutdown().await;
+    fixture.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -181,14 +181,14 @@ async fn a_new_file_under_an_old_name_is_not_taken_for_the_old_one() {
     fs::rename(&fixture.file, &tomorrow).expect("renamed");
     fixture.submit(&tomorrow).await.done("");
     assert_eq!(fixture.credited().await, "8.00");
-    fixture.one.node.shutdown().await;
+    fixture.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_is_sent_again_after_its_ids_were_forgotten() {
     let fixture = Fixture::new().await;
     // As if the file had been sent 23 hours ago for the first time.
-    let mut stub = ClusterClient::new(fixture.one.client.channel());
+    let mut stub = ClusterClient::new(fixture.cluster.client.channel());
     let status =
         stub.status(StatusRequest { local: true, digest_index: 0 }).await.expect("a status").into_inner();
     let yesterday = client::RequestId::at(SystemTime::now() - Duration::from_secs(23 * 3_600));
@@ -201,14 +201,14 @@ async fn a_file_is_sent_again_after_its_ids_were_forgotten() {
     let no = "OUTCOME_REFUSED".to_owned();
     assert_eq!(fixture.send().await, [(done.clone(), false), (no.clone(), false), (done.clone(), false)]);
 
-    fixture.one.later(Duration::from_secs(2 * 3_600));
+    fixture.cluster.later(Duration::from_secs(2 * 3_600));
     writeln!(file, "{}", credit("5.00")).expect("written");
     let all = [(done.clone(), true), (no, false), (done.clone(), true), (done, false)];
     assert_eq!(fixture.send().await, all);
     assert_eq!(fixture.credited().await, "7.00");
     assert_eq!(fixture.send().await.iter().filter(|(_, repeated)| *repeated).count(), 3);
     assert_eq!(fixture.credited().await, "7.00");
-    fixture.one.node.shutdown().await;
+    fixture.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -224,5 +224,5 @@ async fn nothing_is_sent_that_could_not_be_sent_again() {
     let stderr = String::from_utf8(output.stderr).expect("UTF-8");
     assert!(output.status.code() == Some(2) && stderr.contains("line 1: request_id"), "{stderr}");
     assert_eq!(fixture.credited().await, "0.00");
-    fixture.one.node.shutdown().await;
+    fixture.cluster.node.shutdown().await;
 }

@@ -12,7 +12,7 @@ use tokio::net::UnixDatagram;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Starts a node under systemd, for which the socket stands. Returns its addresses.
-async fn start(dir: &Path, [peer, api]: [&str; 2], arguments: &[&str]) -> (Server, pb::Member) {
+async fn start(dir: &Path, peer: &str, api: &str, arguments: &[&str]) -> (Server, pb::Member) {
     let mut command = server::command(env!("CARGO_BIN_EXE_gongji"));
     command.args(["start", "--insecure", "--stop-with-stdin", "--node", "32000001", "--data-dir"]);
     command.arg(dir.join("32"));
@@ -44,7 +44,7 @@ async fn a_node_has_started_once_it_has_caught_up_with_its_cluster() {
     let ready = Some("READY=1\nSTATUS=\n".to_owned());
 
     // A new node has no cluster yet.
-    let (server, ours) = start(dir.path(), ["127.0.0.1:0"; 2], &["--new"]).await;
+    let (server, ours) = start(dir.path(), "127.0.0.1:0", "127.0.0.1:0", &["--new"]).await;
     assert_eq!(receive(&socket, TIMEOUT).await, catching_up);
     assert_eq!(receive(&socket, TIMEOUT).await, ready);
 
@@ -61,7 +61,7 @@ async fn a_node_has_started_once_it_has_caught_up_with_its_cluster() {
     node.shutdown().await;
 
     // Alone, the node cannot know what the cluster has committed.
-    let (_server, _) = start(dir.path(), [&ours.peer_address, &ours.api_address], &[]).await;
+    let (_server, _) = start(dir.path(), &ours.peer_address, &ours.api_address, &[]).await;
     assert_eq!(receive(&socket, TIMEOUT).await, catching_up);
     assert_eq!(receive(&socket, Duration::from_secs(1)).await, None);
     let node = Node::start(other).await.expect("it starts again");

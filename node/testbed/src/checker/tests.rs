@@ -15,20 +15,34 @@ fn id(number: u32) -> RequestId {
     format!("01890000-0000-7000-8000-{number:012}").parse().expect("a request id")
 }
 
-fn done(number: u32, index: u64, place: u32) -> Outcome {
-    let settled = Settled { payment: format!("{index}-{place}"), ..Settled::default() };
-    let events = vec![Event { kind: Some(Kind::Settled(settled)) }];
-    Outcome::Done(Receipt { request_id: id(number), index, place, repeated: false, events })
+fn named<'a>(name: &'a str, entries: &'a [Entry]) -> NamedEntries<'a> {
+    NamedEntries { name, entries }
 }
 
-fn refused(number: u32, reason: Reason, index: u64, place: u32) -> Outcome {
+fn done(number: u32, index: u64, offset: u32) -> Outcome {
+    let settled = Settled { payment: format!("{index}-{offset}"), ..Settled::default() };
+    let events = vec![Event { kind: Some(Kind::Settled(settled)) }];
+    Outcome::Done(Receipt { request_id: id(number), index, place: offset, repeated: false, events })
+}
+
+fn refused(number: u32, reason: Reason, index: u64, offset: u32) -> Outcome {
     let request_id = id(number);
     let number = reason as i32;
     let repeated = false;
     let first = None;
     let reversed_by = None;
     let hint = None;
-    Outcome::Refused(Refused { request_id, reason, number, index, place, repeated, first, reversed_by, hint })
+    Outcome::Refused(Refused {
+        request_id,
+        reason,
+        number,
+        index,
+        place: offset,
+        repeated,
+        first,
+        reversed_by,
+        hint,
+    })
 }
 
 fn repeated(mut outcome: Outcome) -> Outcome {
@@ -100,7 +114,7 @@ fn assert_violation(violations: Violations, expected_text: &str) {
 fn a_good_history_has_no_violations() {
     let (ops, entries) = good_history();
     assert_eq!(stream_in_order("a", &entries), Violations::new());
-    assert_eq!(streams_equal(("a", &entries), ("b", &entries), 0), Violations::new());
+    assert_eq!(streams_equal(named("a", &entries), named("b", &entries), 0), Violations::new());
     assert_eq!(acknowledged_once(&ops, &entries), Violations::new());
     assert_eq!(only_client_requests(&ops, &entries), Violations::new());
     assert_eq!(all_known(&ops), Violations::new());
@@ -168,11 +182,11 @@ fn a_gap_in_one_nodes_stream_is_found() {
     let (_, entries) = good_history();
     let mut gap = entries.clone();
     gap.remove(1);
-    assert_violation(streams_equal(("a", &entries), ("b", &gap), 0), "streams");
+    assert_violation(streams_equal(named("a", &entries), named("b", &gap), 0), "streams");
     let mut short = entries.clone();
     short.pop();
-    assert_violation(streams_equal(("a", &entries), ("b", &short), 0), "streams 2 up to 7");
-    assert_eq!(streams_equal(("a", &entries), ("b", &entries[1..]), 6), Violations::new());
+    assert_violation(streams_equal(named("a", &entries), named("b", &short), 0), "streams 2 up to 7");
+    assert_eq!(streams_equal(named("a", &entries), named("b", &entries[1..]), 6), Violations::new());
 }
 
 #[test]

@@ -17,10 +17,10 @@ pub struct Digests {
 
 impl Digests {
     /// Adds a node's digest at an index.
-    pub fn record_node(&mut self, record_node: NodeId, index: u64, digest: StateDigest) -> Violations {
-        match self.reported.insert((index, record_node), digest) {
+    pub fn record_node(&mut self, node: NodeId, index: u64, digest: StateDigest) -> Violations {
+        match self.reported.insert((index, node), digest) {
             Some(previous) if previous != digest => {
-                vec![format!("node {record_node} had two digests at index {index}")]
+                vec![format!("node {node} had two digests at index {index}")]
             }
             _ => Violations::new(),
         }

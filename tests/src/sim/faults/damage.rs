@@ -83,12 +83,12 @@ impl FaultInjector {
             self.take_down(*voter, CrashKind::Kill, QUORUM_DOWNTIME).await;
         }
         tokio::time::sleep(Duration::from_millis(rng.random_range(500..2_000))).await;
-        let rest = voters.iter().filter(|voter| !absent.contains(voter) && **voter != node);
-        for voter in rest.chain([&node]) {
+        let remaining_voters = voters.iter().filter(|voter| !absent.contains(voter) && **voter != node);
+        for voter in remaining_voters.chain([&node]) {
             self.take_down(*voter, CrashKind::Kill, QUORUM_DOWNTIME).await;
         }
-        for back in absent.iter().chain([&node]) {
-            self.nodes.with_node(*back, |sim_node| sim_node.down_until = None);
+        for returning in absent.iter().chain([&node]) {
+            self.nodes.with_node(*returning, |sim_node| sim_node.down_until = None);
         }
     }
 

@@ -19,7 +19,7 @@ use tokio::time::sleep;
 
 /// The number of callers that send a batch at the same time.
 const BULK_CALLERS: usize = 6;
-/// The most attempts of such a caller.
+/// The maximum number of attempts of such a caller.
 const MAX_BULK_ATTEMPTS: usize = 40;
 
 /// A fault that lasts until it is ended.

@@ -21,10 +21,18 @@ use tonic::body::Body;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The contents of a stream's direction.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Payload {
+    /// The chunks of a snapshot. The network records its index for the checkers.
+    Snapshot,
+    Other,
+}
+
 impl Net {
     /// Sends a body over `link`, and returns the receiving end. The sending task ends with the
     /// current machine. `call` is the link from the caller to the callee, for both directions.
-    pub(super) fn pipe(self: &Arc<Self>, call: Link, link: Link, mut body: Body, snapshot: bool) -> Body {
+    pub(super) fn pipe(self: &Arc<Self>, call: Link, link: Link, mut body: Body, payload: Payload) -> Body {
         let (sender, frames) = mpsc::unbounded_channel();
         let net = self.clone();
         node::platform::spawn(async move {
@@ -39,7 +47,7 @@ impl Net {
                     return tokio::time::sleep(IDLE_TIMEOUT).await;
                 }
                 let is_last = !matches!(item, Ok(Some(_)));
-                if snapshot
+                if payload == Payload::Snapshot
                     && let Ok(Some(frame)) = &item
                     && let Some(index) = snapshot_index(frame)
                 {
@@ -80,8 +88,8 @@ fn unfold(
     link: Link,
 ) -> impl futures::Stream<Item = Result<Frame<Bytes>, Status>> + Send + 'static {
     futures::stream::unfold(Some(first), move |step| async move {
-        let (item, rest) = step?.await?;
-        let next = rest.map(|(net, frames)| next_frame(net, frames, link).boxed());
+        let (item, receiver) = step?.await?;
+        let next = receiver.map(|(net, frames)| next_frame(net, frames, link).boxed());
         Some((item, next))
     })
 }

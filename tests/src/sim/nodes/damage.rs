@@ -62,12 +62,20 @@ pub fn read_state<T>(state: &State, read: impl FnOnce(&Reader<'_>) -> T) -> Resu
         .map_err(|panic| state.fault().borrow().clone().unwrap_or_else(|| resume_unwind(panic)))
 }
 
+/// The damage to a node's disk.
+#[derive(Clone, Copy, Default)]
+struct Damage<'a> {
+    /// True if a sync has failed because the disk was full.
+    was_full: bool,
+    /// The flipped bits at the last start. Each explains corruption in its own folder only.
+    flips: &'a [FlippedBit],
+    /// True if the disk was lost or replaced by an older copy.
+    lost_data: bool,
+}
+
 /// Returns true if the damage to its disk explains that a node stops or does not start.
-///
-/// * `was_full`: a sync has failed because the disk was full.
-/// * `flips`: the flipped bits at the last start. Each explains corruption in its own folder only.
-/// * `lost_data`: the disk was lost or replaced by an older copy.
-fn is_explained(fault: &Fault, was_full: bool, flips: &[FlippedBit], lost_data: bool) -> bool {
+fn is_explained(fault: &Fault, damage: Damage<'_>) -> bool {
+    let Damage { was_full, flips, lost_data } = damage;
     let message = fault.to_string();
     let is_out_of_space = message.contains("no storage space") || message.contains("StorageFull");
     let damaged = |place: &str| {
@@ -90,7 +98,8 @@ impl SimNodes {
         let message = self.strip_folder(&fault.to_string());
         let was_full = machine.was_full();
         self.with_node(id, |sim_node| {
-            if !is_explained(fault, was_full, &sim_node.flips, sim_node.lost_data) {
+            let damage = Damage { was_full, flips: &sim_node.flips, lost_data: sim_node.lost_data };
+            if !is_explained(fault, damage) {
                 sim_node.unexplained.push(format!("node {id} {what} without damage to its disk: {message}"));
             }
         });
@@ -159,35 +168,39 @@ mod tests {
             hint: "replace it".into(),
         };
         let stopped = |reason: &str| Fault::Stopped { reason: reason.into() };
-        let is_out_of_space = stopped(&io(io::ErrorKind::StorageFull).to_string());
-        let none = &[][..];
-        let flip = &[FlippedBit { file: "log/r-1.wal".into(), offset: 1, byte: b'x' }][..];
-        for (fault, was_full, flips) in [
-            (io(io::ErrorKind::StorageFull), true, none),
-            (is_out_of_space.clone(), true, flip),
-            (corrupt("/d/1-2/log"), false, flip),
-            (corrupt("log entry 5"), false, flip),
+        let out_of_space = stopped(&io(io::ErrorKind::StorageFull).to_string());
+        let none = Damage::default();
+        let full = Damage { was_full: true, ..none };
+        let flips = &[FlippedBit { file: "log/r-1.wal".into(), offset: 1, byte: b'x' }][..];
+        let flipped = Damage { flips, ..none };
+        let full_and_flipped = Damage { flips, ..full };
+        for (fault, damage) in [
+            (io(io::ErrorKind::StorageFull), full),
+            (out_of_space.clone(), full_and_flipped),
+            (corrupt("/d/1-2/log"), flipped),
+            (corrupt("log entry 5"), flipped),
         ] {
-            assert!(is_explained(&fault, was_full, flips, false), "{fault}");
+            assert!(is_explained(&fault, damage), "{fault}");
         }
-        for (fault, was_full, flips) in [
-            (io(io::ErrorKind::StorageFull), false, flip),
-            (is_out_of_space, false, none),
-            (corrupt("/d/1-2/log"), true, none),
-            (corrupt("/d/1-2/sm, page 07"), true, flip),
-            (corrupt("/d/1-2/snap/5.snap at byte 7"), true, flip),
-            (io(io::ErrorKind::NotFound), true, flip),
-            (stopped("the tick_interval: it panicked: index out of range"), true, flip),
-            (Fault::Diverged { index: 1, ours: [1; 32], theirs: [2; 32] }, true, flip),
+        for (fault, damage) in [
+            (io(io::ErrorKind::StorageFull), flipped),
+            (out_of_space, none),
+            (corrupt("/d/1-2/log"), full),
+            (corrupt("/d/1-2/sm, page 07"), full_and_flipped),
+            (corrupt("/d/1-2/snap/5.snap at byte 7"), full_and_flipped),
+            (io(io::ErrorKind::NotFound), full_and_flipped),
+            (stopped("the ticks: it panicked: index out of range"), full_and_flipped),
+            (Fault::Diverged { index: 1, ours: [1; 32], theirs: [2; 32] }, full_and_flipped),
         ] {
-            assert!(!is_explained(&fault, was_full, flips, false), "{fault}");
+            assert!(!is_explained(&fault, damage), "{fault}");
         }
         let path = "/d".into();
         let what = "it is a copy".into();
         let hint = String::new();
         let copy = Fault::WrongDirectory { path, what, hint };
-        assert!(is_explained(&copy, false, none, true) && is_explained(&copy, false, flip, false));
-        assert!(!is_explained(&copy, false, none, false));
+        let lost = Damage { lost_data: true, ..none };
+        assert!(is_explained(&copy, lost) && is_explained(&copy, flipped));
+        assert!(!is_explained(&copy, none));
     }
 
     #[test]

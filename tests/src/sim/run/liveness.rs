@@ -14,7 +14,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// The most time for a payment. It includes the time in which the cluster notices the fault, and changes its leader.
+/// The maximum time for a payment. It includes the time in which the cluster notices the fault, and
+/// changes its leader.
 const LIVENESS_BOUND: Duration = Duration::from_secs(15);
 /// The timeout of one attempt at one node, as in the SDK.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
@@ -36,9 +37,9 @@ pub struct Liveness {
 impl Simulation {
     /// Makes payments under a lasting fault. Makes none if the fault would leave no healthy quorum.
     pub(super) async fn check_liveness(&self) -> Liveness {
-        let mut random = rng(self.injector.config.seed, stream::LIVENESS);
+        let mut rng = rng(self.injector.config.seed, stream::LIVENESS);
         let mut liveness = Liveness::default();
-        let Some((fault, node)) = self.injector.pick_lasting(&mut random) else { return liveness };
+        let Some((fault, node)) = self.injector.pick_lasting(&mut rng) else { return liveness };
         let victim = if fault == LastingFault::Overload { None } else { Some(node) };
         let Some(healthy) = self.healthy_quorum(victim) else {
             note!(self.trace(), "no sound majority would be left by {fault:?} at node {node}");
@@ -61,7 +62,7 @@ impl Simulation {
         };
 
         self.injector.coverage.resume();
-        self.injector.with_fault(fault, node, &self.clients, &mut random, payments).await;
+        self.injector.with_fault(fault, node, &self.clients, &mut rng, payments).await;
         self.injector.coverage.pause();
         self.wait_for_recovery().await;
         liveness

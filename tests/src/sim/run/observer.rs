@@ -53,7 +53,7 @@ impl Simulation {
                 () = tokio::time::sleep(SUPERVISE_INTERVAL) => {}
             }
 
-            self.nodes().free_disks(false);
+            self.nodes().free_expired_disks();
             self.check_nodes();
             let is_changing = self.injector.running_changes.load(Ordering::Relaxed) > 0;
             self.injector.coverage.enter(self.nodes().phase(is_changing));
@@ -239,21 +239,21 @@ impl Simulation {
 
     /// Watches all entries from the first one, at one node after another.
     pub(super) async fn watch(self: Arc<Self>, number: usize) {
-        let mut random = rng(self.injector.config.seed, stream::watcher(number as u64));
+        let mut rng = rng(self.injector.config.seed, stream::watcher(number as u64));
         let stream_index = {
             let mut streams = self.streams.lock();
             streams.push(WatchedStream { next: 1, entries: Vec::new() });
             streams.len() - 1
         };
         while !self.stopped.load(Ordering::Relaxed) {
-            tokio::time::sleep(Duration::from_millis(random.random_range(20..200))).await;
+            tokio::time::sleep(Duration::from_millis(rng.random_range(20..200))).await;
             let up = self.nodes().up();
-            let Some((node, machine)) = up.choose(&mut random).and_then(|id| self.nodes().node(*id)) else {
+            let Some((node, machine)) = up.choose(&mut rng).and_then(|id| self.nodes().node(*id)) else {
                 continue;
             };
             let from = self.streams.lock()[stream_index].next;
             let this = self.clone();
-            let duration = Duration::from_millis(random.random_range(100..4_000));
+            let duration = Duration::from_millis(rng.random_range(100..4_000));
             let watching = async move {
                 let request = proto::v1::WatchRequest {
                     from_index: Some(from),

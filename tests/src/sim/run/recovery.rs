@@ -160,7 +160,7 @@ impl Simulation {
     /// Retries transactions until their outcome is known, and waits until all nodes have applied all
     /// entries. Returns the last index.
     pub(super) async fn resolve_transactions(&self) -> u64 {
-        let mut random = rng(self.injector.config.seed, stream::RESOLUTION);
+        let mut rng = rng(self.injector.config.seed, stream::RESOLUTION);
         let unresolved: Vec<usize> = self.trace().history(|history| {
             let ops = history.ops.iter().enumerate();
             ops.filter(|(_, op)| op.answers().next().is_none()).map(|(number, _)| number).collect()
@@ -171,7 +171,7 @@ impl Simulation {
         let recovered = !self.violations.lock().iter().any(|violation| violation.starts_with("[recovery]"));
         let max_attempts = if recovered { 40 } else { 3 };
         for op in unresolved {
-            if !self.clients.submit_until_known(&mut random, &[op], max_attempts).await {
+            if !self.clients.submit_until_known(&mut rng, &[op], max_attempts).await {
                 self.report_violation(
                     "recovery",
                     &format!("the outcome of op {op} is unknown although all faults are over"),

@@ -14,7 +14,7 @@ use ledger::digest::Digest;
 use node::Node;
 use node::raft::NodeId;
 use std::sync::atomic::Ordering;
-use testbed::checker::{self, ReadTime};
+use testbed::checker::{self, NamedEntries, ReadTime};
 use testbed::history::Attempt;
 
 /// The page size when whole journals are read again. It is small, so that there are many pages.
@@ -121,8 +121,9 @@ impl Simulation {
             let name = format!("watcher {number}");
             let expected = &entries[..entries.partition_point(|entry| entry.index < stream.next)];
             findings.add("streams", checker::stream_in_order(&name, &stream.entries));
-            findings
-                .add("streams", checker::streams_equal((&name, &stream.entries), ("the log", expected), 1));
+            let watched = NamedEntries { name: &name, entries: &stream.entries };
+            let logged = NamedEntries { name: "the log", entries: expected };
+            findings.add("streams", checker::streams_equal(watched, logged, 1));
         }
     }
 

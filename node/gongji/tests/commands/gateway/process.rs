@@ -105,9 +105,19 @@ pub fn post(headers: &str, body: &str) -> String {
     )
 }
 
-/// A query of an institution, signed at some time. Without `is_named`, only its key tells the institution.
-pub fn signed_at(institution: &str, secret: &str, at: SystemTime, is_named: bool) -> String {
-    let code = if is_named { format!(r#""fixmedins_code":"{institution}","#) } else { String::new() };
+/// The part of a message that identifies its institution.
+pub enum IdentifiedBy {
+    /// The key of the signature, and `fixmedins_code` in the body.
+    KeyAndCode,
+    KeyOnly,
+}
+
+/// A query of an institution, signed at some time.
+pub fn signed_at(institution: &str, secret: &str, at: SystemTime, identified_by: IdentifiedBy) -> String {
+    let code = match identified_by {
+        IdentifiedBy::KeyAndCode => format!(r#""fixmedins_code":"{institution}","#),
+        IdentifiedBy::KeyOnly => String::new(),
+    };
     let [name, number] = PRIVATE;
     let body = format!(
         r#"{{"infno":"1101","msgid":"1",{code}"input":{{"data":{{"psn_name":"{name}","certno":"{number}"}}}}}}"#
@@ -120,7 +130,7 @@ pub fn signed_at(institution: &str, secret: &str, at: SystemTime, is_named: bool
 }
 
 pub fn signed(institution: &str, secret: &str) -> String {
-    signed_at(institution, secret, SystemTime::now(), true)
+    signed_at(institution, secret, SystemTime::now(), IdentifiedBy::KeyAndCode)
 }
 
 /// Sends a request, and returns all that comes back. It is empty if the handshake fails.
