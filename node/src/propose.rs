@@ -40,9 +40,9 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 use tonic::Status;
 
-/// The most transactions of one log entry, and of one message.
+/// The maximum number of transactions of one log entry, and of one message.
 pub const BATCH_MAX: usize = proto::counted::BATCH_MAX;
-/// The most bytes of one log entry. Followers cannot decode a larger one.
+/// The maximum number of bytes of one log entry. Followers cannot decode a larger one.
 const MAX_ENTRY_BYTES: usize = codec::MAX_VALUE_BYTES;
 /// The timeout for finding a leader. Clients wait a little longer, so they hear that there is none.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(3_500);
@@ -95,6 +95,15 @@ impl ProposeError {
             _ => ProposeError::Unknown,
         }
     }
+}
+
+/// Where transactions come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Submitter {
+    /// A client or a task of this node.
+    Local,
+    /// Another node has forwarded them. They are not forwarded a second time.
+    Peer,
 }
 
 /// One answer for each transaction, in order.
@@ -155,27 +164,38 @@ impl Proposer {
     ) -> Decision {
         let admission = match admission {
             Some(admission) => admission,
-            None => self.admit(&content, false)?,
+            None => self.admit(&content, Lane::of(&content.transactions))?,
         };
-        self.decide(content, admission, false).await
+        self.decide(content, admission, Submitter::Local).await
     }
 
-    /// Decides transactions that another node has forwarded, if this node leads. `were_short` says that the other
-    /// node received them in short messages.
-    pub async fn submit_forwarded(&self, content: SealedTransactions, were_short: bool) -> Decision {
-        let admission = self.admit(&content, were_short)?;
-        self.decide(content, admission, true).await
+    /// Decides transactions that another node has forwarded, if this node leads. Transactions that the other node has
+    /// gathered from short messages are no bulk load, however many they are.
+    pub async fn submit_forwarded(
+        &self,
+        content: SealedTransactions,
+        is_from_short_messages: bool,
+    ) -> Decision {
+        let lane = if is_from_short_messages {
+            Lane::of_short_messages(&content.transactions)
+        } else {
+            Lane::of(&content.transactions)
+        };
+        let admission = self.admit(&content, lane)?;
+        self.decide(content, admission, Submitter::Peer).await
     }
 
-    fn admit(&self, content: &SealedTransactions, were_short: bool) -> Result<Admission, ProposeError> {
-        // A message may have had nothing but malformed transactions. It must not count as a payment.
-        let is_empty = content.transactions.is_empty();
-        let lane = if is_empty { Lane::Short } else { Lane::of(&content.transactions, were_short) };
+    fn admit(&self, content: &SealedTransactions, lane: Lane) -> Result<Admission, ProposeError> {
         self.admission.admit(lane, content.transactions.len()).ok_or(ProposeError::Overloaded)
     }
 
     /// Decides a message in one log entry, or in several if it is too long.
-    async fn decide(&self, content: SealedTransactions, admission: Admission, forwarded: bool) -> Decision {
+    async fn decide(
+        &self,
+        content: SealedTransactions,
+        admission: Admission,
+        submitter: Submitter,
+    ) -> Decision {
         // A follower keeps the lanes apart, because the leader infers a group's lane from its transactions.
         let leads = self.forwarder.consensus.leads();
         let lane = if leads { admission.queue() } else { admission.lane };
@@ -191,9 +211,9 @@ impl Proposer {
         // Only the leader splits a message. A seal covers its whole message, which must stay in one entry.
         let may_split = leads && content.seals.is_empty();
         let answers = if may_split && count > self.admission.max_entry_len(lane) {
-            self.decide_in_parts(content, lane, forwarded).await?
+            self.decide_in_parts(content, lane, submitter).await?
         } else {
-            self.queues[lane as usize].decide(content, forwarded).await?
+            self.queues[lane as usize].decide(content, submitter).await?
         };
         admission.record_decided();
         Ok(answers)
@@ -201,12 +221,17 @@ impl Proposer {
 
     /// Proposes each part only after the previous one is decided. Otherwise, a change of the leader could lose the
     /// enrolment in one part, and the credit in the next one would be refused for good.
-    async fn decide_in_parts(&self, content: SealedTransactions, lane: Lane, forwarded: bool) -> Decision {
+    async fn decide_in_parts(
+        &self,
+        content: SealedTransactions,
+        lane: Lane,
+        submitter: Submitter,
+    ) -> Decision {
         let mut answers = Vec::with_capacity(content.transactions.len());
-        let mut rest = content.transactions.into_iter();
-        while rest.len() > 0 {
-            let part: Vec<_> = rest.by_ref().take(self.admission.max_entry_len(lane)).collect();
-            match self.queues[lane as usize].decide(part.into(), forwarded).await {
+        let mut remaining = content.transactions.into_iter();
+        while remaining.len() > 0 {
+            let part: Vec<_> = remaining.by_ref().take(self.admission.max_entry_len(lane)).collect();
+            match self.queues[lane as usize].decide(part.into(), submitter).await {
                 Ok(more) => answers.extend_from_slice(&more),
                 Err(error) if answers.is_empty() => return Err(error),
                 // Earlier parts are decided, so an error that says "nothing was proposed" would be false.
@@ -228,14 +253,15 @@ struct Forwarder {
 impl Forwarder {
     /// Gets a group decided and answers its callers.
     ///
-    /// Returns as soon as the group has its place in the log, so that groups keep their order. A
+    /// Returns as soon as the group has its index in the log, so that groups keep their order. A
     /// task waits for the answers. The permit is released once the group is decided.
     async fn decide(self: Arc<Self>, group: Group, permit: OwnedSemaphorePermit) {
-        let Group { lane, content, forwarded, waiters } = group;
+        let Group { lane, content, submitter, waiters } = group;
         let stamp = if self.consensus.leads() { self.consensus.stamp().await } else { None };
         let Some(stamp) = stamp else {
             platform::spawn(async move {
-                answer_waiters(waiters, self.forward(&content, lane, forwarded, false).await);
+                let was_in_log = false;
+                answer_waiters(waiters, self.forward(&content, lane, submitter, was_in_log).await);
                 drop(permit);
             });
             return;
@@ -267,7 +293,7 @@ impl Forwarder {
                 }
                 // This node has lost leadership. The next leader decides, by the same request ids.
                 Ok(Err(not_leader)) => match batch.sealed() {
-                    Ok((_, content)) => self.forward(content, lane, forwarded, not_leader.discarded).await,
+                    Ok((_, content)) => self.forward(content, lane, submitter, not_leader.discarded).await,
                     Err(_) => Err(ProposeError::Unknown),
                 },
                 Err(_stopped) => Err(ProposeError::Unknown),
@@ -286,11 +312,11 @@ impl Forwarder {
         &self,
         content: &SealedTransactions,
         lane: Lane,
-        forwarded: bool,
+        submitter: Submitter,
         was_in_log: bool,
     ) -> Decision {
-        if forwarded {
-            let leader = self.consensus.leader().map(|(node, _)| node);
+        if submitter == Submitter::Peer {
+            let leader = self.consensus.leader_id();
             let other = leader.filter(|node| *node != self.pool.node());
             return Err(if was_in_log { ProposeError::Unknown } else { ProposeError::NotLeader(other) });
         }
@@ -321,8 +347,8 @@ impl Forwarder {
             }
 
             // A new leader gets more time, because it has not been asked yet.
-            let timeout = match (tried_leader, self.consensus.leader()) {
-                (Some(tried), Some((leader, _))) if tried != leader => FORWARD_TIMEOUT,
+            let timeout = match (tried_leader, self.consensus.leader_id()) {
+                (Some(tried), Some(leader)) if tried != leader => FORWARD_TIMEOUT,
                 _ => LEADER_TIMEOUT,
             };
             if started.elapsed() >= timeout {

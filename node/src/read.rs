@@ -43,7 +43,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const READ_INDEX_TIMEOUT: Duration = Duration::from_secs(2);
 /// The interval between two attempts to find a leader.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The most reads that may wait for the leader.
+/// The maximum number of reads that may wait for the leader.
 const MAX_WAITING_READS: usize = 65_536;
 
 type IndexSender = oneshot::Sender<Result<u64, ReadError>>;

@@ -50,16 +50,16 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval at which a starting node checks if it has caught up.
 const READY_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The most undecided transactions of all clients. One connection may have a quarter of them.
+/// The maximum number of undecided transactions of all clients. One connection may have a quarter of them.
 const MAX_UNDECIDED_TRANSACTIONS: usize = 256 << 10;
 /// The average number of transactions that an institution may send to this node in a second.
 ///
 /// The ledger also remembers what it refuses, so a broken program of one hospital could fill all
 /// disks. The largest hospitals need some ten transactions a second.
 const INSTITUTION_RATE: u32 = 200;
-/// The most open watches. A watch whose client does not read keeps a page of the journal in memory.
+/// The maximum number of open watches. A watch whose client does not read keeps a page of the journal in memory.
 const MAX_WATCHES: usize = 256;
-/// The most lists of accounts that are read at once. Each keeps the files of a checkpoint on the disk.
+/// The maximum number of lists of accounts that are read at once. Each keeps the files of a checkpoint on the disk.
 const MAX_ACCOUNT_LISTS: usize = 4;
 
 /// The settings of a node.

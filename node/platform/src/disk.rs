@@ -30,7 +30,7 @@ pub trait KvStore: Send + Sync {
     fn sync(&self) -> Result<(), Fault>;
 }
 
-/// Identifies a file, so that it can be told from a copy. This is its inode number and, if the
+/// Identifies a file, so that it can be distinguished from a copy. This is its inode number and, if the
 /// system keeps it, its creation time.
 pub fn file_id(file: &File) -> io::Result<String> {
     if let Some(machine) = current() {
@@ -54,8 +54,8 @@ fn creation_time(file: &File) -> Option<Duration> {
 
 /// True if two ids are for the same file. Creation times count only if both ids have one, because a
 /// newer system may report it where an older one did not.
-pub fn is_same_file(one: &str, other: &str) -> bool {
-    one.split('-').zip(other.split('-')).all(|(one, other)| one == other)
+pub fn is_same_file(left: &str, right: &str) -> bool {
+    left.split('-').zip(right.split('-')).all(|(left, right)| left == right)
 }
 
 /// Makes a file or the entries of a folder durable.

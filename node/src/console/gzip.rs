@@ -17,7 +17,9 @@ pub(super) fn is_accepted(request: &Request) -> bool {
 
 pub(super) fn compress(bytes: &[u8]) -> Vec<u8> {
     let mut compressed = Vec::new();
-    GzEncoder::new(bytes, Compression::default()).read_to_end(&mut compressed).expect("memory can be read");
+    GzEncoder::new(bytes, Compression::default())
+        .read_to_end(&mut compressed)
+        .expect("reading from memory cannot fail");
     compressed
 }
 

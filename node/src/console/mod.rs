@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Everybody who can reach the port may open the page, which shows nothing by itself, and the addresses for
-//! monitoring. Data needs a certificate: the browser's own, or the one behind a link (`listener::Sessions`).
+//! monitoring. Data needs a certificate: the browser's own, or that of a login link (`listener::Sessions`).
 //! From there on, all checks are those of gRPC.
 
 mod files;
@@ -149,7 +149,7 @@ fn sign_in(shared: &Shared, request: &Request) -> Response {
     (StatusCode::SEE_OTHER, [("location", "/"), ("set-cookie", &cookie)]).into_response()
 }
 
-/// Gives a request without a certificate the identity behind its cookie. Refuses foreign host names (DNS
+/// Gives a request without a certificate the identity of its session cookie. Refuses foreign host names (DNS
 /// rebinding) if the console is open to everybody on this machine.
 fn authenticate(shared: &Shared, mut request: Request) -> Result<Request, (StatusCode, &'static str)> {
     let connection = request.extensions().get::<ConnectionInfo>();

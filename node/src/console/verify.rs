@@ -31,7 +31,7 @@ pub fn page(witnesses: &str) -> String {
 
 fn between<'a>(text: &'a str, begin: &str, end: &str) -> &'a str {
     let found = text.split_once(begin).and_then(|(_, rest)| rest.split_once(end));
-    let (inner, _) = found.expect("these files are part of the program");
+    let (inner, _) = found.expect("the embedded files contain both markers");
     inner
 }
 

@@ -16,7 +16,7 @@ pub(crate) const ACTIVITY_SECONDS: u64 = 120;
 const PROVINCE_SECONDS: u64 = 30;
 /// The number of seconds in which mutual aid counts.
 const FLOW_SECONDS: u64 = 60;
-/// The most payments that are counted under one lock of the ledger, which keeps entries from being applied.
+/// The maximum number of payments that are counted under one lock of the ledger, which keeps entries from being applied.
 const PAYMENTS_PER_LOCK: usize = 10_000;
 
 /// The payments of the last two minutes, as far as they were counted.

@@ -25,7 +25,7 @@ const RETENTION_DAYS: usize = 200;
 const FIRST_HASH: &str = "";
 /// The period in which a reader's accesses to the same records count as one, in milliseconds.
 const ACCESS_PERIOD_MS: u64 = 10 * 60_000;
-/// The most accesses of one reader that are named in such a period, so that a program that reads all persons does not
+/// The maximum number of accesses of one reader that are named in such a period, so that a program that reads all persons does not
 /// fill the disk.
 const MAX_NAMED_ACCESSES: usize = 1_000;
 

@@ -53,7 +53,7 @@ impl CallTimes {
 
 /// The age after which an entry does not count in the median.
 const MAX_SAMPLE_AGE: Duration = Duration::from_secs(60);
-/// The most entries that count in the median. Under load, these are the last seconds.
+/// The maximum number of entries that count in the median. Under load, these are the last seconds.
 const MAX_SAMPLES: usize = 1_000;
 
 #[derive(Debug)]

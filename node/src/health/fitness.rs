@@ -23,9 +23,9 @@ pub(crate) const CUT_OFF_ELECTION_TIMEOUTS: u32 = 5;
 /// The progress of some repeated work, such as syncs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WorkProgress {
-    /// True while a piece of the work is in progress.
+    /// True while a unit of the work is in progress.
     pub is_pending: bool,
-    /// The number of pieces that have finished.
+    /// The number of units that have finished.
     pub finished: u64,
 }
 

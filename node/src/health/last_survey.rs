@@ -7,6 +7,14 @@ use proto::v1::Warning;
 use state::Sizes;
 use std::sync::Arc;
 
+/// A warning that applies to this node now.
+#[derive(Debug)]
+pub(crate) struct RaisedWarning {
+    pub kind: Warning,
+    /// The sentence for the operator.
+    pub text: String,
+}
+
 /// The result of one survey of the disk and the ledger.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
@@ -15,7 +23,7 @@ pub(crate) struct Survey {
     pub sizes: Sizes,
     /// The free fraction of the disk.
     pub disk_free: Option<f64>,
-    pub warnings: Vec<(Warning, String)>,
+    pub warnings: Vec<RaisedWarning>,
     /// The ledger's id. Empty before the ledger has begun.
     pub ledger: String,
     pub rule_level: u32,

@@ -3,7 +3,7 @@
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 
-/// The most bytes of the log that are kept.
+/// The maximum number of bytes of the log that are kept.
 const MAX_LOG_BYTES: usize = 1 << 20;
 
 static SETTINGS: Mutex<String> = Mutex::new(String::new());

@@ -374,25 +374,25 @@ mod tests {
     #[test]
     fn the_position_is_the_same_however_the_bytes_are_split() {
         let bytes = [message(0), message(3), message(1), message(300)].concat();
-        for piece in 1..bytes.len() {
+        for chunk_len in 1..bytes.len() {
             let mut position = FramePosition::default();
-            for bytes in bytes[..bytes.len() - 1].chunks(piece) {
+            for bytes in bytes[..bytes.len() - 1].chunks(chunk_len) {
                 position.advance(bytes);
             }
             assert_eq!(
                 (position.length, position.remaining, position.header_received),
                 (300, 1, 0),
-                "pieces of {piece}"
+                "chunks of {chunk_len}"
             );
             assert!(position.advance(&[7]) && position.is_between_messages());
         }
     }
 
-    /// Creates a body whose pieces are sent one by one.
+    /// Creates a body whose chunks are sent one by one.
     fn arriving(buffers: &Budget, connection: u64) -> (mpsc::UnboundedSender<Vec<u8>>, RequestBody) {
-        let (sender, pieces) = mpsc::unbounded_channel();
-        let pieces = tokio_stream::wrappers::UnboundedReceiverStream::new(pieces);
-        let frames = pieces.map(|piece: Vec<u8>| Ok::<_, Status>(Frame::data(Bytes::from(piece))));
+        let (sender, chunks) = mpsc::unbounded_channel();
+        let chunks = tokio_stream::wrappers::UnboundedReceiverStream::new(chunks);
+        let frames = chunks.map(|chunk: Vec<u8>| Ok::<_, Status>(Frame::data(Bytes::from(chunk))));
         let body = Body::new(StreamBody::new(frames));
         let origin = Origin::new([192, 0, 2, 1].into(), connection);
         (sender, RequestBody::new(body, origin, buffers.clone(), 1_000))
@@ -404,9 +404,9 @@ mod tests {
         let (sender, mut first) = arriving(&buffers, 1);
         let (other, mut second) = arriving(&buffers, 1);
         let bytes = message(600);
-        // The header comes in two pieces.
-        for piece in [&bytes[..2], &bytes[2..100]] {
-            sender.send(piece.to_vec()).expect("it is read");
+        // The header comes in two chunks.
+        for chunk in [&bytes[..2], &bytes[2..100]] {
+            sender.send(chunk.to_vec()).expect("it is read");
             first.next().await.expect("a frame").expect("the budget suffices");
         }
         other.send(message(600)).expect("it is read");

@@ -31,7 +31,7 @@
 //! budget of 16    first client: at most 8    second: at most 4    third: at most 2 …
 //! ```
 //!
-//! Clients are told apart by their certificates, or by their addresses if the node was started without
+//! Clients are distinguished by their certificates, or by their addresses if the node was started without
 //! certificates.
 //!
 //! # Where to read on

@@ -3,7 +3,7 @@
 //! `gongji console` asks the node for a link, with the certificate of its user. The browser that opens the
 //! link first gets a cookie, and may then see what this certificate allows. Links and sessions are kept
 //! in memory only. All of them end when the node reads other certificates or revocation lists, because
-//! the certificate behind them may have been revoked.
+//! the certificate that they stand for may have been revoked.
 
 use crate::listener::{Budget, Origin, Permit};
 use client::trust::{Holder, Keys, random_secret};
@@ -76,7 +76,7 @@ impl Sessions {
         Some(secret)
     }
 
-    /// The holder of the certificate behind a session.
+    /// The holder of the certificate that a session stands for.
     pub(crate) fn holder(&self, secret: &str, keys: &Arc<Keys>) -> Option<Arc<Holder>> {
         let open = self.open.lock();
         let session = open.get(secret).filter(|session| !session.is_link && session.is_valid(keys))?;

@@ -10,8 +10,8 @@ use state::{JournalPage, JournalRecord};
 
 pub(crate) struct DecidedTransaction {
     pub(crate) caller: Caller,
-    /// Its place in the log entry.
-    pub(crate) place: u32,
+    /// Its position in the log entry.
+    pub(crate) position: u32,
     /// The encoded `Decision` with its transaction.
     pub(crate) message: Vec<u8>,
 }
@@ -27,10 +27,10 @@ impl DecidedEntry {
     /// Converts an entry of the journal. The bytes for an entry must stay the same for ever, because they
     /// were signed: `golden.txt` has some. Fails if the entry cannot be decoded.
     pub(crate) fn of(record: &JournalRecord) -> Result<DecidedEntry, Fault> {
-        let decided = |(place, (transaction, answer)): (usize, (&Transaction, &Answer))| {
+        let decided = |(position, (transaction, answer)): (usize, (&Transaction, &Answer))| {
             let mut message = Vec::new();
             wire::append_decision(transaction, answer, &mut message);
-            DecidedTransaction { caller: transaction.caller, place: place as u32, message }
+            DecidedTransaction { caller: transaction.caller, position: position as u32, message }
         };
         let decisions = decisions(record)?.map(decided).collect();
         Ok(DecidedEntry { index: record.index, time_ms: record.stamp, decisions })
@@ -86,11 +86,11 @@ pub(super) fn leaf_hashes(
 
 /// The time and the transactions of an entry. Fails if the entry cannot be decoded.
 pub(super) fn decode_content(record: &JournalRecord) -> Result<&(Stamp, SealedTransactions), Fault> {
-    let place = || format!("journal entry {}", record.index);
-    record.batch.sealed().map_err(|error| Fault::undecodable(place(), error))
+    let location = || format!("journal entry {}", record.index);
+    record.batch.sealed().map_err(|error| Fault::undecodable(location(), error))
 }
 
-/// The place of each transaction that was decided here, with its answer.
+/// The position of each transaction that was decided here, with its answer.
 fn decisions(
     record: &JournalRecord,
 ) -> Result<impl Iterator<Item = (usize, (&Transaction, &Answer))>, Fault> {
@@ -169,7 +169,7 @@ mod tests {
         let answers = vec![first, answer(Outcome::Done(Default::default()))].into();
         let entry =
             DecidedEntry::of(&JournalRecord { index: 9, stamp: 5, batch, answers }).expect("an entry");
-        assert_eq!(entry.decisions.iter().map(|decision| decision.place).collect::<Vec<_>>(), [1]);
+        assert_eq!(entry.decisions.iter().map(|decision| decision.position).collect::<Vec<_>>(), [1]);
         assert_eq!(entry.leaf().decisions, 1);
     }
 }

@@ -182,7 +182,7 @@ impl Notary {
         self.log_index(self.size())
     }
 
-    /// The place of a log entry in the tree. None before the tree is opened.
+    /// The position of a log entry in the tree. None before the tree is opened.
     pub(crate) fn leaf_position(&self, index: u64) -> Option<u64> {
         index.checked_sub(*self.first_index.get()?)
     }
@@ -318,7 +318,7 @@ impl Notary {
             *self.key.lock() = Some(opened.secret.key().to_string());
             *tree = Some(opened);
         }
-        let tree = tree.as_ref().expect("it was opened");
+        let tree = tree.as_ref().expect("the tree is opened before it is used");
         let signed = tree.signed.as_ref().map_or(0, |signed| signed.head.size);
         Ok(TreeExtent { first_index: tree.first_index, size: tree.files.size(), signed })
     }

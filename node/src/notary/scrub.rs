@@ -10,10 +10,17 @@ use std::sync::Arc;
 /// The tiles that are read in one step.
 const TILES_PER_STEP: usize = 8;
 
+/// The result of one step of the scrub. The default ends the round.
+#[derive(Debug, Default)]
+pub(crate) struct TreeScrubStep {
+    pub(crate) bytes_read: u64,
+    /// The tile at which the next step begins. None at the end of the round.
+    pub(crate) next: Option<Tile>,
+}
+
 impl Notary {
-    /// Checks some tiles of the tree, and after the last one the key and the signed head. Returns the bytes
-    /// that were read, and the next tile.
-    pub(crate) async fn scrub(self: &Arc<Self>, first: Tile) -> Result<(u64, Option<Tile>), Fault> {
+    /// Checks some tiles of the tree, and after the last one the key and the signed head.
+    pub(crate) async fn scrub(self: &Arc<Self>, first: Tile) -> Result<TreeScrubStep, Fault> {
         let scrubbed = self.with_tree(move |tree, notary| {
             let io_fault = |error| Fault::io("read tree", &notary.dir, error);
             let mut next = Some(first);
@@ -38,7 +45,7 @@ impl Notary {
                     notary.repair_file(&notary.dir.join(SIGNED_HEAD_FILE), signed.to_string().as_bytes())?;
                 }
             }
-            Ok(Some((bytes_read, next)))
+            Ok(Some(TreeScrubStep { bytes_read, next }))
         });
         Ok(scrubbed.await?.unwrap_or_default())
     }

@@ -24,8 +24,13 @@ const LEVELS: usize = 8;
 const TILE_HEIGHT: usize = 8;
 const HASH_BYTES: u64 = 32;
 
-/// A level, and the number of a tile in it.
-pub(crate) type Tile = (usize, u64);
+/// The position of a tile in the tree. The default is the first tile of the leaves.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Tile {
+    level: usize,
+    /// The number of the tile within its level.
+    number: u64,
+}
 
 /// The open files of the tree.
 #[derive(Debug)]
@@ -140,15 +145,15 @@ impl TreeFiles {
 
     /// Compares a tile with its hash in the next level, or with memory if it is not full. Returns its size,
     /// or none if they differ.
-    pub(super) fn verify_tile(&self, (level, tile): Tile) -> io::Result<Option<u64>> {
+    pub(super) fn verify_tile(&self, Tile { level, number }: Tile) -> io::Result<Option<u64>> {
         let ours = &self.levels[level];
-        let first = tile * TILE_HASHES as u64;
+        let first = number * TILE_HASHES as u64;
         let count = ours.count.saturating_sub(first).min(TILE_HASHES as u64) as usize;
         let is_intact =
             ours.read(first, count).and_then(|hashes| match count {
                 0 => Ok(true),
                 TILE_HASHES => Ok(tree::root(&hashes[..], TILE_HASHES as u64)
-                    == Ok(self.levels[level + 1].read(tile, 1)?[0])),
+                    == Ok(self.levels[level + 1].read(number, 1)?[0])),
                 _ => Ok(hashes == ours.partial_tile),
             });
         match is_intact {
@@ -162,12 +167,12 @@ impl TreeFiles {
     }
 
     /// The tile after this one, in the same level or the next.
-    pub(super) fn next_tile(&self, (level, tile): Tile) -> Option<Tile> {
-        let is_last = (tile + 1) * TILE_HASHES as u64 >= self.levels[level].count;
+    pub(super) fn next_tile(&self, Tile { level, number }: Tile) -> Option<Tile> {
+        let is_last = (number + 1) * TILE_HASHES as u64 >= self.levels[level].count;
         if !is_last {
-            Some((level, tile + 1))
+            Some(Tile { level, number: number + 1 })
         } else if level + 1 < LEVELS {
-            Some((level + 1, 0))
+            Some(Tile { level: level + 1, number: 0 })
         } else {
             None
         }
@@ -201,10 +206,10 @@ impl Subtrees for TreeFiles {
 
 /// The root of a tree of this size, from its [`TreeFiles::ends`]. None if they do not fit the size.
 pub(crate) fn root_of_ends(size: u64, ends: &[Vec<TreeHash>]) -> Option<TreeHash> {
-    let fits = |(level, end): (usize, &Vec<TreeHash>)| {
+    let has_right_length = |(level, end): (usize, &Vec<TreeHash>)| {
         end.len() as u64 == (size >> (TILE_HEIGHT * level)) % TILE_HASHES as u64
     };
-    if ends.len() != LEVELS || !ends.iter().enumerate().all(fits) {
+    if ends.len() != LEVELS || !ends.iter().enumerate().all(has_right_length) {
         return None;
     }
     let Ok(root) = tree::root(&Ends { size, ends }, size);

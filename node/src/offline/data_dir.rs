@@ -240,21 +240,22 @@ fn check_line(text: &str) -> String {
 
 /// Removes the access rights of other users, because the directory has people's accounts.
 fn restrict_permissions(path: &Path) {
-    let restrict = || -> io::Result<()> {
-        let metadata = fs::symlink_metadata(path)?;
-        if !metadata.is_symlink() && metadata.mode() & 0o077 != 0 {
-            fs::set_permissions(path, fs::Permissions::from_mode(metadata.mode() & 0o700))?;
-        }
-        if metadata.is_dir() {
-            fs::read_dir(path)?.flatten().for_each(|entry| restrict_permissions(&entry.path()));
-        }
-        Ok(())
-    };
-    if let Err(error) = restrict()
+    if let Err(error) = try_restrict_permissions(path)
         && !path.ends_with("lost+found")
     {
         tracing::warn!(path = %path.display(), %error, "others may be able to read this: chmod go= it");
     }
+}
+
+fn try_restrict_permissions(path: &Path) -> io::Result<()> {
+    let metadata = fs::symlink_metadata(path)?;
+    if !metadata.is_symlink() && metadata.mode() & 0o077 != 0 {
+        fs::set_permissions(path, fs::Permissions::from_mode(metadata.mode() & 0o700))?;
+    }
+    if metadata.is_dir() {
+        fs::read_dir(path)?.flatten().for_each(|entry| restrict_permissions(&entry.path()));
+    }
+    Ok(())
 }
 
 fn lock(path: &Path) -> Result<File, Fault> {
@@ -268,14 +269,16 @@ fn lock(path: &Path) -> Result<File, Fault> {
     }
 }
 
+/// Reads the bytes and the id of a file, both from one handle.
+fn read_with_file_id(path: &Path) -> io::Result<(Vec<u8>, String)> {
+    let mut file = File::open(path)?;
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes)?;
+    Ok((bytes, platform::file_id(&file)?))
+}
+
 fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
-    let read = || -> io::Result<(Vec<u8>, String)> {
-        let mut file = File::open(path)?;
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes)?;
-        Ok((bytes, platform::file_id(&file)?))
-    };
-    let (bytes, actual_file_id) = match read() {
+    let (bytes, actual_file_id) = match read_with_file_id(path) {
         Ok(read) => read,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(Fault::io("read VERSION", path, error)),

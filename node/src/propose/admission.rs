@@ -21,14 +21,14 @@ const INITIAL_LIMIT: usize = 16 << 10;
 const MIN_LIMIT: usize = 4 << 10;
 const MAX_LIMIT: usize = 128 << 10;
 
-/// The most transactions of a bulk entry while payments arrive.
+/// The maximum number of transactions of a bulk entry while payments arrive.
 const BULK_ENTRY_LEN_WITH_PAYMENTS: usize = 256;
-/// The most transactions of a bulk entry at other times.
+/// The maximum number of transactions of a bulk entry at other times.
 const BULK_ENTRY_LEN_WITHOUT_PAYMENTS: usize = 2_048;
-/// On slow links, a bulk entry may have this many transactions for each millisecond of base latency. So the round
-/// trips of a full message add up to an eighth of a second at most.
+/// A bulk entry may have this many transactions for each millisecond of base latency, if that is more than the lengths
+/// above. So the round trips of a full message add up to about an eighth of a second.
 const BULK_TRANSACTIONS_PER_MS: u128 = 64;
-/// The most transactions of other short messages that share the queue of payments.
+/// The maximum number of transactions of other short messages that share the queue of payments.
 const MAX_SHORT_IN_PAYMENT_QUEUE: usize = BULK_ENTRY_LEN_WITH_PAYMENTS;
 /// The time for which bulk entries stay short after a payment.
 const PAYMENT_ACTIVITY_WINDOW: Duration = Duration::from_secs(60);
@@ -86,7 +86,7 @@ impl AdmissionControl {
         })
     }
 
-    /// The most transactions that a leader puts into one log entry of a lane.
+    /// The maximum number of transactions that a leader puts into one log entry of a lane.
     pub(super) fn max_entry_len(&self, lane: Lane) -> usize {
         if lane != Lane::Bulk {
             return BATCH_MAX;

@@ -20,14 +20,17 @@ impl Lane {
     pub(super) const COUNT: usize = 3;
     pub(super) const ALL: [Lane; Lane::COUNT] = [Lane::Payment, Lane::Short, Lane::Bulk];
 
-    /// The lane of transactions. `were_short` says that another node has gathered them from short messages.
+    /// The lane of a message.
     ///
-    /// The sender's certificate cannot decide this, because a province's speaks for its counters and for its loads.
-    pub(super) fn of(transactions: &[Transaction], were_short: bool) -> Lane {
-        if transactions.len() > SHORT_MAX && !were_short {
-            return Lane::Bulk;
-        }
-        if transactions.iter().all(|transaction| is_payment(&transaction.call)) {
+    /// The sender's certificate cannot decide this, because a province uses one for payments and for bulk loads.
+    pub(super) fn of(transactions: &[Transaction]) -> Lane {
+        if transactions.len() > SHORT_MAX { Lane::Bulk } else { Lane::of_short_messages(transactions) }
+    }
+
+    /// The lane of transactions that came in short messages, however many a follower has gathered.
+    pub(super) fn of_short_messages(transactions: &[Transaction]) -> Lane {
+        // A message may have had nothing but malformed transactions. It must not count as a payment.
+        if !transactions.is_empty() && transactions.iter().all(|transaction| is_payment(&transaction.call)) {
             Lane::Payment
         } else {
             Lane::Short

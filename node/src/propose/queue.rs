@@ -2,7 +2,7 @@
 
 use super::admission::AdmissionControl;
 use super::lanes::Lane;
-use super::{BATCH_MAX, Decision, Forwarder, LEADER_TIMEOUT, MAX_ENTRY_BYTES, ProposeError};
+use super::{BATCH_MAX, Decision, Forwarder, LEADER_TIMEOUT, MAX_ENTRY_BYTES, ProposeError, Submitter};
 use ledger::rules::SetPriority;
 use ledger::{Call, Transaction};
 use state::batch::SealedTransactions;
@@ -10,14 +10,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
-/// The most bytes of transactions in one log entry, roughly.
+/// The maximum number of bytes of transactions in one log entry, roughly.
 const MAX_GROUP_BYTES: usize = 512 << 10;
-/// The most log entries of a lane in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7 and
+/// The maximum number of log entries of a lane in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7 and
 /// 29.2 thousand transactions a second with 1, 2, 4 and 8.
 const MAX_ENTRIES_IN_FLIGHT: usize = 2;
-/// The most submissions that may wait. Further ones are refused with [`ProposeError::Overloaded`].
+/// The maximum number of submissions that may wait. Further ones are refused with [`ProposeError::Overloaded`].
 const MAX_QUEUED_SUBMISSIONS: usize = 16_384;
-/// The most KiB of transactions that may wait.
+/// The maximum number of KiB of transactions that may wait.
 const MAX_QUEUED_KIB: usize = 64 << 10;
 /// The approximate size of an encoded transaction without its signature and lists.
 const TRANSACTION_BYTES: usize = 192;
@@ -46,14 +46,14 @@ impl Queue {
     }
 
     /// Gets transactions decided in one log entry.
-    pub(super) async fn decide(&self, content: SealedTransactions, forwarded: bool) -> Decision {
-        self.push(content, forwarded)?.await.unwrap_or(Err(ProposeError::Unknown))
+    pub(super) async fn decide(&self, content: SealedTransactions, submitter: Submitter) -> Decision {
+        self.push(content, submitter)?.await.unwrap_or(Err(ProposeError::Unknown))
     }
 
     fn push(
         &self,
         content: SealedTransactions,
-        forwarded: bool,
+        submitter: Submitter,
     ) -> Result<oneshot::Receiver<Decision>, ProposeError> {
         let count = content.transactions.len();
         let bytes = content.transactions.iter().map(estimated_size).sum::<usize>() + content.seal_bytes();
@@ -67,7 +67,7 @@ impl Queue {
             self.capacity.clone().try_acquire_many_owned(kib).map_err(|_| ProposeError::Overloaded)?;
         let (reply, decision) = oneshot::channel();
         let waiter = Waiter { count, reply, _permit: permit };
-        match self.submissions.try_send(Submission { content, bytes, forwarded, waiter }) {
+        match self.submissions.try_send(Submission { content, bytes, submitter, waiter }) {
             Ok(()) => Ok(decision),
             Err(mpsc::error::TrySendError::Full(_)) => Err(ProposeError::Overloaded),
             Err(mpsc::error::TrySendError::Closed(_)) => Err(ProposeError::NoLeader),
@@ -88,8 +88,7 @@ fn estimated_size(transaction: &Transaction) -> usize {
 struct Submission {
     content: SealedTransactions,
     bytes: usize,
-    /// True if another node forwarded the transactions. They are not forwarded a second time.
-    forwarded: bool,
+    submitter: Submitter,
     waiter: Waiter,
 }
 
@@ -118,7 +117,7 @@ pub(super) fn answer_waiters(waiters: Vec<Waiter>, mut decision: Decision) {
 pub(super) struct Group {
     pub(super) lane: Lane,
     pub(super) content: SealedTransactions,
-    pub(super) forwarded: bool,
+    pub(super) submitter: Submitter,
     /// The callers, in the order of their transactions.
     pub(super) waiters: Vec<Waiter>,
 }
@@ -185,14 +184,14 @@ impl Batcher {
         // Callers that were just answered get a chance to submit again.
         tokio::task::yield_now().await;
 
-        let Submission { content, mut bytes, forwarded, waiter } = first;
-        let mut group = Group { lane: self.lane, content, forwarded, waiters: vec![waiter] };
+        let Submission { content, mut bytes, submitter, waiter } = first;
+        let mut group = Group { lane: self.lane, content, submitter, waiters: vec![waiter] };
         let max_len = max_len();
         let mut skipped = Vec::new();
         while skipped.len() < BATCH_MAX
             && let Some(next) = self.take_waiting()
         {
-            if next.forwarded != forwarded {
+            if next.submitter != submitter {
                 skipped.push(next);
                 continue;
             }
@@ -216,19 +215,20 @@ impl Batcher {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use Submitter::{Local, Peer};
     use ledger::rules::Tick;
     use ledger::{Caller, Stamp};
     use platform::clock;
 
-    /// Queues submissions, each given as `(forwarded, number of transactions)`, and returns the resulting groups. The
+    /// Queues submissions, each given as `(submitter, number of transactions)`, and returns the resulting groups. The
     /// callers whose numbers are in `abandoned` have given up.
-    async fn groups(waiting: &[(bool, usize)], abandoned: &[usize]) -> Vec<(bool, Vec<usize>)> {
+    async fn groups(waiting: &[(Submitter, usize)], abandoned: &[usize]) -> Vec<(Submitter, Vec<usize>)> {
         let mut callers = Vec::new();
         let (queue, mut batcher) = Queue::new(Lane::Bulk);
-        for (forwarded, count) in waiting.iter().copied() {
+        for (submitter, count) in waiting.iter().copied() {
             let content =
                 vec![clock::unsigned_transaction(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
-            let caller = queue.push(content, forwarded).expect("room");
+            let caller = queue.push(content, submitter).expect("room");
             if !abandoned.contains(&count) {
                 callers.push(caller);
             }
@@ -236,24 +236,24 @@ mod tests {
         drop(queue);
         let mut groups = Vec::new();
         while let Some(group) = batcher.next_group(|| 100).await {
-            groups.push((group.forwarded, group.waiters.iter().map(|waiter| waiter.count).collect()));
+            groups.push((group.submitter, group.waiters.iter().map(|waiter| waiter.count).collect()));
         }
         groups
     }
 
     #[tokio::test]
     async fn mixed_submissions_make_one_group_of_each_kind() {
-        let mixed = [(true, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
-        assert_eq!(groups(&mixed, &[]).await, [(true, vec![1, 3, 5]), (false, vec![2, 4])]);
+        let mixed = [(Peer, 1), (Local, 2), (Peer, 3), (Local, 4), (Peer, 5)];
+        assert_eq!(groups(&mixed, &[]).await, [(Peer, vec![1, 3, 5]), (Local, vec![2, 4])]);
         // Each kind keeps its order when a group is full.
-        let full = [(true, 1), (false, 2), (true, 100), (true, 3), (false, 4)];
-        let wanted = [(true, vec![1]), (false, vec![2, 4]), (true, vec![100]), (true, vec![3])];
+        let full = [(Peer, 1), (Local, 2), (Peer, 100), (Peer, 3), (Local, 4)];
+        let wanted = [(Peer, vec![1]), (Local, vec![2, 4]), (Peer, vec![100]), (Peer, vec![3])];
         assert_eq!(groups(&full, &[]).await, wanted);
     }
 
     #[tokio::test]
     async fn what_nobody_waits_for_stays_out_of_the_log() {
-        let waiting = [(false, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
-        assert_eq!(groups(&waiting, &[2, 3]).await, [(false, vec![1, 4]), (true, vec![5])]);
+        let waiting = [(Local, 1), (Local, 2), (Peer, 3), (Local, 4), (Peer, 5)];
+        assert_eq!(groups(&waiting, &[2, 3]).await, [(Local, vec![1, 4]), (Peer, vec![5])]);
     }
 }

@@ -8,7 +8,7 @@
 //! * `step_down`: makes a stalled or unreachable leader step down.
 //! * `membership`: membership changes and leadership transfer.
 //! * `peer_requests`: handles the Raft messages of other nodes, after `validation` has checked them.
-//! * `compaction`: purges the log behind a snapshot. `scrub` purges a damaged log file.
+//! * `compaction`: purges the entries that a snapshot covers. `scrub` purges a damaged log file.
 //! * `vote_floor`: restricts the vote of a node whose data directory is a copy.
 //! * [`clocks`]: detects clock skew, and stamps entries.
 
@@ -55,7 +55,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use vote_floor::VoteFloor;
 
-/// The most entries that openraft puts into one append request, or one write to the log.
+/// The maximum number of entries that openraft puts into one append request, or one write to the log.
 const MAX_ENTRIES_PER_APPEND: u64 = 64;
 /// The lag in entries above which openraft regards a follower as lagging.
 const REPLICATION_LAG_THRESHOLD: u64 = 100;
@@ -230,9 +230,15 @@ impl Consensus {
     /// Asks a peer for its short status, with its term, clock and last applied entry. Returns none if the call fails.
     async fn peer_status(&self, node: NodeId, member: &Member) -> Option<proto::v1::NodeStatusResponse> {
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
-        let header = Some(self.pool.header(node, member));
-        let request = proto::v1::NodeStatusRequest { header, digest_index: 0, digest_only: true };
+        let request = self.short_status_request(node, member);
         Some(client.node_status(request).await.ok()?.into_inner())
+    }
+
+    /// The request for a peer's short status. A `digest_index` of 0 asks for the newest digest, so the one in the
+    /// response is the peer's last applied entry.
+    fn short_status_request(&self, node: NodeId, member: &Member) -> proto::v1::NodeStatusRequest {
+        let header = Some(self.pool.header(node, member));
+        proto::v1::NodeStatusRequest { header, digest_index: 0, digest_only: true }
     }
 
     /// The state of consensus, as this node sees it.
@@ -357,9 +363,14 @@ impl Consensus {
         Some((leader, member))
     }
 
+    /// The id of the [`leader`](Self::leader).
+    pub(crate) fn leader_id(&self) -> Option<NodeId> {
+        self.leader().map(|(node, _)| node)
+    }
+
     /// Appends a batch to the log.
     ///
-    /// Returns as soon as the batch has its place there. The returned future gives the answers once the batch
+    /// Returns as soon as the batch has its index there. The returned future gives the answers once the batch
     /// is applied, or tells that this node does not lead. If it fails, the outcome is unknown.
     pub async fn propose(
         &self,

@@ -22,7 +22,7 @@ use std::io::{self, Read};
 const MAX_HEAD_BYTES: usize = 1 << 20;
 /// The largest batch that is read, in bytes. Proposals are far smaller.
 const MAX_BATCH_BYTES: usize = 64 << 20;
-/// The most bytes that are allocated for a batch before they have arrived.
+/// The maximum number of bytes that are allocated for a batch before they have arrived.
 const MAX_PREALLOCATED_BYTES: usize = 1 << 20;
 /// The approximate size of an entry apart from its batch.
 const ENTRY_OVERHEAD_BYTES: usize = 96;
@@ -98,7 +98,8 @@ fn read_bytes(from: &mut impl Read, length: usize) -> io::Result<Vec<u8>> {
 pub(super) fn read_entry(mut from: impl Read) -> io::Result<Entry> {
     let mut prefix = [0; 12];
     from.read_exact(&mut prefix)?;
-    let word = |at: usize| u32::from_le_bytes(prefix[at..at + 4].try_into().expect("four bytes"));
+    let word =
+        |at: usize| u32::from_le_bytes(prefix[at..at + 4].try_into().expect("the slice has four bytes"));
     let length = word(0);
     let complement = word(4);
     let crc = word(8);

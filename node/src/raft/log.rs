@@ -1,6 +1,9 @@
-//! The Raft log and the hard state (the vote and the commit index) on disk, in the write-ahead log of raft-log.
+//! The Raft log and the hard state on disk, in the write-ahead log of raft-log.
 //!
-//! Everything else on the disk can be rebuilt from them. An append is acknowledged, and a vote is granted, only
+//! The hard state is the vote (the current term, and the node that this one has voted for) and the commit index.
+//! `save_vote` and `save_committed` store it.
+//!
+//! The state is recovered by replaying this log. An append is acknowledged, and a vote is granted, only
 //! after fdatasync. If a sync fails, the node stops. It must not retry, because nobody knows what the disk did
 //! with the unsynced pages.
 //!
@@ -87,10 +90,15 @@ impl LogSettings {
 
 const READ_BUFFER_BYTES: usize = 1 << 20;
 
-/// The most bytes of entries in one replication message.
+/// Makes raft-log's `flush` write the records to its files, and sync them.
+const WITH_SYNC: bool = true;
+/// Makes raft-log's `flush` write the records to its files, but not sync them.
+pub(super) const WITHOUT_SYNC: bool = false;
+
+/// The maximum number of bytes of entries in one replication message.
 const MAX_READ_BYTES: usize = 1 << 20;
 
-/// The most records of one log file, and the most entries in the cache.
+/// The maximum number of records of one log file, and of entries in the cache.
 const MAX_RECORDS: usize = 50_000;
 
 /// The node's Raft log.
@@ -158,15 +166,17 @@ impl LogStore {
     ) -> Result<(), Fault> {
         let store = LogStore::open(dir, node, settings)?;
         let vote = VoteBytes { term: last_applied.term, node: last_applied.node, committed: false };
-        let write = || -> io::Result<()> {
-            let mut log = store.log.write();
-            log.save_vote(StoredVote(vote))?;
-            log.purge(StoredLogId(last_applied))?;
-            log.commit(StoredLogId(last_applied))?;
-            store.sync(log)?.blocking_recv().map_err(io::Error::other)?
-        };
-        write().map_err(|e| Fault::io("write the Raft log", dir, e))?;
+        store.write_start(vote, last_applied).map_err(|e| Fault::io("write the Raft log", dir, e))?;
         store.vote_copy.write(vote)
+    }
+
+    /// Writes the first records of a log that begins after a committed entry, and waits for their sync.
+    fn write_start(&self, vote: VoteBytes, last_applied: LogId) -> io::Result<()> {
+        let mut log = self.log.write();
+        log.save_vote(StoredVote(vote))?;
+        log.purge(StoredLogId(last_applied))?;
+        log.commit(StoredLogId(last_applied))?;
+        self.sync(log)?.blocking_recv().map_err(io::Error::other)?
     }
 
     /// The fault with which this log has stopped the node, if any.
@@ -228,7 +238,7 @@ impl LogStore {
     fn remove_purged(&self, upto: u64) -> io::Result<()> {
         let mut log = self.log.write();
         if log.log_state().purged().map(|id| id.0.index) == Some(upto) {
-            log.flush(true, None)?;
+            log.flush(WITH_SYNC, None)?;
             log.wait_worker_idle()?;
         }
         Ok(())
@@ -256,9 +266,9 @@ fn promise_of(log: &raft_log::RaftLog<StoredTypes>) -> Promise {
 /// Passes everything to the log's files. With a callback, the log's thread then syncs them.
 fn write(mut log: LogGuard<'_>, synced: Option<SyncCallback>) -> io::Result<()> {
     if synced.is_some() {
-        return log.flush(true, Some(FlushCallback(synced)));
+        return log.flush(WITH_SYNC, Some(FlushCallback(synced)));
     }
-    log.flush(false, None)?;
+    log.flush(WITHOUT_SYNC, None)?;
     log.wait_worker_idle()
 }
 
@@ -343,7 +353,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.clone()
     }
 
-    /// Stores the vote durably: first in the log, and then in its copy.
+    /// Stores the hard state durably, which says whom this node has voted for: first in the log, and then in its copy.
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let vote = VoteBytes::from(vote);
         let started = tokio::time::Instant::now();

@@ -100,6 +100,15 @@ impl AppendResponseBody {
     }
 }
 
+/// What a candidate asks of a voter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum VoteKind {
+    /// Asks only if the voter would grant its vote. This changes nothing.
+    PreVote,
+    /// Asks for the vote, which the voter stores before it responds.
+    Vote,
+}
+
 /// A request for a vote or a pre-vote.
 #[derive(Serialize, Deserialize)]
 pub(super) struct VoteRequestBody {

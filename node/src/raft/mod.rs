@@ -22,7 +22,7 @@
 //! | module | job |
 //! |---|---|
 //! | [`consensus`] | Start here: elections, leases, read index, step-down, membership, compaction, clocks. |
-//! | [`log`] | The Raft log and the hard state on disk, and the repair of a damaged log. |
+//! | [`log`] | The Raft log and the hard state (whom this node has voted for) on disk, and the repair of a damaged log. |
 //! | [`network`] | Replication with flow control, requests for votes, and snapshot transfer. |
 //! | [`transport`] | The connections to the peers. |
 //! | [`state_machine`] | Applies committed entries to the ledger. |
@@ -53,6 +53,7 @@ pub mod types;
 pub use consensus::{Consensus, NotLeader, RaftStatus, clocks, removed_nodes};
 pub(crate) use log::salvage;
 pub use log_filter::with_quiet_libraries;
+pub(crate) use message::VoteKind;
 pub(crate) use peer_repair::{load_members, members_of, save_members};
 pub(crate) use snapshot_progress::SnapshotProgress;
 pub use types::{Instance, Member, NodeId};

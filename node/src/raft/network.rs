@@ -13,7 +13,7 @@ pub(crate) use snapshot::SNAPSHOT_TIMEOUT;
 
 use super::log::LogStore;
 use super::message::{
-    AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody, encode_append,
+    AppendResponseBody, TransferLeaderBody, VoteKind, VoteRequestBody, VoteResponseBody, encode_append,
 };
 use super::promises::Promise;
 use super::runtime::VOTE_TIMEOUT;
@@ -116,7 +116,7 @@ impl PeerNetwork {
         &self,
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
-        is_pre_vote: bool,
+        kind: VoteKind,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
         let request_body = VoteRequestBody {
             vote: VoteBytes::from(&request.vote),
@@ -127,7 +127,7 @@ impl PeerNetwork {
         let body = Bytes::from(codec::encode(&request_body));
         let mut client = self.client(TrafficClass::Control)?;
 
-        let body = if is_pre_vote {
+        let body = if kind == VoteKind::PreVote {
             let call = client.pre_vote(proto::v1::PreVoteRequest { header, body });
             await_response(option.hard_ttl(), call).await?.body
         } else {
@@ -139,7 +139,7 @@ impl PeerNetwork {
 
         let response: VoteResponseBody = types::decode("a vote", &body).map_err(|error| failed(&error))?;
         check_term(response.vote, request_body.vote.term)?;
-        if response.granted && !is_pre_vote {
+        if response.granted && kind == VoteKind::Vote {
             self.pool.promises.record(self.to, Promise::new(request_body.vote, None));
         }
         Ok(response.into())
@@ -212,7 +212,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.request_vote(request, option, false).await
+        self.request_vote(request, option, VoteKind::Vote).await
     }
 
     async fn pre_vote(
@@ -220,7 +220,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.request_vote(request, option, true).await
+        self.request_vote(request, option, VoteKind::PreVote).await
     }
 
     async fn full_snapshot(

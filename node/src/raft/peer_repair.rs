@@ -63,6 +63,7 @@ impl ConnectionPool {
             let wanted = wanted.clone();
             requests.push(async move {
                 let mut client = self.client(*node, member, TrafficClass::Snapshot).ok()?;
+                // A response always has the first part, however small the limit is.
                 let response = client.get_parts(pb::GetPartsRequest { header, wanted, most_bytes: 1 }).await;
                 response.ok()?.into_inner().parts.pop().filter(|stored| verify_part(name, stored, *digest))
             });
@@ -81,19 +82,20 @@ impl ConnectionPool {
     /// Fetches a part for a reader that blocks its thread. The reader may hold the ledger's lock, for which all
     /// other threads may come to wait. So the request has a thread and connections of its own.
     pub(crate) fn fetch_part_blocking(&self, membership: &[u8], part: &PartId) -> Option<Vec<u8>> {
-        let fetch = || {
-            let runtime = Builder::new_current_thread().enable_all().build().ok()?;
-            let stored = runtime.block_on(async {
-                self.with_own_connections().fetch_part(&members_of(membership), part).await
-            });
-            runtime.shutdown_background();
-            stored.map(Vec::from)
-        };
+        let fetch = || self.fetch_part_in_own_runtime(membership, part);
         let wait = || std::thread::scope(|scope| scope.spawn(fetch).join().ok()?);
         match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
             Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(wait),
             _ => wait(),
         }
+    }
+
+    fn fetch_part_in_own_runtime(&self, membership: &[u8], part: &PartId) -> Option<Vec<u8>> {
+        let runtime = Builder::new_current_thread().enable_all().build().ok()?;
+        let stored = runtime
+            .block_on(async { self.with_own_connections().fetch_part(&members_of(membership), part).await });
+        runtime.shutdown_background();
+        stored.map(Vec::from)
     }
 
     /// Fetches about `max_bytes` of a peer's journal from a log index on, as the peer stores them.

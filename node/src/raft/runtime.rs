@@ -69,7 +69,9 @@ impl AsyncRuntime for Runtime {
     /// Creates a generator for election timeouts, which are rarely needed.
     fn thread_rng() -> Self::ThreadLocalRng {
         let rng = async { Seeded::thread_rng() };
-        Seeded::scope(platform::random(), rng).now_or_never().expect("it waits for nothing")
+        Seeded::scope(platform::random(), rng)
+            .now_or_never()
+            .expect("the future has no await, so it is ready at once")
     }
 
     type Mpsc = <TokioRuntime as AsyncRuntime>::Mpsc;

@@ -12,7 +12,7 @@ mod connection_health;
 mod open_calls;
 mod transfers;
 
-pub(super) use transfers::OutgoingSnapshot;
+pub(super) use transfers::{OutgoingSnapshot, SnapshotForm};
 
 use super::promises::Promises;
 use super::types::{Instance, Member, NodeId, TypeConfig};
@@ -34,7 +34,7 @@ use tonic::codegen::{Service, StdError, http};
 use tonic::transport::{Channel, Endpoint};
 use transfers::Transfers;
 
-/// The most bytes of one message between nodes. It holds a full batch of entries and one more entry
+/// The maximum number of bytes of one message between nodes. It holds a full batch of entries and one more entry
 /// of any size.
 pub const MAX_PEER_MESSAGE_BYTES: usize = 2 * ledger::codec::MAX_VALUE_BYTES;
 

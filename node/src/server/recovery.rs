@@ -23,7 +23,7 @@ use tokio::time::sleep;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of such rounds between two warnings.
 const ROUNDS_PER_WARNING: usize = 120;
-/// The most repairs in one start. A disk that needs more is corrupting what is written to it.
+/// The maximum number of repairs in one start. A disk that needs more is corrupting what is written to it.
 const MAX_REPAIRS: usize = 4;
 
 /// The contents of a node's data directory.

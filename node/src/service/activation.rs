@@ -6,6 +6,7 @@
 //! nodes.
 
 use crate::raft::NodeId;
+use crate::service::node_status::{NEWEST_DIGEST, StatusDetail};
 use crate::shared::Shared;
 use ::ledger::rules::ActivateRules;
 use ::ledger::{Answer, Call, Outcome, Position, Transaction};
@@ -82,7 +83,14 @@ impl Shared {
     /// `gongji upgrade finalize`, which asks for `--without`.
     async fn lowest_known_level(self: &Arc<Self>) -> Option<KnownLevel> {
         let known = self.call_members(|shared, node, member| async move {
-            Some(shared.fetch_status(node, &member, 0, false).await.ok()?.status?.known_rule_level)
+            Some(
+                shared
+                    .fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Full)
+                    .await
+                    .ok()?
+                    .status?
+                    .known_rule_level,
+            )
         });
         known.await.into_iter().map(|(node, level)| KnownLevel { level, node }).min()
     }

@@ -198,7 +198,7 @@ fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
     let kinds = (1..).map_while(|number| Warning::try_from(number).ok());
     let warnings = kinds.map(|kind| {
         let about = kind.as_str_name().trim_start_matches("WARNING_").to_lowercase();
-        (about, raised.iter().any(|(known, _)| *known == kind).into())
+        (about, raised.iter().any(|warning| warning.kind == kind).into())
     });
     let help = "1 while the node has a problem of this kind. gongji status describes it";
     metrics.gauges("warning", help, "about", warnings.collect());

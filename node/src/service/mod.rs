@@ -68,7 +68,7 @@ mod disk_space;
 mod feed;
 pub mod ledger;
 pub(crate) mod metrics;
-mod node_status;
+pub(crate) mod node_status;
 pub mod peer;
 mod prove;
 pub mod query;

@@ -17,6 +17,18 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
+/// The digest index with which a request asks for the digest of the last applied entry.
+pub(crate) const NEWEST_DIGEST: u64 = 0;
+
+/// How much of its status another node is asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StatusDetail {
+    /// What the node has in memory, such as its digest, its fitness and its promises.
+    Short,
+    /// Also the status for operators, for which the node surveys its disk.
+    Full,
+}
+
 /// A lag of up to this many entries is not reported.
 const NEGLIGIBLE_LAG_ENTRIES: u64 = 20;
 /// A node that does not gain on the leader is reported once it lags by more entries.
@@ -40,8 +52,8 @@ impl Shared {
         let mut notes: Vec<&str> = Vec::new();
         notes.extend(fitness::reason(verdict));
         notes.extend(transfer.as_deref());
-        notes.extend(warnings.iter().map(|(_, text)| text.as_str()));
-        let mut kinds: Vec<i32> = warnings.iter().map(|(kind, _)| (*kind).into()).collect();
+        notes.extend(warnings.iter().map(|warning| warning.text.as_str()));
+        let mut kinds: Vec<i32> = warnings.iter().map(|warning| warning.kind.into()).collect();
         kinds.dedup();
         let scrubbing = self.scrub_status.lock().clone();
 
@@ -87,11 +99,11 @@ impl Shared {
         }
     }
 
-    /// The status of this node, with its digest at an index (0 for the newest). The digest is empty
+    /// The status of this node, with its digest at an index (or [`NEWEST_DIGEST`]). The digest is empty
     /// if the node no longer has it.
     pub(super) fn node_status_at(&self, survey: &Survey, digest_index: u64) -> pb::NodeStatus {
         let mut status = self.node_status(survey);
-        if digest_index > 0 {
+        if digest_index != NEWEST_DIGEST {
             status.digest = self.state.digest_at(digest_index).map(hex::encode).unwrap_or_default();
             status.digest_index = digest_index;
         }
@@ -101,7 +113,7 @@ impl Shared {
     /// The status of all members, with their digests at one index.
     pub(super) async fn cluster_status(self: &Arc<Self>) -> pb::StatusResponse {
         let survey = self.survey(survey::CLIENT_TIMEOUT).await;
-        let compared_index = common_digest_index(&self.member_statuses(&survey, 0).await);
+        let compared_index = common_digest_index(&self.member_statuses(&survey, NEWEST_DIGEST).await);
         self.status_response(&survey, self.member_statuses(&survey, compared_index).await, compared_index)
     }
 
@@ -119,7 +131,7 @@ impl Shared {
         futures::future::join_all(calls).await.into_iter().flatten().collect()
     }
 
-    /// The status of every member, with its digest at an index (0 for the newest).
+    /// The status of every member, with its digest at an index (or [`NEWEST_DIGEST`]).
     async fn member_statuses(self: &Arc<Self>, survey: &Survey, digest_index: u64) -> Vec<pb::NodeStatus> {
         let calls = self.call_members(|shared, node, member| async move {
             Some(shared.peer_status(node, &member, digest_index).await)
@@ -130,10 +142,10 @@ impl Shared {
         nodes
     }
 
-    /// The status of another node, with its digest at an index (0 for the newest). If the node does
+    /// The status of another node, with its digest at an index (or [`NEWEST_DIGEST`]). If the node does
     /// not answer, the status says so.
     async fn peer_status(&self, node: NodeId, member: &Member, digest_index: u64) -> pb::NodeStatus {
-        match self.fetch_status(node, member, digest_index, false).await {
+        match self.fetch_status(node, member, digest_index, StatusDetail::Full).await {
             Ok(pb::NodeStatusResponse { status: Some(mut status), digest, digest_index, .. }) => {
                 status.digest = hex::encode(digest);
                 status.digest_index = digest_index;
@@ -163,10 +175,10 @@ impl Shared {
         node: NodeId,
         member: &Member,
         digest_index: u64,
-        digest_only: bool,
+        detail: StatusDetail,
     ) -> Result<pb::NodeStatusResponse, Status> {
         let response =
-            self.fetch_status_at(node, &self.pool.resolve(node, member), digest_index, digest_only).await;
+            self.fetch_status_at(node, &self.pool.resolve(node, member), digest_index, detail).await;
         self.progress.peer_verdicts.record(node, response.as_ref().ok().map(pb::NodeStatusResponse::fitness));
         response
     }
@@ -177,10 +189,11 @@ impl Shared {
         node: NodeId,
         member: &Member,
         digest_index: u64,
-        digest_only: bool,
+        detail: StatusDetail,
     ) -> Result<pb::NodeStatusResponse, Status> {
         let client = self.pool.client_at(node, member.peer.clone(), TrafficClass::Control);
         let mut client = client.map_err(|error| Status::unavailable(error.to_string()))?;
+        let digest_only = detail == StatusDetail::Short;
         let request =
             pb::NodeStatusRequest { header: Some(self.pool.header(node, member)), digest_index, digest_only };
         let reply = tokio::time::timeout(STATUS_TIMEOUT, client.node_status(request)).await;

@@ -1,6 +1,13 @@
 //! The service for other nodes: Raft's messages, forwarded transactions, read indexes, digests and snapshots.
 //!
-//! Every message is authenticated first, and its header must name this cluster, node and data directory.
+//! Each handler authenticates the sender, and then checks the message's header in one of three ways:
+//!
+//! | check | requires | used for |
+//! |---|---|---|
+//! | `check_header` | The header names this cluster, node and data directory. | status, revocation lists, snapshot offsets |
+//! | `check_member` | `check_header`, and the sender is a member. | forwarded transactions, read indexes, stored data |
+//! | `check_consensus_message` | `check_header`, and the members have confirmed this node's promises. | Raft's messages |
+//!
 //! Snapshots are transferred by three modules:
 //!
 //! * `serve_snapshot` serves a snapshot and its parts to a peer.
@@ -11,9 +18,11 @@ pub(crate) mod fetch_parts;
 mod receive_snapshot;
 mod serve_snapshot;
 
+use super::node_status::NEWEST_DIGEST;
 use super::{Reply, fault_status, task_status};
 use crate::propose::ProposeError;
-use crate::shared::Shared;
+use crate::raft::{NodeId, VoteKind};
+use crate::shared::{Shared, until_stop};
 use crate::tasks::{promise_check, survey};
 use crate::trust::identity::Identity;
 use bytes::Bytes;
@@ -25,7 +34,6 @@ use proto::status;
 use proto::v1::{self as pb, Reason};
 use receive_snapshot::receive_path;
 use serve_snapshot::MAX_RESPONSE_BYTES;
-
 use state::batch::SealedTransactions;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -34,6 +42,10 @@ use tonic::{Request, Response, Status, Streaming};
 
 /// The size of the chunks in which the list of a snapshot's pages is streamed.
 const PAGE_LIST_CHUNK_BYTES: usize = 64 << 10;
+/// Stands in a response for a leader that is not known.
+const UNKNOWN_LEADER: NodeId = 0;
+/// Stands in a response for the read index, if this node does not lead.
+const NO_READ_INDEX: u64 = 0;
 
 /// The gRPC service `gongji.v1.Peer`.
 pub struct PeerService {
@@ -42,30 +54,41 @@ pub struct PeerService {
     receiving: Arc<parking_lot::Mutex<HashSet<String>>>,
 }
 
+/// The sender of a message whose header has been checked.
+struct Sender {
+    node: NodeId,
+    /// The header for the response to it.
+    reply_header: pb::PeerHeader,
+}
+
 impl PeerService {
     pub(crate) fn new(shared: Arc<Shared>) -> PeerService {
         PeerService { shared, receiving: Arc::default() }
     }
 
-    /// Checks that a message comes from this cluster, and is meant for this node with this data directory. A
-    /// node without a cluster joins the one whose membership names its directory. Returns the header of the
-    /// response.
-    fn check_header(
-        &self,
-        identity: &Identity,
-        header: Option<&pb::PeerHeader>,
-    ) -> Result<pb::PeerHeader, Status> {
-        let shared = &self.shared;
+    /// Checks what every message must meet: its sender has the certificate of the node that it claims to be, it is
+    /// meant for this node, and this node has not lost data.
+    fn check_header(&self, identity: &Identity, header: Option<&pb::PeerHeader>) -> Result<Sender, Status> {
         let header = header.ok_or_else(|| status::bad_field("header", "is missing"))?;
         identity.authenticate_node(header.from)?;
+        self.check_receiver(header)?;
+        self.check_promise(header)?;
+        self.shared.consensus.record_call(header.from);
+        Ok(Sender { node: header.from, reply_header: self.shared.pool.reply_header(header.from) })
+    }
+
+    /// Checks that a header names this node, its cluster and its data directory (its `instance`). A node without a
+    /// cluster joins the one whose membership names its directory.
+    fn check_receiver(&self, header: &pb::PeerHeader) -> Result<(), Status> {
+        let shared = &self.shared;
         let own_id = shared.pool.node();
         if header.to != own_id {
             let message = format!("this is node {own_id}, not {}", header.to);
             return Err(status::status(Reason::WrongNode, &message));
         }
 
-        let unnamed = |_| status::status(Reason::WrongCluster, "the message names no cluster");
-        let cluster: [u8; 16] = header.cluster.as_ref().try_into().map_err(unnamed)?;
+        let no_cluster = |_| status::status(Reason::WrongCluster, "the message names no cluster");
+        let cluster: [u8; 16] = header.cluster.as_ref().try_into().map_err(no_cluster)?;
         let own_cluster = shared.pool.cluster();
         if own_cluster.is_some_and(|own_cluster| own_cluster != cluster) {
             return Err(status::status(Reason::WrongCluster, "this node belongs to another cluster"));
@@ -81,7 +104,13 @@ impl PeerService {
             // This must be durable before the node answers anything for that cluster.
             shared.set_cluster(cluster)?;
         }
+        Ok(())
+    }
 
+    /// Checks that this node still has the vote and the log entry that the sender remembers as its promise. If not,
+    /// this node's disk may have gone back in time.
+    fn check_promise(&self, header: &pb::PeerHeader) -> Result<(), Status> {
+        let shared = &self.shared;
         if let Some(promise) = &header.promise
             && !shared.consensus.keeps_promise(promise)
         {
@@ -91,21 +120,19 @@ impl PeerService {
             shared.recheck_promises.notify_one();
             return Err(status::status(Reason::WrongInstance, "this node has forgotten a promise"));
         }
-        shared.consensus.record_call(header.from);
-        Ok(shared.pool.reply_header(header.from))
+        Ok(())
     }
 
     /// Checks a message that only members may send, such as forwarded transactions or requests for data.
-    fn check_member(
-        &self,
-        identity: &Identity,
-        header: Option<&pb::PeerHeader>,
-    ) -> Result<pb::PeerHeader, Status> {
-        let reply = self.check_header(identity, header)?;
-        if self.shared.pool.member(reply.to).is_some() {
-            return Ok(reply);
+    fn check_member(&self, identity: &Identity, header: Option<&pb::PeerHeader>) -> Result<Sender, Status> {
+        let sender = self.check_header(identity, header)?;
+        if self.shared.pool.member(sender.node).is_none() {
+            return Err(status::status(
+                Reason::MemberUnknown,
+                &format!("node {} is not a member", sender.node),
+            ));
         }
-        Err(status::status(Reason::MemberUnknown, &format!("node {} is not a member", reply.to)))
+        Ok(sender)
     }
 
     /// Checks a message that reads or changes this node's vote or log.
@@ -116,10 +143,10 @@ impl PeerService {
         &self,
         identity: &Identity,
         header: Option<&pb::PeerHeader>,
-    ) -> Result<pb::PeerHeader, Status> {
-        let header = self.check_header(identity, header)?;
+    ) -> Result<Sender, Status> {
+        let sender = self.check_header(identity, header)?;
         promise_check::wait_until_checked(self.shared.promises_checked.clone()).await?;
-        Ok(header)
+        Ok(sender)
     }
 }
 
@@ -132,10 +159,10 @@ fn authenticate<T>(request: Request<T>) -> Result<(Identity, T), Status> {
 impl pb::peer_server::Peer for PeerService {
     async fn append(&self, request: Request<pb::AppendRequest>) -> Reply<pb::AppendResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_consensus_message(&identity, request.header.as_ref()).await?);
+        let sender = self.check_consensus_message(&identity, request.header.as_ref()).await?;
         self.shared.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
         let body = self.shared.consensus.on_append(&request.body).await?;
-        Ok(Response::new(pb::AppendResponse { header, body: body.into() }))
+        Ok(Response::new(pb::AppendResponse { header: Some(sender.reply_header), body: body.into() }))
     }
 
     type AppendStreamStream = BoxStream<'static, Result<pb::AppendStreamResponse, Status>>;
@@ -148,11 +175,11 @@ impl pb::peer_server::Peer for PeerService {
         let Some(first) = incoming.message().await? else {
             return Ok(Response::new(futures::stream::empty().boxed()));
         };
-        let header = self.check_consensus_message(&identity, first.header.as_ref()).await?;
+        let sender = self.check_consensus_message(&identity, first.header.as_ref()).await?;
         let shared = self.shared.clone();
         let bodies = futures::stream::once(futures::future::ready(Ok(first)))
             // The leader keeps the stream open for ever. When this node stops, it takes no more entries.
-            .chain(incoming.take_until(crate::shared::until_stop(self.shared.stopping.clone())))
+            .chain(incoming.take_until(until_stop(self.shared.stopping.clone())))
             // If the stream breaks, the leader opens a new one.
             .take_while(|message| futures::future::ready(message.is_ok()))
             .filter_map(|message| futures::future::ready(message.ok()))
@@ -160,27 +187,28 @@ impl pb::peer_server::Peer for PeerService {
                 shared.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
                 message.body
             });
+
         let mut sequence = 0;
         let replies = self.shared.consensus.on_append_stream(bodies).map(move |reply| {
             sequence += 1;
             let body = reply?.into();
-            Ok(pb::AppendStreamResponse { header: Some(header.clone()), sequence, body })
+            Ok(pb::AppendStreamResponse { header: Some(sender.reply_header.clone()), sequence, body })
         });
         Ok(Response::new(replies.boxed()))
     }
 
     async fn vote(&self, request: Request<pb::VoteRequest>) -> Reply<pb::VoteResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_consensus_message(&identity, request.header.as_ref()).await?);
-        let body = self.shared.consensus.on_vote(&request.body, false).await?;
-        Ok(Response::new(pb::VoteResponse { header, body: body.into() }))
+        let sender = self.check_consensus_message(&identity, request.header.as_ref()).await?;
+        let body = self.shared.consensus.on_vote(&request.body, VoteKind::Vote).await?;
+        Ok(Response::new(pb::VoteResponse { header: Some(sender.reply_header), body: body.into() }))
     }
 
     async fn pre_vote(&self, request: Request<pb::PreVoteRequest>) -> Reply<pb::PreVoteResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_consensus_message(&identity, request.header.as_ref()).await?);
-        let body = self.shared.consensus.on_vote(&request.body, true).await?;
-        Ok(Response::new(pb::PreVoteResponse { header, body: body.into() }))
+        let sender = self.check_consensus_message(&identity, request.header.as_ref()).await?;
+        let body = self.shared.consensus.on_vote(&request.body, VoteKind::PreVote).await?;
+        Ok(Response::new(pb::PreVoteResponse { header: Some(sender.reply_header), body: body.into() }))
     }
 
     async fn transfer_leader(
@@ -188,9 +216,9 @@ impl pb::peer_server::Peer for PeerService {
         request: Request<pb::TransferLeaderRequest>,
     ) -> Reply<pb::TransferLeaderResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_consensus_message(&identity, request.header.as_ref()).await?);
+        let sender = self.check_consensus_message(&identity, request.header.as_ref()).await?;
         let body = self.shared.consensus.on_transfer_leader(&request.body).await?;
-        Ok(Response::new(pb::TransferLeaderResponse { header, body: body.into() }))
+        Ok(Response::new(pb::TransferLeaderResponse { header: Some(sender.reply_header), body: body.into() }))
     }
 
     async fn snapshot_offset(
@@ -198,10 +226,15 @@ impl pb::peer_server::Peer for PeerService {
         request: Request<pb::SnapshotOffsetRequest>,
     ) -> Reply<pb::SnapshotOffsetResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_header(&identity, request.header.as_ref())?);
+        let sender = self.check_header(&identity, request.header.as_ref())?;
         let path = receive_path(&self.shared, &request.snapshot)?;
         let offset = std::fs::metadata(path).map_or(0, |metadata| metadata.len());
-        Ok(Response::new(pb::SnapshotOffsetResponse { header, offset, collects: true }))
+        // `collects` tells the leader that this program takes a list of pages, and fetches the parts itself.
+        Ok(Response::new(pb::SnapshotOffsetResponse {
+            header: Some(sender.reply_header),
+            offset,
+            collects: true,
+        }))
     }
 
     async fn install_snapshot(
@@ -211,56 +244,68 @@ impl pb::peer_server::Peer for PeerService {
         let (identity, mut chunks) = authenticate(request)?;
         let first =
             chunks.message().await?.ok_or_else(|| Status::invalid_argument("a snapshot without a piece"))?;
-        let header = Some(self.check_consensus_message(&identity, first.header.as_ref()).await?);
+        let sender = self.check_consensus_message(&identity, first.header.as_ref()).await?;
         let body = self.receive_snapshot(first, &mut chunks).await?;
-        Ok(Response::new(pb::InstallSnapshotResponse { header, body: body.into() }))
+        Ok(Response::new(pb::InstallSnapshotResponse {
+            header: Some(sender.reply_header),
+            body: body.into(),
+        }))
     }
 
     async fn list_parts(&self, request: Request<pb::ListPartsRequest>) -> Reply<pb::ListPartsResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = self.check_member(&identity, request.header.as_ref())?;
-        let parts = serve_snapshot::list_parts(&self.shared, header.to, request).await?;
-        Ok(Response::new(pb::ListPartsResponse { header: Some(header), parts }))
+        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let parts = serve_snapshot::list_parts(&self.shared, sender.node, request).await?;
+        Ok(Response::new(pb::ListPartsResponse { header: Some(sender.reply_header), parts }))
     }
 
     async fn get_parts(&self, request: Request<pb::GetPartsRequest>) -> Reply<pb::GetPartsResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = self.check_member(&identity, request.header.as_ref())?;
-        let parts = serve_snapshot::serve_parts(&self.shared, header.to, &request).await?;
+        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let parts = serve_snapshot::serve_parts(&self.shared, sender.node, &request).await?;
         let stored_bytes = self.shared.state.parts_bytes();
-        Ok(Response::new(pb::GetPartsResponse { header: Some(header), parts, stored_bytes }))
+        Ok(Response::new(pb::GetPartsResponse { header: Some(sender.reply_header), parts, stored_bytes }))
     }
 
     type GetSnapshotStream = BoxStream<'static, Result<pb::GetSnapshotResponse, Status>>;
 
     async fn get_snapshot(&self, request: Request<pb::GetSnapshotRequest>) -> Reply<Self::GetSnapshotStream> {
         let (identity, request) = authenticate(request)?;
-        let peer = self.check_header(&identity, request.header.as_ref())?.to;
-        if self.shared.was_removed(peer) {
+        // A removed node must learn of its removal, and not merely that it is no member.
+        let sender = self.check_header(&identity, request.header.as_ref())?;
+        if self.shared.was_removed(sender.node) {
             return Err(status::status(Reason::NodeRemoved, ""));
         }
-        let header = self.check_member(&identity, request.header.as_ref())?;
-        let list = serve_snapshot::serve_snapshot(&self.shared, header.to, &request).await?;
-        let to_response =
-            |chunk| Ok(pb::GetSnapshotResponse { header: Some(header.clone()), list: list.slice_ref(chunk) });
+        let sender = self.check_member(&identity, request.header.as_ref())?;
+
+        let list = serve_snapshot::serve_snapshot(&self.shared, sender.node, &request).await?;
+        let to_response = |chunk| {
+            Ok(pb::GetSnapshotResponse {
+                header: Some(sender.reply_header.clone()),
+                list: list.slice_ref(chunk),
+            })
+        };
         let responses: Vec<_> = list.chunks(PAGE_LIST_CHUNK_BYTES).map(to_response).collect();
         Ok(Response::new(futures::stream::iter(responses).boxed()))
     }
 
     async fn get_records(&self, request: Request<pb::GetRecordsRequest>) -> Reply<pb::GetRecordsResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, request.header.as_ref())?);
+        let sender = self.check_member(&identity, request.header.as_ref())?;
         let state = self.shared.state.clone();
         let max_bytes = request.most_bytes.min(MAX_RESPONSE_BYTES) as usize;
         let records = platform::blocking(move || state.journal_bytes_for_peer(request.from, max_bytes))
             .await
             .map_err(task_status)?;
-        Ok(Response::new(pb::GetRecordsResponse { header, records: records.map_err(fault_status)?.into() }))
+        Ok(Response::new(pb::GetRecordsResponse {
+            header: Some(sender.reply_header),
+            records: records.map_err(fault_status)?.into(),
+        }))
     }
 
     async fn propose(&self, request: Request<pb::ProposeRequest>) -> Reply<pb::ProposeResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, request.header.as_ref())?);
+        let sender = self.check_member(&identity, request.header.as_ref())?;
         let content: SealedTransactions = codec::decode(&request.transactions)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
         if let Some(seals) = self.shared.required_seal_check() {
@@ -271,12 +316,13 @@ impl pb::peer_server::Peer for PeerService {
         for transaction in &content.transactions {
             self.shared.check_rule_level(&transaction.call)?;
         }
-        let mut reply = pb::ProposeResponse { header, ..Default::default() };
+
+        let mut reply = pb::ProposeResponse { header: Some(sender.reply_header), ..Default::default() };
         match self.shared.proposer.submit_forwarded(content, request.were_short).await {
             Ok(answers) => reply.answers = codec::encode(&&answers[..]).into(),
             Err(ProposeError::Unknown) => reply.unknown = true,
-            Err(ProposeError::NotLeader(leader)) => reply.leader = leader.unwrap_or(0),
-            Err(ProposeError::NoLeader) => {}
+            Err(ProposeError::NotLeader(leader)) => reply.leader = leader.unwrap_or(UNKNOWN_LEADER),
+            Err(ProposeError::NoLeader) => reply.leader = UNKNOWN_LEADER,
             Err(error @ (ProposeError::Overloaded | ProposeError::NotSealed)) => {
                 return Err(status::status(error.reason(), ""));
             }
@@ -286,17 +332,22 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn read_index(&self, request: Request<pb::ReadIndexRequest>) -> Reply<pb::ReadIndexResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, request.header.as_ref())?);
-        let (index, leader) = match self.shared.consensus.read_index().await {
-            Ok(index) => (index, 0),
-            Err(not_leader) => (0, not_leader.leader.map_or(0, |(node, _)| node)),
+        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let mut reply = pb::ReadIndexResponse {
+            header: Some(sender.reply_header),
+            index: NO_READ_INDEX,
+            leader: UNKNOWN_LEADER,
         };
-        Ok(Response::new(pb::ReadIndexResponse { header, index, leader }))
+        match self.shared.consensus.read_index().await {
+            Ok(index) => reply.index = index,
+            Err(not_leader) => reply.leader = not_leader.leader.map_or(UNKNOWN_LEADER, |(node, _)| node),
+        }
+        Ok(Response::new(reply))
     }
 
     async fn node_status(&self, request: Request<pb::NodeStatusRequest>) -> Reply<pb::NodeStatusResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_header(&identity, request.header.as_ref())?);
+        let sender = self.check_header(&identity, request.header.as_ref())?;
         // Nodes compare digests all the time, and the full status would read files each time.
         let status = if request.digest_only {
             None
@@ -304,19 +355,22 @@ impl pb::peer_server::Peer for PeerService {
             let survey = self.shared.survey(survey::SHORT_TIMEOUT).await;
             Some(self.shared.node_status(&survey))
         };
-        let newest = || self.shared.state.applied().index();
-        let digest_index = if request.digest_index == 0 { newest() } else { request.digest_index };
+
+        let wants_newest = request.digest_index == NEWEST_DIGEST;
+        let digest_index =
+            if wants_newest { self.shared.state.applied().index() } else { request.digest_index };
         let digest = self.shared.state.digest_at(digest_index);
         let certificate = self.shared.pool.certificate();
-        let (log, membership) = self.shared.consensus.log_and_membership();
+        let membership = self.shared.consensus.encoded_membership();
+        let log = self.shared.consensus.log_promise();
         Ok(Response::new(pb::NodeStatusResponse {
-            removed: header.as_ref().is_some_and(|header| self.shared.was_removed(header.to)),
+            removed: self.shared.was_removed(sender.node),
             fitness: self.shared.fitness().into(),
             log: Some(log),
             // Nodes compare digests every two seconds. With 32 members, sending the membership each time
             // would take a quarter of a slow link's bandwidth.
-            membership: if request.digest_index == 0 { membership.into() } else { Bytes::new() },
-            header,
+            membership: if wants_newest { membership.into() } else { Bytes::new() },
+            header: Some(sender.reply_header),
             status,
             digest: digest.map(|digest| Bytes::copy_from_slice(&digest)).unwrap_or_default(),
             digest_index,
@@ -333,23 +387,23 @@ impl pb::peer_server::Peer for PeerService {
         request: Request<pb::RevocationListsRequest>,
     ) -> Reply<pb::RevocationListsResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_header(&identity, request.header.as_ref())?);
+        let sender = self.check_header(&identity, request.header.as_ref())?;
         let lists =
             self.shared.pool.certificate().map_or_else(Bytes::new, |certificate| certificate.all_lists());
-        Ok(Response::new(pb::RevocationListsResponse { header, lists }))
+        Ok(Response::new(pb::RevocationListsResponse { header: Some(sender.reply_header), lists }))
     }
 
     async fn sign_head(&self, request: Request<pb::SignHeadRequest>) -> Reply<pb::SignHeadResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, request.header.as_ref())?);
-        let (head, key) = super::prove::own_head(&self.shared, request.size).await?;
-        Ok(Response::new(pb::SignHeadResponse { header, head, key }))
+        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let signed = super::prove::own_head(&self.shared, request.size).await?;
+        Ok(Response::new(pb::SignHeadResponse { header: Some(sender.reply_header), ..signed }))
     }
 
     async fn get_tree(&self, request: Request<pb::GetTreeRequest>) -> Reply<pb::GetTreeResponse> {
         let (identity, request) = authenticate(request)?;
-        let header = Some(self.check_member(&identity, request.header.as_ref())?);
+        let sender = self.check_member(&identity, request.header.as_ref())?;
         let ends = super::prove::tree_ends(&self.shared, request.size, request.signed).await?;
-        Ok(Response::new(pb::GetTreeResponse { header, ..ends }))
+        Ok(Response::new(pb::GetTreeResponse { header: Some(sender.reply_header), ..ends }))
     }
 }

@@ -33,7 +33,8 @@ pub(super) async fn prove(
         record.map(DecidedEntry::of).transpose().map_err(fault_status)
     });
     let entry = read.await?.ok_or_else(unknown)?;
-    let position = entry.decisions.iter().position(|decision| decision.place == place).ok_or_else(unknown)?;
+    let position =
+        entry.decisions.iter().position(|decision| decision.position == place).ok_or_else(unknown)?;
     if !may_see_decision(&*shared.reader()?, viewer, index, &entry.decisions[position]) {
         return Err(unknown());
     }
@@ -69,10 +70,12 @@ pub(super) async fn get_head(
 
 /// Returns this node's own head over this many log entries, and its key. Both are empty if it lacks the
 /// entries. Then the other node retries.
-pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<(String, String), Status> {
+pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<pb::SignHeadResponse, Status> {
     shared.notary.wait_for_size(size).await;
-    let signed = shared.notary.sign(size).await.map_err(fault_status)?;
-    Ok(signed.map(|ours| (ours.signed.to_string(), ours.key)).unwrap_or_default())
+    let Some(ours) = shared.notary.sign(size).await.map_err(fault_status)? else {
+        return Ok(pb::SignHeadResponse::default());
+    };
+    Ok(pb::SignHeadResponse { header: None, head: ours.signed.to_string(), key: ours.key })
 }
 
 /// Returns the hashes with which another node continues the tree, as far as this node has them.
@@ -93,7 +96,7 @@ pub(super) async fn tree_ends(
 
 /// True if the viewer may watch the decisions of this caller, or see the payment that was made.
 fn may_see_decision(state: &State, viewer: &Viewer, index: u64, decision: &DecidedTransaction) -> bool {
-    let payment = wire::payment_from_proto("payment", &format!("{index}-{}", decision.place)).ok();
+    let payment = wire::payment_from_proto("payment", &format!("{index}-{}", decision.position)).ok();
     let payment = payment.and_then(|payment| state.payments.find(payment));
     let parties = payment.and_then(|payment| payment.parties(state));
     viewer.may_watch(state, &decision.caller)

@@ -172,8 +172,9 @@ pub(crate) fn has_local_host<B>(request: &http::Request<B>) -> bool {
 
 /// The paths that an option of methods has, each with its method.
 fn paths(option: &str) -> Vec<(String, MethodDescriptor)> {
-    let option =
-        json::POOL.get_extension_by_name(&format!("gongji.v1.{option}")).expect("an option of methods");
+    let option = json::POOL
+        .get_extension_by_name(&format!("gongji.v1.{option}"))
+        .expect("the API defines this option for methods");
     let methods = json::POOL.services().flat_map(|service| service.methods().collect::<Vec<_>>());
     let paths = |method: MethodDescriptor| {
         let paths = method.options().get_extension(&option).into_owned();
@@ -240,7 +241,8 @@ async fn handle_post(
         .map(|key| key.to_str().unwrap_or_default().trim_matches('"').to_owned());
     match method.input().get_field_by_name("transaction") {
         Some(field) => {
-            let mut transaction = parse(&field.kind().as_message().expect("a message").clone(), body)?;
+            let mut transaction =
+                parse(&field.kind().as_message().expect("each verb's field is a message").clone(), body)?;
             set_request_id(&mut transaction, key, method.name() == "Submit")?;
             message.set_field(&field, Value::Message(transaction));
         }
@@ -304,13 +306,16 @@ fn read_query(message: &mut DynamicMessage, uri: &http::Uri) -> Result<(), Statu
 
 /// Sets a field to the value of a text. `a.b` is the field `b` in the message `a`.
 fn set_field(message: &mut DynamicMessage, name: &str, text: &str) -> Result<(), Status> {
-    let (first, rest) = name.split_once('.').map_or((name, None), |(first, rest)| (first, Some(rest)));
+    let (first, inner_name) = match name.split_once('.') {
+        Some((first, inner_name)) => (first, Some(inner_name)),
+        None => (name, None),
+    };
     let field = message.descriptor().get_field_by_name(first);
     let field =
         field.filter(|field| !field.is_list()).ok_or_else(|| status::bad_field(name, "is unknown"))?;
-    if let Some(rest) = rest {
+    if let Some(inner_name) = inner_name {
         let inner = message.get_field_mut(&field).as_message_mut();
-        return set_field(inner.ok_or_else(|| status::bad_field(name, "is unknown"))?, rest, text);
+        return set_field(inner.ok_or_else(|| status::bad_field(name, "is unknown"))?, inner_name, text);
     }
     let value = match field.kind() {
         Kind::String => Some(Value::String(text.into())),

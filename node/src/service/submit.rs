@@ -111,7 +111,7 @@ fn shed_overload(messages: Vec<Bytes>) -> Result<Vec<Bytes>, Status> {
         if id.request_id.iter().any(u8::is_ascii_uppercase) {
             id.request_id = id.request_id.to_ascii_lowercase().into();
         }
-        id.encode(&mut buffer).expect("the buffer grows");
+        id.encode(&mut buffer).expect("encoding into a growable buffer cannot fail");
         buffer.extend_from_slice(&suffix);
         Ok(buffer.split().freeze())
     };
@@ -224,9 +224,11 @@ impl Submitter {
         submission.add(message);
         let mut outcomes = self.check_and_propose(submission, None).await;
         let mut result = Vec::with_capacity(RESULT_BYTES);
-        match outcomes.drain().next().expect("one transaction") {
+        match outcomes.drain().next().expect("the submission has exactly one transaction") {
             Ok((request, answer)) => wire::append_result(request, answer, &mut result),
-            Err(error) => error.into_reply()?.encode(&mut result).expect("a vector grows"),
+            Err(error) => {
+                error.into_reply()?.encode(&mut result).expect("encoding into a growable buffer cannot fail")
+            }
         }
         Ok(result)
     }
@@ -259,7 +261,10 @@ impl Submitter {
             let start = buffer.len();
             match outcome {
                 Ok((request, answer)) => wire::append_result(request, answer, &mut buffer),
-                Err(error) => error.into_result(message).encode(&mut buffer).expect("a vector grows"),
+                Err(error) => error
+                    .into_result(message)
+                    .encode(&mut buffer)
+                    .expect("encoding into a growable buffer cannot fail"),
             }
             lengths.push(buffer.len() - start);
         }

@@ -4,6 +4,7 @@
 //! others for their digest at an index that it has applied. If a majority of the answers has
 //! another digest, this node is wrong.
 
+use crate::service::node_status::StatusDetail;
 use crate::shared::Shared;
 use ledger::Stamp;
 use platform::fault::Fault;
@@ -42,7 +43,7 @@ fn comparison_index(applied: u64, previous: u64) -> u64 {
 async fn compare(shared: &Arc<Shared>, index: u64) -> Option<Fault> {
     let ours = shared.state.digest_at(index)?;
     let replies = shared.call_members(|shared, node, member| async move {
-        let reply = shared.fetch_status(node, &member, index, true).await.ok()?;
+        let reply = shared.fetch_status(node, &member, index, StatusDetail::Short).await.ok()?;
         shared.fetch_revocation_lists(node, &member, &reply.revocations);
         shared.last_backup.learn(Stamp(reply.last_backup_ms));
         Some(reply)

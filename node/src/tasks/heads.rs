@@ -30,7 +30,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const HEAD_INTERVAL: Duration = Duration::from_secs(60);
 /// The timeout for the signature of another node.
 const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
-/// The most attempts to get enough signatures.
+/// The maximum number of attempts to get enough signatures.
 const MAX_ATTEMPTS: usize = 3;
 
 /// Keeps the tree up to date until the node stops.

@@ -7,6 +7,7 @@
 //! This file also marks the data directory when the node was removed, and when a copy has caught up.
 
 use crate::offline::data_dir::{DataDir, replacement_hint};
+use crate::service::node_status::{NEWEST_DIGEST, StatusDetail};
 use crate::shared::Shared;
 use platform::cause;
 use platform::fault::Fault;
@@ -108,7 +109,7 @@ pub(crate) async fn record_removal(shared: Arc<Shared>) -> Infallible {
 /// Returns a fault if a member knows a promise that this node has forgotten.
 async fn forgotten_promise(shared: &Arc<Shared>) -> Option<Fault> {
     let promises = shared.call_members(|shared, node, member| async move {
-        shared.fetch_status(node, &member, 0, true).await.ok()?.header?.promise
+        shared.fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Short).await.ok()?.header?.promise
     });
     let forgotten = promises.await.into_values().find(|promise| !shared.consensus.keeps_promise(promise))?;
     let lost = match forgotten.last {

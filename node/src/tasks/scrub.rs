@@ -6,6 +6,7 @@
 use crate::health::fitness;
 use crate::health::scrub_status::ScrubTarget;
 use crate::raft::save_members;
+use crate::service::node_status::{NEWEST_DIGEST, StatusDetail};
 use crate::shared::{Shared, until_stop};
 use platform::clock;
 use platform::fault::Fault;
@@ -251,11 +252,13 @@ impl<'a> Scrubber<'a> {
     async fn may_restart(&self, target: &state::ScrubTarget) -> bool {
         let status = self.shared.consensus.status();
         let verdicts = self.shared.call_members(|shared, node, member| async move {
-            Some(shared.fetch_status(node, &member, 0, true).await.ok()?.fitness())
+            Some(shared.fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Short).await.ok()?.fitness())
         });
         let is_fit_voter = |node, verdict| status.voters.contains(&node) && fitness::counts_as_fit(verdict);
-        let fit = verdicts.await.into_iter().filter(|(node, verdict)| is_fit_voter(*node, *verdict)).count();
-        fit * 2 > status.voters.len() || (*target == state::ScrubTarget::Keys && status.voters.len() < 3)
+        let fit_voters =
+            verdicts.await.into_iter().filter(|(node, verdict)| is_fit_voter(*node, *verdict)).count();
+        fit_voters * 2 > status.voters.len()
+            || (*target == state::ScrubTarget::Keys && status.voters.len() < 3)
     }
 
     /// Scrubs a file of the Raft log, and purges it if it is damaged.
@@ -284,9 +287,9 @@ impl<'a> Scrubber<'a> {
     async fn scrub_tree(&mut self) -> Result<(), Fault> {
         let mut next_tile = Some(Default::default());
         while let Some(tile) = next_tile {
-            let (bytes, next) = self.shared.notary.scrub(tile).await?;
-            self.throttle(bytes).await;
-            next_tile = next;
+            let step = self.shared.notary.scrub(tile).await?;
+            self.throttle(step.bytes_read).await;
+            next_tile = step.next;
         }
         Ok(())
     }
@@ -294,23 +297,25 @@ impl<'a> Scrubber<'a> {
     /// Writes `VERSION`, `VOTE` and `MEMBERS` again if they are damaged or outdated.
     async fn scrub_identity(&mut self) -> Result<(), Fault> {
         let shared = self.shared.clone();
-        let check = move || {
-            let version_damage = match shared.data_dir.lock().as_ref() {
-                Some(data_dir) => data_dir.repair()?,
-                None => None,
-            };
-            let vote_damage = shared.consensus.repair_vote_copy()?;
-            for damage in [version_damage, vote_damage].into_iter().flatten() {
-                shared.state.record_repair(&damage, "written again");
-            }
-
-            // A node that has stopped no longer has its directory.
-            let members = shared.consensus.status().members;
-            let data_dir = shared.data_dir.lock();
-            data_dir.as_ref().map_or(Ok(()), |dir| save_members(&dir.path, &members))
-        };
-        platform::blocking(check).await?
+        platform::blocking(move || repair_identity_files(&shared)).await?
     }
+}
+
+/// Does the work of `scrub_identity`, on a thread that may block.
+fn repair_identity_files(shared: &Shared) -> Result<(), Fault> {
+    let version_damage = match shared.data_dir.lock().as_ref() {
+        Some(data_dir) => data_dir.repair()?,
+        None => None,
+    };
+    let vote_damage = shared.consensus.repair_vote_copy()?;
+    for damage in [version_damage, vote_damage].into_iter().flatten() {
+        shared.state.record_repair(&damage, "written again");
+    }
+
+    // A node that has stopped no longer has its directory.
+    let members = shared.consensus.status().members;
+    let data_dir = shared.data_dir.lock();
+    data_dir.as_ref().map_or(Ok(()), |dir| save_members(&dir.path, &members))
 }
 
 /// Runs a step of a scrub on a thread that may block.

@@ -2,6 +2,7 @@
 //!
 //! `gongji status`, the console and the metrics all show these, so their thresholds are only here.
 
+use crate::health::last_survey::RaisedWarning;
 use crate::raft::clocks;
 use crate::shared::Shared;
 use platform::cause;
@@ -17,7 +18,7 @@ const MAX_BACKUP_AGE: Duration = Duration::from_secs(26 * 3_600);
 
 impl Shared {
     /// The problems of this node. Each sentence ends with the next step.
-    pub(super) fn warnings(&self) -> Vec<(Warning, String)> {
+    pub(super) fn warnings(&self) -> Vec<RaisedWarning> {
         let certificate = self.pool.certificate().map(|certificate| certificate.warnings());
         let by_kind = [
             (Warning::Clock, Vec::from_iter(self.clock_warning())),
@@ -32,7 +33,7 @@ impl Shared {
         ];
         let mut warnings = Vec::new();
         for (kind, texts) in by_kind {
-            warnings.extend(texts.into_iter().map(|text| (kind, text)));
+            warnings.extend(texts.into_iter().map(|text| RaisedWarning { kind, text }));
         }
         warnings
     }

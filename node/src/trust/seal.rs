@@ -29,7 +29,7 @@ fn message_hashes(seal: &Seal, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
     let mut own = seal.covered(entry)?.iter();
     let mut malformed = seal.malformed.iter().peekable();
     let count = seal.count as usize + seal.malformed.len();
-    let hashes = (0..count as u32).map(|place| match malformed.next_if(|(at, _)| *at == place) {
+    let hashes = (0..count as u32).map(|position| match malformed.next_if(|(at, _)| *at == position) {
         Some((_, hash)) => Some(*hash),
         None => own.next().map(|own| transaction_hash(&wire::transaction_to_proto(own))),
     });
@@ -58,10 +58,10 @@ pub(crate) struct MessageSeal {
 }
 
 impl MessageSeal {
-    /// Adds the seal to the transactions that the message has brought. `malformed` has the places of all
+    /// Adds the seal to the transactions that the message has brought. `malformed` has the positions of all
     /// others.
     pub(crate) fn attach_to(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SealedTransactions {
-        let malformed = malformed.iter().map(|place| (*place as u32, self.hashes[*place])).collect();
+        let malformed = malformed.iter().map(|position| (*position as u32, self.hashes[*position])).collect();
         let count = transactions.len() as u32;
         SealedTransactions { transactions, seals: vec![Seal { first: 0, count, malformed, seal: self.seal }] }
     }
@@ -164,21 +164,23 @@ impl SealCheck {
 
             let covered = seal.covered(&entry.transactions).unwrap_or_default();
             let mut last = None;
-            for (place, caller) in (seal.first as usize..).zip(covered.iter().map(|covered| covered.caller)) {
+            for (position, caller) in
+                (seal.first as usize..).zip(covered.iter().map(|covered| covered.caller))
+            {
                 // Most messages have one caller only.
                 if last.replace(caller) != Some(caller) {
                     let caller = client::Caller::from_proto(Some(wire::caller_to_proto(caller)));
                     if !caller.is_some_and(|caller| may_sign(&signer.names, &caller)) {
-                        return Err(format!("{} may not sign transaction {place}", signer.names[0]));
+                        return Err(format!("{} may not sign transaction {position}", signer.names[0]));
                     }
                 }
-                sealed[place] = true;
+                sealed[position] = true;
             }
         }
 
         let callers = entry.transactions.iter().map(|transaction| transaction.caller);
         match callers.zip(sealed).position(|(caller, sealed)| !sealed && caller != Caller::Node) {
-            Some(place) => Err(format!("transaction {place} was not signed by its sender")),
+            Some(position) => Err(format!("transaction {position} was not signed by its sender")),
             None => Ok(()),
         }
     }

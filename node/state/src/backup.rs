@@ -166,7 +166,7 @@ impl BackupStream {
         mut head: BackupHead,
         path: &Path,
     ) -> Result<BackupStream, Fault> {
-        let (_, parts) = snapshot.open_parts()?;
+        let parts = snapshot.open_parts()?;
         head.base = Some(Base { index: base, parts: hex::encode(parts.digest().bytes()) });
         let mut writer = BlockWriter::create(path, snapshot::MAGIC, &[], Layout::Archival)?;
         parts.scan(&[], END_NAME, |name, row| {
@@ -183,7 +183,7 @@ impl BackupStream {
     /// Estimates the size of the file that [`BackupStream::open`] writes. Fails if the snapshot cannot be read.
     pub fn disk_bytes_needed(snapshot: &Snapshot, since: Option<u64>) -> Result<u64, Fault> {
         let Some(index) = base_index(snapshot, since) else { return Ok(snapshot.bytes) };
-        let (_, parts) = snapshot.open_parts()?;
+        let parts = snapshot.open_parts()?;
         let mut bytes = 0;
         parts.scan(&[], END_NAME, |name, row| {
             let changed = if parts.has_changed(&row, index) { row.location.length } else { 0 };
@@ -238,8 +238,11 @@ impl BackupStream {
             self.is_finished = true;
             return Ok(Some(encode_footer(self.records, *self.hasher.finalize().as_bytes())));
         }
-        let mut chunk =
-            vec![0; usize::try_from(self.remaining_bytes.min(READ_BYTES)).expect("a piece fits into memory")];
+        let mut chunk = vec![
+            0;
+            usize::try_from(self.remaining_bytes.min(READ_BYTES))
+                .expect("a chunk has at most READ_BYTES")
+        ];
         self.file.read_exact(&mut chunk).map_err(|e| Fault::io("read file", &self.path, e))?;
         self.remaining_bytes -= chunk.len() as u64;
         self.hasher.update(&chunk);

@@ -35,14 +35,16 @@ pub fn replace_with<T: AsRef<[u8]>>(
     text: impl FnOnce(&File) -> io::Result<T>,
 ) -> Result<(), Fault> {
     let temporary = path.with_extension("tmp");
-    let write = || -> io::Result<()> {
-        let mut file = File::create(&temporary)?;
-        let text = text(&file)?;
-        file.write_all(text.as_ref())?;
-        platform::sync_all(&file, &temporary)
-    };
-    write().map_err(|e| Fault::io("write file", &temporary, e))?;
+    create_synced(&temporary, text).map_err(|e| Fault::io("write file", &temporary, e))?;
     rename(&temporary, path)
+}
+
+/// Creates a file with a text that depends on it, and syncs the file.
+fn create_synced<T: AsRef<[u8]>>(path: &Path, text: impl FnOnce(&File) -> io::Result<T>) -> io::Result<()> {
+    let mut file = File::create(path)?;
+    let text = text(&file)?;
+    file.write_all(text.as_ref())?;
+    platform::sync_all(&file, path)
 }
 
 /// Writes bytes over damaged ones, durably.

@@ -90,10 +90,15 @@ impl Snapshot {
         self.path.extension().is_some_and(|extension| extension == "pages")
     }
 
-    /// Returns the path of its list of pages, and its parts. They can be read even after the snapshot was removed.
-    pub fn open_parts(&self) -> Result<(PathBuf, Arc<Parts>), Fault> {
+    /// The file with the list of its pages.
+    pub fn list_path(&self) -> PathBuf {
+        self.path.join(LIST_FILE)
+    }
+
+    /// Opens its parts. They can be read even after the snapshot was removed.
+    pub fn open_parts(&self) -> Result<Arc<Parts>, Fault> {
         let (_, parts) = open_folder(&self.path, DAMAGED_SNAPSHOT_HINT)?;
-        Ok((self.path.join(LIST_FILE), Arc::new(parts)))
+        Ok(Arc::new(parts))
     }
 
     /// True if a file begins like a list of pages.

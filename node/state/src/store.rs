@@ -186,7 +186,8 @@ impl Store {
         let ledger_row = legacy::row(&[LEDGER_TABLE], parts.locate(&[LEDGER_TABLE])?);
         let rows = parts.pages().iter().map(page_row).chain([ledger_row]);
         self.commit(rows, head.rows(), steps)?;
-        self.set_current_parts(Arc::new(parts), true)?;
+        let is_pages_only = true;
+        self.set_current_parts(Arc::new(parts), is_pages_only)?;
         Ok(Some(head.manifest))
     }
 

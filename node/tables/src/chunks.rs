@@ -282,7 +282,7 @@ impl<T: Clone> Chunks<T> {
             self.make_resident(number, 1 << offset);
         }
         let chunk = self.chunk_mut(number);
-        let position = chunk.position_of(offset).expect("it is kept now");
+        let position = chunk.position_of(offset).expect("the record has just been made resident");
         &mut chunk.records.make_mut()[position]
     }
 

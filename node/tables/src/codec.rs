@@ -104,7 +104,7 @@ pub mod sixteen {
     }
 }
 
-/// Stores bytes in one piece, which is much faster than one by one.
+/// Stores bytes with one copy, which is much faster than one by one.
 pub mod raw {
     use alloc::vec::Vec;
     use serde::{Deserialize, Deserializer, Serializer};
@@ -201,7 +201,7 @@ pub fn from_bytes<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, DecodeErro
     let value = decode_prefix(&mut bytes)?;
     match bytes.len() {
         0 => Ok(value),
-        rest => Err(DecodeError::Trailing(rest)),
+        trailing => Err(DecodeError::Trailing(trailing)),
     }
 }
 
@@ -257,7 +257,7 @@ fn decode_extended<'a, T>(
         // A value without a later field must be in bincode, so that it has only one encoding.
         0 if input.has_later_field && bytes.len() <= MAX_VALUE_BYTES => Ok(value),
         0 => Err(DecodeError::Layout),
-        rest => Err(DecodeError::Trailing(rest)),
+        trailing => Err(DecodeError::Trailing(trailing)),
     }
 }
 

@@ -26,7 +26,7 @@ impl TableStorage {
     /// The stored record with this key.
     fn read<R: DeserializeOwned>(&self, key: impl Serialize) -> Option<R> {
         let bytes = self.storage.find_part(&part_name(self.table, key))?;
-        Some(codec::decode(&bytes).expect("storage gives what was stored"))
+        Some(codec::decode(&bytes).expect("storage returns the bytes that were encoded"))
     }
 }
 
@@ -75,7 +75,9 @@ fn stored_keys<K: DeserializeOwned>(storage: Arc<dyn Storage>, prefix: Vec<u8>) 
         from = names.get(NAMES_PER_READ - 1).map(|last| [&last[..], &[0]].concat());
         Some(names)
     });
-    pages.flatten().map(|name| codec::from_bytes(&name[1..]).expect("storage gives what was stored"))
+    pages
+        .flatten()
+        .map(|name| codec::from_bytes(&name[1..]).expect("storage returns the bytes that were encoded"))
 }
 
 impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> EvictableMap<K, R> {

@@ -59,7 +59,7 @@ impl KeyBuffer {
 
     /// Reads the next bytes.
     pub fn take<const N: usize>(&mut self) -> [u8; N] {
-        let bytes = self.key[self.offset..self.offset + N].try_into().expect("as many bytes");
+        let bytes = self.key[self.offset..self.offset + N].try_into().expect("the slice has N bytes");
         self.offset += N;
         bytes
     }
@@ -289,7 +289,7 @@ impl<K: SortableKey> Collection for KeySet<K> {
 
     fn undo(&mut self) {
         let UndoLog { entries, low_watermark } =
-            self.undo_log.take().expect("a forecast keeps what was before");
+            self.undo_log.take().expect("a forecast begins an undo log before it is undone");
         self.low_watermark = low_watermark;
         for (key, old) in entries.into_iter().rev() {
             match old {

@@ -149,7 +149,7 @@ impl<K: Copy + Ord, R: Clone> Collection for Map<K, R> {
     }
 
     fn undo(&mut self) {
-        let undo_log = self.undo_log.take().expect("a forecast keeps what was before");
+        let undo_log = self.undo_log.take().expect("a forecast begins an undo log before it is undone");
         for (key, record) in undo_log.into_iter().rev() {
             match record {
                 Some(record) => _ = self.records.insert(key, record),

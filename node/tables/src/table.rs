@@ -381,7 +381,7 @@ fn row_id_of(hashed: &StoredKey) -> usize {
 
 /// The stored fence key of a full chunk: the number of the table, the chunk's last key, and the chunk's number.
 fn fence_key<K: Key>(table: u8, key: K, chunk: usize) -> StoredKey {
-    let position = K::LOG_POSITION.expect("the keys ascend")(key);
+    let position = K::LOG_POSITION.expect("only tables whose keys ascend have fences")(key);
     KeyBuffer::new(table).append(&position).append(&Part::chunk_name(table, chunk)[1..]).finish()
 }
 
@@ -397,7 +397,8 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
     }
 
     fn undo(&mut self) {
-        let UndoLog { len, old_records } = self.undo_log.take().expect("a forecast keeps what was before");
+        let UndoLog { len, old_records } =
+            self.undo_log.take().expect("a forecast begins an undo log before it is undone");
         if !K::ASCENDS {
             for number in self.numbers().skip(len) {
                 self.index.remove(self.key(number), number.row_id());

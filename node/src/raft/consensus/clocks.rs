@@ -1,8 +1,9 @@
 //! Clock skew: compares this node's clock with those of the voters, and stamps entries.
 //!
 //! The median of the voters' clocks is the right time. A node whose own clock is skewed by more than
-//! [`MAX_CLOCK_SKEW`] stamps no entries, and steps down if it leads. Followers refuse an entry whose timestamp
-//! is far ahead of the median (see `validation`). So one wrong clock never changes ledger time.
+//! [`MAX_CLOCK_SKEW`] stamps no entries, and hands the lead to a voter that has caught up and has a right clock.
+//! Followers refuse an entry whose timestamp is far ahead of the median (see `validation`). So one wrong clock
+//! never changes ledger time.
 //!
 //! All offsets and skews are positive for a clock that is ahead.
 
@@ -92,9 +93,9 @@ pub fn is_skewed(skew_ms: i64) -> bool {
     u128::from(skew_ms.unsigned_abs()) > MAX_CLOCK_SKEW.as_millis()
 }
 
-/// The offset of one time from another, in milliseconds.
-pub(super) fn difference(one: Stamp, other: Stamp) -> i64 {
-    (i128::from(one.0) - i128::from(other.0)).clamp(i64::MIN.into(), i64::MAX.into()) as i64
+/// The offset of a time from a reference, in milliseconds.
+pub(super) fn difference(time: Stamp, reference: Stamp) -> i64 {
+    (i128::from(time.0) - i128::from(reference.0)).clamp(i64::MIN.into(), i64::MAX.into()) as i64
 }
 
 /// The median. Of an even number of values, the smaller one in the middle.
@@ -279,8 +280,7 @@ impl Consensus {
     async fn probe(&self, node: NodeId, member: &Member, reading: ClockReading) -> Option<VoterTime> {
         let timeout = PROBE_TIMEOUT.min(self.election_timeout / 2);
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
-        let header = Some(self.pool.header(node, member));
-        let request = proto::v1::NodeStatusRequest { header, digest_index: 0, digest_only: true };
+        let request = self.short_status_request(node, member);
         let started = Instant::now();
         let reply = tokio::time::timeout(timeout, client.node_status(request)).await.ok()?.ok()?.into_inner();
         if let Some(promise) = &reply.promise {

@@ -12,7 +12,7 @@ use openraft::raft::Precondition;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The most entries that a member may lack and still count as caught up.
+/// The maximum number of entries that a member may lack and still count as caught up.
 const MAX_CAUGHT_UP_LAG: u64 = 1_000;
 
 /// The ids of removed members, from the membership in the state.

@@ -4,7 +4,7 @@
 
 use super::Consensus;
 use crate::raft::message::{
-    AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody, decode_append,
+    AppendResponseBody, TransferLeaderBody, VoteKind, VoteRequestBody, VoteResponseBody, decode_append,
 };
 use crate::raft::state_machine::to_raft_snapshot;
 use crate::raft::types::{self, InvalidData, TypeConfig, VoteBytes};
@@ -93,8 +93,8 @@ impl Consensus {
         Ok(codec::encode(&AppendResponseBody::of(reply.into_stream_result(prev, last.or(prev)))))
     }
 
-    /// Answers a request for this node's vote. A pre-vote only asks if the node would vote, and changes nothing.
-    pub async fn on_vote(&self, body: &[u8], is_pre_vote: bool) -> Result<Vec<u8>, Status> {
+    /// Answers a request for this node's vote or pre-vote.
+    pub(crate) async fn on_vote(&self, body: &[u8], kind: VoteKind) -> Result<Vec<u8>, Status> {
         const WHAT: &str = "a vote request";
         let decoded: VoteRequestBody = types::decode(WHAT, body)?;
         self.check_vote(WHAT, decoded.vote, decoded.last).await?;
@@ -104,8 +104,10 @@ impl Consensus {
             last_log_id: decoded.last.map(types::to_raft_log_id),
             leadership_transfer: decoded.transfer,
         };
-        let response =
-            if is_pre_vote { self.raft.pre_vote(request).await } else { self.raft.vote(request).await };
+        let response = match kind {
+            VoteKind::PreVote => self.raft.pre_vote(request).await,
+            VoteKind::Vote => self.raft.vote(request).await,
+        };
         Ok(codec::encode(&VoteResponseBody::from(response.map_err(stopped)?)))
     }
 

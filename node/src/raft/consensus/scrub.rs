@@ -4,6 +4,7 @@
 //! covers it, and purges it like any old one. `log::salvage` repairs the log of a node that is starting.
 
 use super::Consensus;
+use crate::raft::log::WITHOUT_SYNC;
 use crate::raft::log::salvage::{Record, log_files, records_at};
 use platform::fault::Fault;
 use raft_log::api::raft_log_writer::RaftLogWriter;
@@ -40,15 +41,9 @@ impl Consensus {
     /// Verifies some records of a file, from an offset on. Returns the next offset, or none at the end.
     pub(crate) fn check_log(&self, path: &Path, from: u64) -> Result<Option<u64>, Fault> {
         let mut offset = from;
-        let mut read = || {
-            let mut file = records_at(path, from)?;
-            while offset < from + STEP_BYTES && !file.fill_buf()?.is_empty() {
-                Record::decode(&mut file)?;
-                offset = file.stream_position()?;
-            }
-            Ok::<(), io::Error>(())
+        let Err(error) = verify_records(path, &mut offset) else {
+            return Ok((offset > from).then_some(offset));
         };
-        let Err(error) = read() else { return Ok((offset > from).then_some(offset)) };
 
         let is_being_written = || self.log_files().iter().rev().take(2).any(|(other, _)| other == path);
         match error.kind() {
@@ -94,7 +89,7 @@ impl Consensus {
             for _ in 0..FILLER_RECORDS {
                 log.save_vote(vote.clone())?;
             }
-            log.flush(false, None)?;
+            log.flush(WITHOUT_SYNC, None)?;
             log.wait_worker_idle()?;
         }
         Ok(())
@@ -104,4 +99,15 @@ impl Consensus {
     pub(crate) fn repair_vote_copy(&self) -> Result<Option<Fault>, Fault> {
         self.log.vote_copy.repair()
     }
+}
+
+/// Decodes about [`STEP_BYTES`] of records, and moves the offset past each intact one.
+fn verify_records(path: &Path, offset: &mut u64) -> io::Result<()> {
+    let from = *offset;
+    let mut file = records_at(path, from)?;
+    while *offset < from + STEP_BYTES && !file.fill_buf()?.is_empty() {
+        Record::decode(&mut file)?;
+        *offset = file.stream_position()?;
+    }
+    Ok(())
 }

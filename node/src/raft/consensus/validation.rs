@@ -113,8 +113,8 @@ impl Consensus {
             return Ok(());
         }
 
-        let ahead = describe_skew(difference(stamp, self.time()));
-        Err(types::invalid(what, format!("entry {index} is stamped {ahead} of the time")))
+        let skew = describe_skew(difference(stamp, self.time()));
+        Err(types::invalid(what, format!("entry {index} is stamped {skew} of the time")))
     }
 
     /// Logs a refused message, at most once a minute, because its sender will send it again.

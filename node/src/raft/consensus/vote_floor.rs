@@ -100,11 +100,16 @@ impl Consensus {
         }
     }
 
-    /// The vote and the log of this node, and the membership that it uses, for a node that must find its floor.
-    pub fn log_and_membership(&self) -> (proto::v1::Promise, Vec<u8>) {
+    /// The vote and the last log entry of this node, for a node that must find its floor.
+    pub fn log_promise(&self) -> proto::v1::Promise {
+        self.log.promise().into()
+    }
+
+    /// The membership that this node uses, for a node that must find its floor.
+    pub fn encoded_membership(&self) -> Vec<u8> {
         let membership = self.stored_membership();
         let bytes = MembershipBytes::of(membership.log_id().as_ref(), membership.membership());
-        (self.log.promise().into(), ledger::codec::encode(&bytes))
+        ledger::codec::encode(&bytes)
     }
 
     fn stored_membership(&self) -> StoredMembership {

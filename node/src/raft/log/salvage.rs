@@ -309,7 +309,7 @@ impl Salvage {
         if let Some(id) = committed {
             log.commit(StoredLogId(id)).map_err(failed)?;
         }
-        log.flush(false, None).map_err(failed)?;
+        log.flush(super::WITHOUT_SYNC, None).map_err(failed)?;
         log.wait_worker_idle().map_err(failed)?;
         drop(log);
         drop(store);

@@ -104,11 +104,16 @@ impl StreamEncoder {
         let is_probe = self.is_first && self.has_one_request();
         self.is_first = false;
         let fitting = entries_that_fit(&request.entries, self.window.max_message_bytes());
-        let rest = request.entries.split_off(fitting);
-        if !rest.is_empty() && !is_probe {
+        let remaining = request.entries.split_off(fitting);
+        if !remaining.is_empty() && !is_probe {
             let prev_log_id = request.entries.last().map(|entry| entry.log_id);
             let AppendEntriesRequest { vote, leader_commit, .. } = request;
-            self.pending.push_front(AppendEntriesRequest { vote, prev_log_id, leader_commit, entries: rest });
+            self.pending.push_front(AppendEntriesRequest {
+                vote,
+                prev_log_id,
+                leader_commit,
+                entries: remaining,
+            });
         }
 
         let message = encode_append(&request);

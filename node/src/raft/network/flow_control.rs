@@ -30,7 +30,7 @@ pub(super) struct SendWindow(watch::Sender<WindowState>);
 
 #[derive(Debug)]
 struct WindowState {
-    /// The most bytes in flight.
+    /// The maximum number of bytes in flight.
     size: usize,
     /// The unacknowledged messages, the oldest first.
     in_flight: VecDeque<SentMessage>,
@@ -72,7 +72,7 @@ impl Default for SendWindow {
 }
 
 impl SendWindow {
-    /// The most bytes that should be sent in one message.
+    /// The maximum number of bytes that should be sent in one message.
     pub fn max_message_bytes(&self) -> usize {
         self.0.borrow().size / 2
     }

@@ -6,7 +6,7 @@
 
 use super::PeerNetwork;
 use super::response::{RpcError, await_response, check_term, failed, unreachable};
-use crate::raft::transport::{OutgoingSnapshot, TrafficClass};
+use crate::raft::transport::{OutgoingSnapshot, SnapshotForm, TrafficClass};
 use crate::raft::types::{self, TypeConfig, Vote, VoteBytes};
 use bytes::Bytes;
 use ledger::codec;
@@ -21,7 +21,7 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
 const CHUNK_BYTES: usize = 64 << 10;
-/// The most chunks that wait for the connection.
+/// The maximum number of chunks that wait for the connection.
 const MAX_QUEUED_CHUNKS: usize = 4;
 /// The timeout for one chunk. After it, the transfer fails, and the next one resumes there.
 pub(crate) const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -85,17 +85,22 @@ impl PeerNetwork {
         // Each node has its own pages, so the name of a list includes its sender.
         let mut name = format!("{}-{}", snapshot.id, self.pool.node());
         let mut response = self.snapshot_offset(&name).await?;
-        let by_parts = response.collects && snapshot.has_pages();
-        if !by_parts {
+        let can_fetch_parts = response.collects;
+        let form = if can_fetch_parts && snapshot.has_pages() {
+            SnapshotForm::Parts
+        } else {
+            SnapshotForm::SingleFile
+        };
+        if form == SnapshotForm::SingleFile {
             name.clone_from(&snapshot.id);
             response = self.snapshot_offset(&name).await?;
         }
 
-        let already_open = self.pool.transfers.find_snapshot(&snapshot.id, by_parts);
+        let already_open = self.pool.transfers.find_snapshot(&snapshot.id, form);
         let snapshot = snapshot.clone();
         let open = move || match already_open {
             Some(outgoing) => Ok(outgoing),
-            None => OutgoingSnapshot::open(snapshot, by_parts).map(Arc::new),
+            None => OutgoingSnapshot::open(snapshot, form).map(Arc::new),
         };
         match platform::blocking(open).await.map_err(|error| failed(&error))? {
             Ok(outgoing) => Ok(PreparedSnapshot { outgoing, name, offset: response.offset }),

@@ -1,4 +1,4 @@
-//! Pins the snapshots and log entries that peers are receiving, so that log compaction spares them.
+//! Pins the snapshots and log entries that peers are receiving, so that log compaction keeps them.
 //!
 //! A snapshot transfer may take a day on a slow link. The snapshot therefore stays current until it has arrived, and
 //! the log keeps the entries that its receiver needs next. The pin of an idle receiver expires.
@@ -20,6 +20,15 @@ const ENTRIES_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The idle time after which the pin of a node that receives a snapshot expires.
 const SNAPSHOT_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The form in which a snapshot is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::raft) enum SnapshotForm {
+    /// The receiver gets the list of the pages, and fetches the parts that it lacks.
+    Parts,
+    /// The receiver gets the whole state in one file.
+    SingleFile,
+}
+
 /// A snapshot that is being sent. Its file can be read even if it was replaced by a newer one.
 #[derive(Debug)]
 pub(in crate::raft) struct OutgoingSnapshot {
@@ -32,17 +41,19 @@ pub(in crate::raft) struct OutgoingSnapshot {
 }
 
 impl OutgoingSnapshot {
-    /// Opens a snapshot for a node that fetches its parts, or for one that needs it in one file.
-    pub(in crate::raft) fn open(snapshot: Snapshot, by_parts: bool) -> Result<OutgoingSnapshot, Fault> {
-        let (path, parts) = if by_parts {
-            let (list, parts) = snapshot.open_parts()?;
-            (list, Some(parts))
-        } else {
-            (snapshot.as_single_file()?.path, None)
+    /// Opens a snapshot in the form that its receiver takes.
+    pub(in crate::raft) fn open(snapshot: Snapshot, form: SnapshotForm) -> Result<OutgoingSnapshot, Fault> {
+        let (path, parts) = match form {
+            SnapshotForm::Parts => (snapshot.list_path(), Some(snapshot.open_parts()?)),
+            SnapshotForm::SingleFile => (snapshot.as_single_file()?.path, None),
         };
         let file = File::open(&path).map_err(|e| Fault::io("open file", &path, e))?;
         let bytes = file.metadata().map_err(|e| Fault::io("look at file", &path, e))?.len();
         Ok(OutgoingSnapshot { snapshot, file, bytes, parts })
+    }
+
+    fn form(&self) -> SnapshotForm {
+        if self.parts.is_some() { SnapshotForm::Parts } else { SnapshotForm::SingleFile }
     }
 }
 
@@ -109,7 +120,7 @@ impl Transfers {
 
     /// Pins a snapshot that a node has asked for, to repair itself. Returns the list of its pages.
     pub(crate) fn offer_snapshot(&self, to: NodeId, snapshot: Snapshot) -> Result<Vec<u8>, Fault> {
-        let mut outgoing = OutgoingSnapshot::open(snapshot, true)?;
+        let mut outgoing = OutgoingSnapshot::open(snapshot, SnapshotForm::Parts)?;
         let mut list = Vec::new();
         let read = outgoing.file.read_to_end(&mut list);
         read.map_err(|e| Fault::io("read file", &outgoing.snapshot.path, e))?;
@@ -122,18 +133,24 @@ impl Transfers {
     }
 
     /// The snapshot with this id, if it is being sent in this form.
-    pub(in crate::raft) fn find_snapshot(&self, id: &str, by_parts: bool) -> Option<Arc<OutgoingSnapshot>> {
+    pub(in crate::raft) fn find_snapshot(
+        &self,
+        id: &str,
+        form: SnapshotForm,
+    ) -> Option<Arc<OutgoingSnapshot>> {
         self.open_snapshots()
             .into_iter()
-            .find(|outgoing| outgoing.snapshot.id == id && outgoing.parts.is_some() == by_parts)
+            .find(|outgoing| outgoing.snapshot.id == id && outgoing.form() == form)
     }
 
-    /// The parts of the snapshots that are being sent, with their ids.
-    pub(crate) fn parts(&self) -> Vec<(String, Arc<Parts>)> {
-        let snapshots = self.open_snapshots().into_iter();
-        snapshots
-            .filter_map(|outgoing| Some((outgoing.snapshot.id.clone(), outgoing.parts.clone()?)))
-            .collect()
+    /// The parts of the snapshot with this id, if it is being sent by parts.
+    pub(crate) fn parts_of(&self, id: &str) -> Option<Arc<Parts>> {
+        self.find_snapshot(id, SnapshotForm::Parts)?.parts.clone()
+    }
+
+    /// The parts of all snapshots that are being sent by parts.
+    pub(crate) fn all_parts(&self) -> Vec<Arc<Parts>> {
+        self.open_snapshots().into_iter().filter_map(|outgoing| outgoing.parts.clone()).collect()
     }
 
     /// Pins a snapshot that a node is receiving.
@@ -181,7 +198,7 @@ mod tests {
             let log = Some(LogId { term: 1, node: 1, index });
             let applied = Applied { log, ..Applied::default() };
             let snapshot = Snapshot { id: index.to_string(), applied, path, bytes: 7 };
-            Arc::new(OutgoingSnapshot::open(snapshot, false).expect("its file is there"))
+            Arc::new(OutgoingSnapshot::open(snapshot, SnapshotForm::SingleFile).expect("its file is there"))
         };
         let transfers = Transfers::default();
         assert!(transfers.snapshot_in_transfer().is_none() && transfers.purge_limit().is_none());
@@ -191,8 +208,10 @@ mod tests {
         for _ in 0..100 {
             tokio::time::advance(SNAPSHOT_IDLE_TIMEOUT / 2).await;
             let sent = transfers.snapshot_in_transfer().expect("it is being sent");
-            transfers
-                .record_snapshot(2, &transfers.find_snapshot(&sent.id, false).expect("it can still be read"));
+            transfers.record_snapshot(
+                2,
+                &transfers.find_snapshot(&sent.id, SnapshotForm::SingleFile).expect("it can still be read"),
+            );
             transfers.record_entries(3, 25);
             transfers.record_entries(2, 4);
             assert_eq!((sent.applied.index(), transfers.purge_limit()), (10, Some(10)));
@@ -207,8 +226,11 @@ mod tests {
         let last = snapshot(40);
         transfers.record_snapshot(2, &last);
         transfers.release_all();
-        assert!(transfers.purge_limit().is_none() && transfers.find_snapshot("40", false).is_some());
+        assert!(
+            transfers.purge_limit().is_none()
+                && transfers.find_snapshot("40", SnapshotForm::SingleFile).is_some()
+        );
         drop(last);
-        assert!(transfers.find_snapshot("40", false).is_none());
+        assert!(transfers.find_snapshot("40", SnapshotForm::SingleFile).is_none());
     }
 }

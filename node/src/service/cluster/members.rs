@@ -8,6 +8,7 @@ use crate::listener::Origin;
 use crate::raft::clocks::describe_skew;
 use crate::raft::{Member, NodeId, RaftStatus};
 use crate::service::node_status::STATUS_TIMEOUT;
+use crate::service::node_status::{NEWEST_DIGEST, StatusDetail};
 use crate::trust::identity::{Identity, NODES_PER_PROVINCE, province_code};
 use ledger::Province;
 use proto::status;
@@ -176,7 +177,11 @@ impl ClusterService {
                 format!("node {node} at {}, its address for other nodes: {}", member.peer, reason.message());
             status::status(Reason::MemberAbsent, &message)
         };
-        let response = self.shared.fetch_status_at(node, member, 0, false).await.map_err(absent)?;
+        let response = self
+            .shared
+            .fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full)
+            .await
+            .map_err(absent)?;
         let active_level = u32::from(match self.shared.reader()?.rule_level() {
             // A new ledger begins with the newest rules.
             ledger::level::BEFORE_GENESIS => ledger::level::LATEST,

@@ -212,8 +212,8 @@ async fn fetch_missing_parts(
     owner: NodeId,
     members: Vec<(NodeId, Member)>,
 ) -> Result<(IncomingSnapshot, Snapshot), Status> {
-    let (bytes, present) = incoming.bytes();
-    check_free_space(list, bytes, present)?;
+    let bytes = incoming.total_bytes();
+    check_free_space(list, bytes, incoming.stored_bytes())?;
 
     let mut others: Vec<PartSource<'_>> = members
         .into_iter()
@@ -224,11 +224,11 @@ async fn fetch_missing_parts(
         return Err(status::bad_field("members", "the leader is not among them"));
     };
     let owner = others.remove(position);
-    let near = nearest_sources(others, bytes).await;
+    let sources = nearest_sources(others, bytes).await;
 
     let mut fetcher =
         PartFetcher { incoming: Some(incoming), progress, owner, bytes_received: BTreeMap::new() };
-    if let Err(error) = fetcher.fetch_all(near).await {
+    if let Err(error) = fetcher.fetch_all(sources).await {
         tracing::warn!(
             why = error.message(),
             "the parts of a snapshot stop arriving; it will be tried again"
@@ -244,7 +244,7 @@ async fn fetch_missing_parts(
     tracing::info!(bytes, ?bytes_from, "the parts of a snapshot have arrived");
     let _installing = progress.begin_install();
     let snapshot = fetcher.with_incoming(IncomingSnapshot::finish).await?;
-    Ok((fetcher.incoming.expect("it has just worked"), snapshot))
+    Ok((fetcher.incoming.expect("`with_incoming` puts it back before it succeeds"), snapshot))
 }
 
 /// Probes all candidates, and returns the useful ones with the shortest round-trip times.
@@ -376,7 +376,8 @@ impl<'a> PartFetcher<'a> {
 
     /// Estimates the progress from the pages that were compared and the share of their parts that is stored.
     fn report_progress(&self, stored_count: u64, listed_count: u64) {
-        let (compared, pages) = self.incoming.as_ref().map_or((0, 0), IncomingSnapshot::progress);
+        let compared = self.incoming.as_ref().map_or(0, IncomingSnapshot::compared_pages);
+        let pages = self.incoming.as_ref().map_or(0, IncomingSnapshot::page_count);
         let done = PROGRESS_STEPS_PER_PAGE * compared * stored_count / listed_count.max(1);
         self.progress.record_received(done, PROGRESS_STEPS_PER_PAGE * pages + 1);
     }

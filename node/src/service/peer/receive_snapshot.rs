@@ -177,13 +177,13 @@ mod tests {
     use bytes::Bytes;
 
     #[test]
-    fn pieces_leave_no_hole_and_stay_within_the_whole() {
-        let piece = |offset: u64, length: usize, last: bool| {
+    fn chunks_leave_no_gap_and_stay_within_the_file() {
+        let request = |offset: u64, length: usize, last: bool| {
             let chunk = Bytes::from(vec![7; length]);
             let crc32 = crc32fast::hash(&chunk);
             pb::InstallSnapshotRequest { offset, chunk, crc32, last, total_bytes: 100, ..Default::default() }
         };
-        for (offset, length, last, good) in [
+        for (offset, length, last, is_valid) in [
             (0, 50, false, true),
             (50, 50, true, true),
             (100, 0, true, true),
@@ -194,9 +194,9 @@ mod tests {
             (50, 49, true, false),
         ] {
             let received = if offset == 100 { 100 } else { 50 };
-            let checked = check_chunk(&piece(offset, length, last), 100, received);
-            assert_eq!(checked.is_ok(), good, "{offset} {length} {last}: {checked:?}");
+            let checked = check_chunk(&request(offset, length, last), 100, received);
+            assert_eq!(checked.is_ok(), is_valid, "{offset} {length} {last}: {checked:?}");
         }
-        assert!(check_chunk(&piece(0, 50, false), 99, 50).is_err(), "another total than at first");
+        assert!(check_chunk(&request(0, 50, false), 99, 50).is_err(), "another total than at first");
     }
 }

@@ -50,17 +50,19 @@ pub(super) async fn serve_snapshot(
     }
 
     let shared = shared.clone();
-    let open = move || {
-        // An existing snapshot is preferred: the peer then applies more entries itself, and has no gap in its
-        // journal.
-        let snapshot = match shared.state.current_snapshot()? {
-            Some(current) if current.has_pages() && current.applied.index() >= index => current,
-            _ => shared.state.build_snapshot()?,
-        };
-        shared.state.suspect_on_corruption(shared.pool.transfers.offer_snapshot(to, snapshot))
-    };
-    let list: Result<Vec<u8>, Fault> = platform::blocking(open).await.map_err(task_status)?;
+    let list = platform::blocking(move || offer_snapshot(&shared, to, index)).await.map_err(task_status)?;
     list.map(Bytes::from).map_err(|fault| Status::data_loss(fault.to_string()))
+}
+
+/// Finds or builds a snapshot that covers an index, and pins it for a peer. Returns the list of its pages.
+fn offer_snapshot(shared: &Shared, to: NodeId, index: u64) -> Result<Vec<u8>, Fault> {
+    // An existing snapshot is preferred: the peer then applies more entries itself, and has no gap in its
+    // journal.
+    let snapshot = match shared.state.current_snapshot()? {
+        Some(current) if current.has_pages() && current.applied.index() >= index => current,
+        _ => shared.state.build_snapshot()?,
+    };
+    shared.state.suspect_on_corruption(shared.pool.transfers.offer_snapshot(to, snapshot))
 }
 
 /// Returns the encoded names of the parts in a key range of a snapshot that is being transferred.
@@ -69,8 +71,8 @@ pub(super) async fn list_parts(
     to: NodeId,
     request: pb::ListPartsRequest,
 ) -> Result<Bytes, Status> {
-    let outgoing = shared.pool.transfers.parts().into_iter().find(|(id, _)| *id == request.snapshot);
-    let (_, parts) = outgoing.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
+    let parts = shared.pool.transfers.parts_of(&request.snapshot);
+    let parts = parts.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
     shared.pool.transfers.keep_alive(to);
 
     let list = move || parts.names(&request.from, &request.until, MAX_PART_NAMES);
@@ -92,7 +94,7 @@ pub(super) async fn serve_parts(
     wanted.truncate(MAX_PART_NAMES);
     shared.pool.transfers.keep_alive(to);
 
-    let outgoing: Vec<_> = shared.pool.transfers.parts().into_iter().map(|(_, parts)| parts).collect();
+    let outgoing = shared.pool.transfers.all_parts();
     let state = shared.state.clone();
     let max_bytes = request.most_bytes.min(MAX_RESPONSE_BYTES) as usize;
     let read = move || state.parts_for_peer(&wanted, &outgoing, max_bytes);

@@ -73,10 +73,13 @@ impl QueryCall<'_> {
         }
 
         // One relation more than the page holds shows that there is another page.
-        let mut found: Vec<(bool, RelationNo)> = match request.side() {
+        let mut found: Vec<ListedRelation> = match request.side() {
             Side::Donor => {
                 let from = from.and_then(|cursor| state.relations.find(cursor.relation));
-                given(&state, person, from).map(|relation| (false, relation)).take(limit + 1).collect()
+                given(&state, person, from)
+                    .map(|relation| ListedRelation { relation, is_pending: false })
+                    .take(limit + 1)
+                    .collect()
             }
             Side::Beneficiary | Side::Unspecified => {
                 relations_of_beneficiary(&state, person, from, limit + 1)
@@ -84,12 +87,12 @@ impl QueryCall<'_> {
         };
         let mut next_page_token = String::new();
         if found.len() > limit {
-            let (pending, next) = found.pop().expect("more than the page holds");
-            let next = Cursor { is_pending: pending, relation: state.relations.key(next) };
+            let ListedRelation { relation, is_pending } =
+                found.pop().expect("the list is longer than a page");
+            let next = Cursor { is_pending, relation: state.relations.key(relation) };
             next_page_token = make_token(&filter, &next);
         }
-        let relations =
-            found.iter().map(|(_, relation)| wire::relation_to_proto(&state, *relation)).collect();
+        let relations = found.iter().map(|listed| wire::relation_to_proto(&state, listed.relation)).collect();
         Ok(pb::ListRelationsResponse { header, relations, next_page_token })
     }
 
@@ -100,14 +103,21 @@ impl QueryCall<'_> {
     }
 }
 
+/// A relation in a list.
+struct ListedRelation {
+    relation: RelationNo,
+    /// True for a proposal, which is not active yet.
+    is_pending: bool,
+}
+
 /// Returns a beneficiary's active relations in their order of use, then the pending proposals, from
-/// a cursor on. The flag is true for proposals.
+/// a cursor on.
 fn relations_of_beneficiary(
     state: &State,
     beneficiary: PersonNo,
     from: Option<Cursor>,
     limit: usize,
-) -> Vec<(bool, RelationNo)> {
+) -> Vec<ListedRelation> {
     let (pending, from) = match from {
         Some(Cursor { is_pending, relation }) => (is_pending, state.relations.find(relation)),
         None => (false, None),
@@ -121,6 +131,12 @@ fn relations_of_beneficiary(
             donors.iter().position(|donor| *donor == from).map_or(&[][..], |position| &donors[position..])
         }
     };
-    let proposed = proposed(state, beneficiary, from.filter(|_| pending)).map(|relation| (true, relation));
-    active.iter().map(|relation| (false, *relation)).chain(proposed).take(limit).collect()
+    let proposed = proposed(state, beneficiary, from.filter(|_| pending))
+        .map(|relation| ListedRelation { relation, is_pending: true });
+    active
+        .iter()
+        .map(|&relation| ListedRelation { relation, is_pending: false })
+        .chain(proposed)
+        .take(limit)
+        .collect()
 }

@@ -32,11 +32,11 @@ pub(super) async fn call(
     let mut frame = BytesMut::new();
     frame.put_u8(0); // not compressed
     frame.put_u32(u32::try_from(message.encoded_len()).expect("an HTTP request is far below 4 GiB"));
-    message.encode(&mut frame).expect("the buffer grows");
+    message.encode(&mut frame).expect("encoding into a growable buffer cannot fail");
     let mut request = http::Request::new(Body::new(http_body_util::Full::new(frame.freeze())));
     let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
     *request.method_mut() = http::Method::POST;
-    *request.uri_mut() = path.parse().expect("names of services and methods are plain");
+    *request.uri_mut() = path.parse().expect("the names of services and methods form a valid URI");
     *request.extensions_mut() = http_request.extensions;
     let headers = request.headers_mut();
     headers.insert("content-type", http::HeaderValue::from_static("application/grpc"));

@@ -15,8 +15,9 @@ pub(super) const OPEN_MEDIA_TYPE: &str = "application/vnd.gongji+json";
 
 /// The answers of the first release. It has the fields of each message, with the name of their message or
 /// enum, and the values of each enum. It never changes.
-static RELEASED: LazyLock<Value> =
-    LazyLock::new(|| serde_json::from_str(include_str!("released.json")).expect("a test reads it, too"));
+static RELEASED: LazyLock<Value> = LazyLock::new(|| {
+    serde_json::from_str(include_str!("released.json")).expect("the embedded released.json is valid")
+});
 
 /// True if each node since the first release knows this field of an answer.
 #[cfg(test)]

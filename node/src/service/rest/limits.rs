@@ -13,7 +13,7 @@ use wire::json::{JsonCodec, POOL};
 const UUID: &str = "[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}";
 const UUID_V7: &str = "[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-7[0-9A-Fa-f]{3}-[89ABab][0-9A-Fa-f]{3}-[0-9A-Fa-f]{12}";
 
-/// A log index, and a place up to 65535.
+/// A log index, and a position up to 65535.
 const POSITION: &str = "(0|[1-9][0-9]{0,18})-(0|[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
 /// Stands for the codes of all provinces in a pattern.
 const PROVINCE: &str = "PROVINCE";
@@ -174,7 +174,7 @@ fn pattern(text: &str, may_be_empty: bool) -> String {
     if may_be_empty { format!("^({pattern})?$") } else { format!("^{pattern}$") }
 }
 
-/// The largest number up to `most` that is accepted, if all smaller ones are.
+/// The largest number up to `max` that is accepted, if all smaller ones are.
 fn largest_accepted(max: u64, accepts: impl Fn(u64) -> bool) -> u64 {
     let mut good = 0;
     let mut bad = max + 1;

@@ -120,7 +120,7 @@ pub(super) fn error_to_json(status: &Status) -> (StatusCode, Value) {
         }
         error["details"] = details.into();
     }
-    (StatusCode::from_u16(code).expect("a code of HTTP"), error)
+    (StatusCode::from_u16(code).expect("each error maps to a valid HTTP status"), error)
 }
 
 /// Adds the texts of the catalogue beside each reason.

@@ -218,8 +218,9 @@ fn read_head(path: &Path, length: u64) -> Result<Option<SegmentHead>, Fault> {
     let Some(body) = strip_checksum(&bytes).ok().filter(|body| body.starts_with(MAGIC)) else {
         return Ok(None);
     };
-    let u64_at =
-        |offset: usize| u64::from_le_bytes(body[offset..offset + 8].try_into().expect("eight bytes"));
+    let u64_at = |offset: usize| {
+        u64::from_le_bytes(body[offset..offset + 8].try_into().expect("the field has eight bytes"))
+    };
     let previous = SegmentEnd { first: u64_at(16), length: u64_at(24) };
     Ok(Some(SegmentHead { first: u64_at(8), previous }))
 }
@@ -299,8 +300,12 @@ impl<R: Read> RecordReader<R> {
 
         let mut head = [0; RECORD_HEAD_BYTES];
         self.read_exact(&mut head)?;
-        let u32_at = |field: Range<usize>| u32::from_le_bytes(head[field].try_into().expect("four bytes"));
-        let u64_at = |field: Range<usize>| u64::from_le_bytes(head[field].try_into().expect("eight bytes"));
+        let u32_at = |field: Range<usize>| {
+            u32::from_le_bytes(head[field].try_into().expect("the field has four bytes"))
+        };
+        let u64_at = |field: Range<usize>| {
+            u64::from_le_bytes(head[field].try_into().expect("the field has eight bytes"))
+        };
         let length = u32_at(LENGTH_FIELD) as usize;
         let raw_length = u32_at(RAW_LENGTH_FIELD) as usize;
         let Some(body_length) = length.checked_sub(COUNTED_HEAD_BYTES) else {

@@ -90,7 +90,9 @@ fn unlinked_file(path: &Path, bytes: u64) -> io::Result<File> {
 impl ledger::audit::Worksheet for ScratchSheet {
     fn get(&mut self, cell: u64) -> i128 {
         let (slot, offset) = self.slot(cell);
-        i128::from_le_bytes(slot.bytes[offset..offset + CELL_BYTES].try_into().expect("a cell"))
+        i128::from_le_bytes(
+            slot.bytes[offset..offset + CELL_BYTES].try_into().expect("a cell has the size of an i128"),
+        )
     }
 
     fn set(&mut self, cell: u64, number: i128) {

@@ -228,7 +228,7 @@ impl StateScrub {
             snapshot::verify(&snapshot.path, None)?;
             return Ok(ScrubCursor::End);
         }
-        let (_, parts) = snapshot.open_parts()?;
+        let parts = snapshot.open_parts()?;
         Ok(ScrubCursor::first_page(parts))
     }
 

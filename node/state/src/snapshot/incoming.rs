@@ -144,14 +144,24 @@ impl IncomingSnapshot {
         snapshot::id(&self.head.applied)
     }
 
-    /// The size of its parts, and of those in the folder.
-    pub fn bytes(&self) -> (u64, u64) {
-        (self.bytes, self.parts.bytes())
+    /// The size of all its parts.
+    pub fn total_bytes(&self) -> u64 {
+        self.bytes
     }
 
-    /// The number of pages that were compared, and of all.
-    pub fn progress(&self) -> (u64, u64) {
-        (self.compared_pages as u64, self.pages.len() as u64)
+    /// The size of the parts that are in its folder already.
+    pub fn stored_bytes(&self) -> u64 {
+        self.parts.bytes()
+    }
+
+    /// The number of its pages.
+    pub fn page_count(&self) -> u64 {
+        self.pages.len() as u64
+    }
+
+    /// The number of pages that have been compared with this node's parts.
+    pub fn compared_pages(&self) -> u64 {
+        self.compared_pages as u64
     }
 
     /// The first name of a page. After the last page, it is the end of all names.
@@ -239,7 +249,7 @@ impl IncomingSnapshot {
         if self.writer.is_none() {
             self.writer = Some(PartWriter::create(self.parts.clone(), self.parts.newest_file() + 1)?);
         }
-        Ok(self.writer.as_mut().expect("it was made"))
+        Ok(self.writer.as_mut().expect("the writer was created above"))
     }
 
     /// Makes all received parts durable.

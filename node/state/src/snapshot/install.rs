@@ -59,11 +59,11 @@ impl State {
     }
 
     /// Removes all partly received snapshots except these.
-    pub fn discard_received_except(&self, kept: &[PathBuf]) {
+    pub fn discard_received_except(&self, active: &[PathBuf]) {
         let Ok(entries) = std::fs::read_dir(self.inner.snapshot_dir()) else { return };
         for entry in entries.flatten() {
             let path = entry.path();
-            if is_received_file(&path) && !kept.contains(&path) {
+            if is_received_file(&path) && !active.contains(&path) {
                 self.discard_received(&path);
             }
         }

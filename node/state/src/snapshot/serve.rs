@@ -50,7 +50,7 @@ impl State {
     fn find_part_in_snapshots(&self, part: &PartId) -> Option<Vec<u8>> {
         let snapshots = self.inner.snapshots.lock().clone();
         snapshots.iter().find_map(|snapshot| {
-            let (_, parts) = snapshot.open_parts().ok()?;
+            let parts = snapshot.open_parts().ok()?;
             self.find_part(&parts, part)
         })
     }

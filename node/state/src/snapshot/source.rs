@@ -126,7 +126,7 @@ impl ChangeMerger<'_, '_> {
             if old.is_some_and(|(name, _)| name < &self.buffered[0].name[..]) {
                 return Ok(());
             }
-            let Change { name, bytes: new } = self.buffered.pop_front().expect("one waits");
+            let Change { name, bytes: new } = self.buffered.pop_front().expect("the buffer is not empty");
             let unchanged = old.filter(|(old, _)| *old == name).map(|(_, bytes)| bytes);
             // If the old part is missing, the digests do not add up.
             if let Some(bytes) = new.as_deref().or(unchanged) {

@@ -415,7 +415,7 @@ impl Runs {
 
 /// The position of the run with this number.
 fn position_of(runs: &[Arc<Run>], number: u64) -> usize {
-    runs.iter().position(|run| run.number == number).expect("a run")
+    runs.iter().position(|run| run.number == number).expect("the run with this number is in the list")
 }
 
 /// The number in the name of a file with this suffix.

@@ -112,7 +112,7 @@ impl Parts {
     ) -> Result<Parts, Fault> {
         let mut parts = Parts { pages, tracked_since: summary.tracked_since, ..Parts::empty(dir, hint) };
         let are_sorted = parts.pages.first().is_none_or(|page| page.first_name.is_empty())
-            && parts.pages.is_sorted_by(|one, next| one.first_name < next.first_name);
+            && parts.pages.is_sorted_by(|page, next| page.first_name < next.first_name);
         if !are_sorted || parts.digest() != summary.digest {
             return Err(Fault::corrupt(dir.display(), "its parts do not have its digest", hint));
         }

@@ -56,9 +56,9 @@ impl Store {
                     next.writer.enable_compression()?;
                 }
             }
-            open.as_mut().expect("one follows the other").write_part(name, Some(bytes))
+            open.as_mut().expect("the writer is open until it is finished").write_part(name, Some(bytes))
         })?;
-        open.expect("one follows the other").finish(steps)
+        open.expect("the writer is open until it is finished").finish(steps)
     }
 
     /// Compaction: copies the live parts of mostly stale files, or of many small ones, into a new file. Payments need the

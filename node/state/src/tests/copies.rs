@@ -26,7 +26,7 @@ fn collect(
     from: &[&State],
     max_parts: usize,
 ) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
-    let (list, _) = sent.open_parts()?;
+    let list = sent.list_path();
     let incoming = to.receive_snapshot(&list)?.expect("nothing else is received");
     assert!(to.receive_snapshot(&list)?.is_none(), "one at a time");
     collect_into(incoming, sent, from, max_parts)
@@ -38,7 +38,7 @@ pub(super) fn collect_into(
     from: &[&State],
     max_parts: usize,
 ) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
-    let parts = sent.open_parts()?.1;
+    let parts = sent.open_parts()?;
     let mut counts = vec![0; from.len()];
     while let Some(std::ops::Range { start: first, end: until }) = incoming.next_range()? {
         let mut wanted = incoming.missing_parts(&first, &until, parts.names(&first, &until, usize::MAX)?)?;
@@ -70,7 +70,7 @@ fn install(to: &State, sent: &Snapshot, from: &[&State]) -> Vec<usize> {
 }
 
 fn count_of(snapshot: &Snapshot) -> usize {
-    snapshot.open_parts().and_then(|(_, parts)| parts.names(&[], END_NAME, usize::MAX)).expect("parts").len()
+    snapshot.open_parts().and_then(|parts| parts.names(&[], END_NAME, usize::MAX)).expect("parts").len()
 }
 
 #[test]

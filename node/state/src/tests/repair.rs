@@ -128,7 +128,7 @@ fn a_state_that_cannot_be_opened_gets_only_its_damaged_parts_and_pages() {
     let next = temp_dir();
     let own = state.build_snapshot().expect("snapshot");
     let sent = other.build_snapshot().expect("snapshot");
-    let (_, parts) = own.open_parts().expect("parts");
+    let parts = own.open_parts().expect("parts");
     flip_part(&own.path, &parts, 1);
     let page = &parts.pages()[4];
     let pages = own.path.join("pages").join(crate::store::parts::file_name(page.file));
@@ -145,8 +145,7 @@ fn a_state_that_cannot_be_opened_gets_only_its_damaged_parts_and_pages() {
     let fault = State::open(next.path(), small_settings()).err().expect("nothing whole is left");
     assert!(salvage::needs_snapshot(&fault, next.path()), "{fault}");
     salvage::seed_with_intact_parts(next.path()).expect("kept");
-    let incoming = IncomingSnapshot::without_state(next.path(), &sent.open_parts().expect("a list").0, None)
-        .expect("begun");
+    let incoming = IncomingSnapshot::without_state(next.path(), &sent.list_path(), None).expect("begun");
     let (counts, collected) = collect_into(incoming, &sent, &[&other], usize::MAX).expect("collected");
     assert!((2..=129).contains(&counts[0]), "{counts:?} parts");
     salvage::replace_snapshots_with(&collected.expect("all parts")).expect("kept");
@@ -159,7 +158,7 @@ fn damaged_snapshots_of_stopped_nodes_complete_one_another() {
     let roots = [5, 6].map(|nth| {
         let (root, state) = replayed(&log, END);
         let own = state.build_snapshot().expect("snapshot");
-        flip_part(&own.path, &own.open_parts().expect("parts").1, nth);
+        flip_part(&own.path, &own.open_parts().expect("parts"), nth);
         root
     });
     let dirs = [roots[0].path(), roots[1].path()];

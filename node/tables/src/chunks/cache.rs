@@ -39,7 +39,7 @@ impl<T> ChunkReader<T> {
     }
 
     fn decode_stored(&self, bytes: &[u8]) -> Vec<T> {
-        (self.decode)(bytes).expect("storage gives what was stored")
+        (self.decode)(bytes).expect("storage returns the bytes that were encoded")
     }
 
     pub(super) fn read(&self, number: usize) -> Vec<T> {
@@ -75,7 +75,7 @@ impl<T> Chunks<T> {
     fn fetch_with(&self, number: usize, read: impl FnOnce(&ChunkReader<T>) -> Vec<T>) -> &FetchedChunk<T> {
         let slots = self.groups[number / CHUNKS_PER_GROUP].fetched.get_or_init(Box::default);
         slots[number % CHUNKS_PER_GROUP].get_or_init(|| {
-            let records = read(self.storage.as_ref().expect("records leave memory for storage"));
+            let records = read(self.storage.as_ref().expect("only a table with storage evicts records"));
             self.fetched.insert(number);
             Box::new(FetchedChunk { records, used: UsedBits::default() })
         })

@@ -49,7 +49,8 @@ impl<T: Serialize + Send + Sync> SharedChunk for ChunkImage<T> {
             return codec::append_all(resident, out);
         }
         // The other records have not changed since they were stored, perhaps in a shorter chunk.
-        let stored = self.storage.as_ref().expect("records leave memory for storage").read(self.number);
+        let stored =
+            self.storage.as_ref().expect("only a table with storage evicts records").read(self.number);
         let record = |offset: usize| {
             let is_stored = self.resident & 1 << offset == 0;
             let record = if is_stored { stored.get(offset) } else { resident.next() };

@@ -62,7 +62,7 @@ impl BloomFilter {
 
     /// The word and the mask of each bit that belongs to a key, by double hashing.
     fn probes(&self, key: &StoredKey) -> impl Iterator<Item = (usize, u64)> + use<> {
-        let hash = u64::from_le_bytes(key[1..HASH_PREFIX_LEN].try_into().expect("eight bytes"));
+        let hash = u64::from_le_bytes(key[1..HASH_PREFIX_LEN].try_into().expect("the field has eight bytes"));
         let hash = hash.wrapping_add(u64::from(key[0]).wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let step = hash.rotate_left(32) | 1;
         let bits = self.0.len() as u64 * 64;
@@ -135,7 +135,9 @@ impl Run {
         let end = bytes - FOOTER_BYTES as u64;
         file.read_exact_at(&mut footer, end).map_err(io_fault)?;
         let number_at = |field: usize| {
-            u64::from_le_bytes(footer[8 * field..8 * field + 8].try_into().expect("eight bytes"))
+            u64::from_le_bytes(
+                footer[8 * field..8 * field + 8].try_into().expect("the field has eight bytes"),
+            )
         };
         let offset = number_at(0);
         let index_count = number_at(1);
@@ -181,8 +183,8 @@ impl Run {
     /// Reads and verifies the block or the index that an entry names.
     fn read(&self, entry: &[u8; INDEX_ENTRY_BYTES]) -> Result<Vec<u8>, Fault> {
         let (offset, length) = entry[KEY_BYTES..].split_at(size_of::<u64>());
-        let offset = u64::from_le_bytes(offset.try_into().expect("eight bytes"));
-        let length = u32::from_le_bytes(length.try_into().expect("four bytes")) as usize;
+        let offset = u64::from_le_bytes(offset.try_into().expect("the field has eight bytes"));
+        let length = u32::from_le_bytes(length.try_into().expect("the field has four bytes")) as usize;
         let damaged = || corrupt(&self.path, offset, "a block is damaged");
         if !(CRC_BYTES..=2 * BLOCK_BYTES).contains(&length)
             || offset.saturating_add(length as u64) > self.bytes
@@ -341,7 +343,7 @@ impl RunWriter {
             self.first = *key;
             self.last = MIN_KEY;
         }
-        let shared = key.iter().zip(&self.last).take_while(|(one, other)| one == other).count();
+        let shared = key.iter().zip(&self.last).take_while(|(new, previous)| new == previous).count();
         let end = key.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1).max(shared);
         let tombstone = if is_added { 0 } else { TOMBSTONE_BIT };
         self.block.extend([shared as u8 | tombstone, (end - shared) as u8]); // a key has 20 bytes

@@ -35,7 +35,8 @@ impl Row {
     pub(super) fn append(&self, name: &[u8], out: &mut Vec<u8>) {
         out.push(u8::try_from(name.len()).expect("a name has at most 41 bytes"));
         out.extend_from_slice(name);
-        let file = u32::try_from(self.location.file).expect("one file a checkpoint");
+        let file = u32::try_from(self.location.file)
+            .expect("file numbers grow with the checkpoints, and fit into 32 bits");
         out.extend_from_slice(&file.to_le_bytes());
         out.extend_from_slice(&self.location.offset.to_le_bytes());
         out.extend_from_slice(&self.location.length.to_le_bytes());
@@ -46,11 +47,14 @@ impl Row {
 
 impl From<&[u8; ROW_BYTES]> for Row {
     fn from(bytes: &[u8; ROW_BYTES]) -> Row {
-        let u32_at =
-            |offset: usize| u32::from_le_bytes(bytes[offset..offset + 4].try_into().expect("four bytes"));
-        let u64_at =
-            |offset: usize| u64::from_le_bytes(bytes[offset..offset + 8].try_into().expect("eight bytes"));
-        let digest = Digest::from_bytes(bytes[24..].try_into().expect("32 bytes"));
+        let u32_at = |offset: usize| {
+            u32::from_le_bytes(bytes[offset..offset + 4].try_into().expect("the field has four bytes"))
+        };
+        let u64_at = |offset: usize| {
+            u64::from_le_bytes(bytes[offset..offset + 8].try_into().expect("the field has eight bytes"))
+        };
+        let digest =
+            Digest::from_bytes(bytes[24..].try_into().expect("a row ends with a digest of 32 bytes"));
         Row {
             location: PartLocation { file: u32_at(0).into(), offset: u64_at(4), length: u32_at(12), digest },
             changed_at: u64_at(16),
