@@ -5,7 +5,6 @@
 //! print it without the hint. [`Fault::exit_code`] is the exit code of the process.
 
 use crate::cause::Cause;
-use ledger::rules::ActivateRules;
 use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};

@@ -8,7 +8,6 @@ use crate::raft::{Member, NodeId};
 use crate::shared::Shared;
 use crate::tasks::survey;
 use crate::trust::identity::province_code;
-use ledger::rules::ActivateRules;
 use platform::clock;
 use proto::v1 as pb;
 use state::DIGEST_HISTORY_LEN;

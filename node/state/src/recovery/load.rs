@@ -5,7 +5,6 @@ use crate::store::manifest::Manifest;
 use crate::store::parts::END_NAME;
 use crate::store::reader::CheckpointReader;
 use ledger::codec::DecodeError;
-use ledger::rules::ActivateRules;
 use ledger::state::Storage;
 use platform::fault::Fault;
 use std::sync::Arc;
