@@ -35,12 +35,22 @@ pub enum StartingPoint {
     Changeover,
     /// The book has everything up to this index.
     After(u64),
-    /// The index of the list, although the tables are in use.
+    /// The index at which the accounts are listed. This repeats a take-over, although the tables are in use.
     Again,
 }
 
-/// Waits until the accounts are outside the ledger, or inside. Fails if no such change is scheduled.
-async fn wait_for_keeper(bridge: &Bridge, outside: bool) -> Result<LedgerStatus> {
+/// Where the accounts of the province are kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum AccountKeeping {
+    /// In the ledger.
+    Inside,
+    /// In the province's own book.
+    Outside,
+}
+
+/// Waits until the accounts are kept as wanted. Fails if no such change is scheduled.
+async fn wait_for_keeping(bridge: &Bridge, keeping: AccountKeeping) -> Result<LedgerStatus> {
+    let outside = keeping == AccountKeeping::Outside;
     let wanted = if outside { "outside" } else { "inside" };
     let mut has_logged = false;
     loop {
@@ -120,7 +130,7 @@ async fn catch_up(bridge: &Bridge, index: i64, condition: impl Fn(&Progress) -> 
 /// Freezes the quotas in force in the book, and debits what is available in the ledger.
 pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> {
     Cursor::read(&mut bridge.database().await?, &bridge.ledger.province).await?;
-    let status = wait_for_keeper(bridge, true).await?;
+    let status = wait_for_keeping(bridge, AccountKeeping::Outside).await?;
     let mut database = bridge.database().await?;
     let mut cursor = Cursor::lock(&mut database, &bridge.ledger.province).await?;
     if start == StartingPoint::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
@@ -173,7 +183,7 @@ async fn import_accounts(
         let persons: Vec<&str> = with_money.iter().map(|(person, ..)| *person).collect();
         let mut batch = Batch::load(database, &[], &persons).await?;
         for (person, available, in_force) in with_money {
-            batch.plan.account(person).listed(index, available, in_force);
+            batch.plan.account(person).apply_listing(index, available, in_force);
         }
         batch.save(database).await?;
         database.script("SELECT 1").await?;
@@ -227,10 +237,10 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     }
 
     // A debit that was sent before the changeover may still arrive during its window.
-    let mut status = wait_for_keeper(bridge, false).await?;
+    let mut status = wait_for_keeping(bridge, AccountKeeping::Inside).await?;
     while status.time <= status.since() + DEBIT_WINDOW {
         sleep(5 * TICK_INTERVAL).await;
-        status = wait_for_keeper(bridge, false).await?;
+        status = wait_for_keeping(bridge, AccountKeeping::Inside).await?;
     }
     let is_done = |progress: &Progress| {
         progress.next_index > status.index && progress.applications == 0 && progress.has_tried_all

@@ -154,9 +154,9 @@ impl Inbox {
     fn take(&mut self, cursor: i64, batch_size: usize) -> Vec<FeedEvent> {
         self.events.retain(|event| event.index.cast_signed() >= cursor);
         let last = self.events.get(batch_size - 1).map_or(u64::MAX, |event| event.index);
-        let rest = self.events.split_off(self.events.partition_point(|event| event.index <= last));
-        self.from = rest.first().map_or(self.next, |event| event.index.cast_signed()).max(cursor);
-        std::mem::replace(&mut self.events, rest)
+        let later_events = self.events.split_off(self.events.partition_point(|event| event.index <= last));
+        self.from = later_events.first().map_or(self.next, |event| event.index.cast_signed()).max(cursor);
+        std::mem::replace(&mut self.events, later_events)
     }
 }
 
@@ -261,7 +261,7 @@ impl Follower<'_> {
         for EmptyAccount { person, index } in &emptied {
             let account = batch.plan.account(person);
             if (1..*index).contains(&account.debit_index) {
-                account.emptied(&take_over_reference(*index));
+                account.mark_emptied(&take_over_reference(*index));
             }
         }
 

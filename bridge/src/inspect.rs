@@ -60,9 +60,11 @@ pub async fn check(settings: Settings, print: impl Fn(String)) -> Result<()> {
 async fn check_procedures(database: &mut Connection) -> Result<()> {
     for action in Action::ALL {
         database.begin().await?;
-        let answers =
-            store::call(database, &[store::call_row(UNKNOWN_PERSON, *action, 1, "gongji:check", false)])
-                .await?;
+        let answers = store::call(
+            database,
+            &[store::call_row(UNKNOWN_PERSON, *action, 1, "gongji:check", store::OnRefusal::Continue)],
+        )
+        .await?;
         database.roll_back().await?;
         if !matches!(answers[..], [Answer::Refused(_)]) {
             let what = message!("gongji_{} answers OK for a person who has no account", action.word());

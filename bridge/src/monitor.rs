@@ -141,31 +141,31 @@ impl Monitor {
     }
 
     /// The reasons why the bridge is not ready to answer applications.
-    fn problems(&self) -> Vec<String> {
+    fn reasons_not_ready(&self) -> Vec<String> {
         let state = self.state.lock();
-        let mut problems = Vec::new();
+        let mut reasons = Vec::new();
         if !state.database_up {
-            problems.push("the database does not work".into());
+            reasons.push("the database does not work".into());
         }
         if !state.ledger_up() {
-            problems.push("the ledger does not answer".into());
+            reasons.push("the ledger does not answer".into());
         }
         if state.lag() > self.max_lag {
-            problems.push(format!("the bridge is {} s behind the ledger", state.lag().as_secs()));
+            reasons.push(format!("the bridge is {} s behind the ledger", state.lag().as_secs()));
         }
         if state.ledger_status.as_ref().is_some_and(|status| !status.is_outside()) {
-            problems.push("the ledger keeps the accounts: run gongji-bridge hand-back".into());
+            reasons.push("the ledger keeps the accounts: run gongji-bridge hand-back".into());
         }
-        problems
+        reasons
     }
 
     /// The response to `/readyz`.
     fn readiness(&self) -> (StatusCode, String) {
-        let problems = self.problems();
-        if problems.is_empty() {
+        let reasons = self.reasons_not_ready();
+        if reasons.is_empty() {
             return (StatusCode::OK, "ok\n".to_owned());
         }
-        (StatusCode::SERVICE_UNAVAILABLE, problems.join("\n") + "\n")
+        (StatusCode::SERVICE_UNAVAILABLE, reasons.join("\n") + "\n")
     }
 
     /// The text of `/metrics`.
@@ -174,7 +174,7 @@ impl Monitor {
         let labels = [("version", env!("CARGO_PKG_VERSION").to_owned()), ("province", self.province.clone())];
         registry.register("build", "The program and its province", Info::new(labels));
 
-        let is_healthy = self.problems().is_empty();
+        let is_healthy = self.reasons_not_ready().is_empty();
         let state = self.state.lock();
         let progress = &state.progress;
         let gauges = [

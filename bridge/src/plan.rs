@@ -160,7 +160,7 @@ impl Account {
     }
 
     /// Unfreezes money that the ledger has debited. Returns the part that the ledger was not known to hold.
-    fn debited(&mut self, amount: i64, reference: &str) -> i64 {
+    fn apply_debit(&mut self, amount: i64, reference: &str) -> i64 {
         let known = amount.min(self.amount);
         let not_frozen = known.min(self.not_frozen);
         self.call(Action::Unfreeze, known - not_frozen, reference);
@@ -171,14 +171,14 @@ impl Account {
 
     /// Notes that nothing is available. Money that is still not frozen has changed places with frozen money: an undone
     /// refund took available money, and the book spent it from the frozen part.
-    pub fn emptied(&mut self, reference: &str) {
+    pub fn mark_emptied(&mut self, reference: &str) {
         self.call(Action::Freeze, self.not_frozen, reference);
         self.not_frozen = 0;
         self.debit_index = 0;
     }
 
     /// Takes the ledger's amounts at an index as they are. Nothing is unfrozen: missing money may have been spent.
-    pub fn listed(&mut self, index: i64, available: i64, in_force: i64) {
+    pub fn apply_listing(&mut self, index: i64, available: i64, in_force: i64) {
         let frozen = self.frozen();
         self.call(Action::Freeze, in_force - frozen, &take_over_reference(index));
         self.amount = available + in_force;
@@ -190,14 +190,14 @@ impl Account {
 
     /// Nets a freeze that the book has refused against the unfreezes that wait after it. This way, ending a quota that the
     /// book cannot cover resolves the refusal. The freeze keeps enough to cover every call in between.
-    pub fn offset(&mut self) {
-        let Some((first, rest)) = self.calls.split_first_mut() else { return };
+    pub fn net_refused_freeze(&mut self) {
+        let Some((first, later_calls)) = self.calls.split_first_mut() else { return };
         if first.action != Action::Freeze || first.refusal.is_none() {
             return;
         }
         let mut frozen = first.amount;
         let mut reducible = first.amount;
-        for call in rest {
+        for call in later_calls {
             if call.action == Action::Unfreeze {
                 let netted = call.amount.min(reducible).max(0);
                 first.amount -= netted;
@@ -276,6 +276,14 @@ pub fn owners<'a>(event: &'a FeedEvent, province: &'a str) -> impl Iterator<Item
     own.chain(renamed.into_iter().flatten()).map(String::as_str)
 }
 
+/// What happens to the frozen money of an application that ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum FrozenMoney {
+    /// It has funded the quota, so it stays frozen.
+    Keep,
+    Unfreeze,
+}
+
 impl Plan {
     pub fn account(&mut self, person: &str) -> &mut Account {
         self.accounts.entry(person.to_owned()).or_default()
@@ -300,15 +308,22 @@ impl Plan {
             }
             Some(Kind::IdReplaced(ids)) => self.rename(&ids.former, &ids.person),
             Some(Kind::ApplicationDeclined(declined)) => {
-                self.end(&declined.application, Stage::Declined, Some(declined.reason()), false);
+                self.end_application(
+                    &declined.application,
+                    Stage::Declined,
+                    Some(declined.reason()),
+                    FrozenMoney::Unfreeze,
+                );
             }
             Some(Kind::ApplicationLapsed(lapsed)) => {
-                _ = self.end(&lapsed.application, Stage::Lapsed, None, false)
+                _ = self.end_application(&lapsed.application, Stage::Lapsed, None, FrozenMoney::Unfreeze)
             }
             Some(Kind::QuotaFunded(funded)) if funded.area.starts_with(context.province) => {
                 let is_ours = funded.reference == funding_reference(&funded.application);
-                // A database that came back from a copy has lost the freeze.
-                if !self.end(&funded.application, Stage::Funded, None, is_ours) && is_ours {
+                let money = if is_ours { FrozenMoney::Keep } else { FrozenMoney::Unfreeze };
+                let was_frozen = self.end_application(&funded.application, Stage::Funded, None, money);
+                // A database that was restored from a backup has lost the freeze.
+                if is_ours && !was_frozen {
                     let reference = format!("gongji:P:{}", event.id);
                     self.account(&funded.donor).call(Action::Freeze, fen(&funded.amount)?, &reference);
                 }
@@ -331,8 +346,11 @@ impl Plan {
     /// Moves the money and the waiting calls of a person to the new id, which later events have. The freezes of open
     /// applications stay with the id under which they were made.
     fn rename(&mut self, former: &str, person: &str) {
-        let Some(left) = self.accounts.get_mut(former) else { return };
-        let old = std::mem::replace(left, Account { pending: left.pending, ..Account::default() });
+        let Some(former_account) = self.accounts.get_mut(former) else { return };
+        let old = std::mem::replace(
+            former_account,
+            Account { pending: former_account.pending, ..Account::default() },
+        );
         let account = self.account(person);
         account.amount += old.amount;
         account.not_frozen += old.not_frozen;
@@ -341,8 +359,14 @@ impl Plan {
         account.calls.splice(..0, old.calls);
     }
 
-    /// Ends an application. Its freeze is undone unless it has funded it. Returns true if there was a freeze.
-    fn end(&mut self, id: &str, stage: Stage, reason: Option<DeclineReason>, keeps_freeze: bool) -> bool {
+    /// Ends an application. Returns true if money was frozen for it.
+    fn end_application(
+        &mut self,
+        id: &str,
+        stage: Stage,
+        reason: Option<DeclineReason>,
+        money: FrozenMoney,
+    ) -> bool {
         let Some(application) = self.applications.get_mut(id) else { return false };
         let was_frozen = application.stage == Stage::Frozen;
         application.stage = stage;
@@ -352,7 +376,7 @@ impl Plan {
             account.pending -= application.amount;
             account.call(
                 Action::Unfreeze,
-                if keeps_freeze { 0 } else { application.amount },
+                if money == FrozenMoney::Keep { 0 } else { application.amount },
                 &funding_reference(id),
             );
         }
@@ -395,7 +419,7 @@ impl Plan {
             // A debit was on its way at the changeover. All that it took goes to the book.
             if debit.is_some_and(|debit| debit.reference.starts_with(DEBIT_PREFIX)) {
                 let account = self.account(&posting.person);
-                let excess = account.debited(amount, reference);
+                let excess = account.apply_debit(amount, reference);
                 let reference = format!("{reference}:more");
                 account.call(Action::GiveBack, excess, &reference);
                 account.call(Action::Unfreeze, excess, &reference);
@@ -416,14 +440,14 @@ impl Plan {
             }
             PostingKind::Freed => account.debit_index = event.index.cast_signed(),
             PostingKind::Debited => {
-                if account.debited(amount, reference) > 0 {
+                if account.apply_debit(amount, reference) > 0 {
                     tracing::warn!(
                         event = event.id,
                         "the ledger has debited more than was frozen: compare the books"
                     );
                 }
                 if debit.is_some_and(|debit| fen(&debit.available) == Ok(0)) {
-                    account.emptied(reference);
+                    account.mark_emptied(reference);
                 }
             }
             PostingKind::Unspecified => return Err(unreadable(message!("a kind of posting"))),

@@ -240,8 +240,9 @@ struct EncodedEvent {
 
 fn encode(event: &FeedEvent) -> Result<EncodedEvent> {
     static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
-        let pool = DescriptorPool::decode(proto::DESCRIPTORS).expect("the descriptors are our own");
-        pool.get_message_by_name("gongji.v1.FeedEvent").expect("the API has a feed")
+        let pool = DescriptorPool::decode(proto::DESCRIPTORS)
+            .expect("the descriptors that were built into the program are valid");
+        pool.get_message_by_name("gongji.v1.FeedEvent").expect("the descriptors contain FeedEvent")
     });
     let mut message = DynamicMessage::new(EVENT.clone());
     message.transcode_from(event).map_err(|_| unreadable(message!("an event")))?;
@@ -300,8 +301,18 @@ pub enum Answer {
     Waits,
 }
 
+/// What the later calls for a person do if a call is refused. `gongji_call` knows this as `is_binding`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnRefusal {
+    /// They are not made, and get [`Answer::Waits`].
+    Wait,
+    /// They are made all the same.
+    Continue,
+}
+
 /// A call as `gongji_call` takes it.
-pub fn call_row(person: &str, action: Action, amount: i64, reference: &str, is_binding: bool) -> Value {
+pub fn call_row(person: &str, action: Action, amount: i64, reference: &str, on_refusal: OnRefusal) -> Value {
+    let is_binding = on_refusal == OnRefusal::Wait;
     json!([person, action.word(), amount, reference, u8::from(is_binding)])
 }
 
@@ -311,14 +322,14 @@ pub async fn call(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
         Dialect::Postgresql => "SELECT gongji_call(?::text::jsonb)",
         Dialect::Mysql => "CALL gongji_call(?)",
     };
-    let text = serde_json::to_string(calls).expect("values are JSON");
+    let text = serde_json::to_string(calls).expect("JSON values can always be serialised");
     let answers = database.row(sql, &[Parameter::Text(&text)]).await?.text(0);
-    // The last piece keeps any further commas, so it is no known answer then.
+    // If there are more answers than calls, the last word contains a comma, and fails as an unknown answer.
     let answers = answers.splitn(calls.len(), ',').zip(calls).map(|(word, call)| match word {
         "OK" => Ok(Answer::Done),
         "WAITS" => Ok(Answer::Waits),
         word => reason_of(word).map(Answer::Refused).ok_or_else(|| {
-            let [action, reference] = [1, 3].map(|place| call[place].as_str().unwrap_or_default());
+            let [action, reference] = [1, 3].map(|column| call[column].as_str().unwrap_or_default());
             let what = message!(
                 "gongji_{action} has answered {reference} with neither OK nor a known reason",
                 action,
@@ -418,17 +429,14 @@ impl Batch {
             let mut rows = Vec::new();
             let mut part = Vec::new();
             for (person, account) in accounts.by_ref() {
-                account.offset();
-                rows.extend(
-                    account
-                        .calls
-                        .iter()
-                        .map(|item| call_row(person, item.action, item.amount, &item.reference, true)),
-                );
+                account.net_refused_freeze();
+                rows.extend(account.calls.iter().map(|item| {
+                    call_row(person, item.action, item.amount, &item.reference, OnRefusal::Wait)
+                }));
                 let mut new = new_applications.remove(person).unwrap_or_default();
                 new.sort_by_key(|(_, application)| application.index);
                 rows.extend(new.iter().map(|(id, item)| {
-                    call_row(person, Action::Freeze, item.amount, &funding_reference(id), false)
+                    call_row(person, Action::Freeze, item.amount, &funding_reference(id), OnRefusal::Continue)
                 }));
                 part.push((account, new));
                 if rows.len() >= MAX_BATCH_CALLS {
@@ -510,10 +518,10 @@ impl Batch {
             if !previous.calls.is_empty() {
                 waited.push(person.as_str());
             }
-            waiting.extend(calls.iter().enumerate().map(|(place, item)| {
+            waiting.extend(calls.iter().enumerate().map(|(position, item)| {
                 json!([
                     person,
-                    place,
+                    position,
                     item.action.word(),
                     item.amount,
                     item.reference,

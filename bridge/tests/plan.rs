@@ -41,7 +41,7 @@ fn debit(plan: &mut Plan, amount: &str, outside: bool) -> Vec<(Action, i64)> {
 /// An account with 6.00 available and a quota of 4.00 at the take-over.
 fn taken_over() -> Plan {
     let mut plan = Plan::default();
-    plan.account("p").listed(5, 600, 400);
+    plan.account("p").apply_listing(5, 600, 400);
     assert_eq!(plan.account("p").calls.pop().map(|call| (call.action, call.amount)), Some((Freeze, 400)));
     plan
 }
@@ -114,7 +114,7 @@ fn a_refused_freeze_shrinks_only_by_money_that_no_call_needs() {
         let calls =
             calls.iter().map(|&(action, amount)| Call { action, amount, reference: String::new(), refusal });
         let mut account = Account { calls: calls.collect(), ..Account::default() };
-        account.offset();
+        account.net_refused_freeze();
         account.calls.iter().map(|call| (call.action, call.amount)).collect::<Vec<_>>()
     };
     assert_eq!(offset(&[(Freeze, 400), (Unfreeze, 100), (Unfreeze, 300)]), []);

@@ -28,7 +28,7 @@ impl ArchivedText {
 
     /// Reads the text from any folder of the archive. Windows and macOS pack whole folders, and macOS adds files of its own.
     pub fn unpack(archive: &[u8]) -> Result<ArchivedText, GatewayError> {
-        let invalid = |problem: &str| GatewayError::refused(format!("明细文件不正确：{problem}"));
+        let invalid = |reason: &str| GatewayError::refused(format!("明细文件不正确：{reason}"));
         let mut archive =
             ZipArchive::new(Cursor::new(archive)).map_err(|_| invalid("应为含一个 TXT 文件的 ZIP"))?;
         let mut files = Vec::new();
@@ -109,10 +109,10 @@ mod tests {
 
     #[test]
     fn a_file_that_is_not_understood_is_refused() {
-        let problem = |bytes: &[u8]| format!("{:?}", ArchivedText::unpack(bytes).expect_err("no text"));
-        assert!(problem(b"a\tb").contains("ZIP"));
-        assert!(problem(&archive(&[("rows/", "")])).contains("没有文件"));
-        assert!(problem(&archive(&[("a.txt", ""), ("b.txt", "")])).contains("只有一个"));
+        let error_of = |bytes: &[u8]| format!("{:?}", ArchivedText::unpack(bytes).expect_err("no text"));
+        assert!(error_of(b"a\tb").contains("ZIP"));
+        assert!(error_of(&archive(&[("rows/", "")])).contains("没有文件"));
+        assert!(error_of(&archive(&[("a.txt", ""), ("b.txt", "")])).contains("只有一个"));
     }
 
     #[test]

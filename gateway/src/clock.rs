@@ -20,7 +20,7 @@ pub fn seconds(time: SystemTime) -> u64 {
 }
 
 fn in_china(time: SystemTime) -> OffsetDateTime {
-    OffsetDateTime::from(time).to_offset(UtcOffset::from_hms(8, 0, 0).expect("an offset"))
+    OffsetDateTime::from(time).to_offset(UtcOffset::from_hms(8, 0, 0).expect("UTC+8 is a valid offset"))
 }
 
 /// A date and a time: "2026-11-23 10:15:30".

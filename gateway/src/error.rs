@@ -32,8 +32,8 @@ impl GatewayError {
     }
 
     /// The refusal of a message with a missing or wrong field.
-    pub fn invalid_field(field: &str, problem: &str) -> GatewayError {
-        GatewayError::refused(format!("报文不正确：{field} {problem}"))
+    pub fn invalid_field(field: &str, reason: &str) -> GatewayError {
+        GatewayError::refused(format!("报文不正确：{field} {reason}"))
     }
 
     /// The gateway does not speak for the institution, or the ledger does not know it.

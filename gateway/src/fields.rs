@@ -111,7 +111,7 @@ impl Fields {
 
     /// Sets a field to an amount in fen, as a number with two decimals.
     pub fn set_fen(&mut self, name: &str, fen: i64) {
-        self.set(name, RawValue::from_string(yuan(fen)).expect("a number"));
+        self.set(name, RawValue::from_string(yuan(fen)).expect("an amount in yuan is a valid JSON number"));
     }
 
     /// Adds to an amount in fen. It stays a number or a text, and an absent one stays absent.

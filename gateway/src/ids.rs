@@ -19,7 +19,7 @@ const MAX_NAME_LENGTH: usize = 64;
 const TIME_SLOT: Duration = Duration::from_secs(10 * 60);
 /// The oldest time of a message that a request id may have. The ledger accepts a day.
 const MAX_AGE: Duration = Duration::from_secs(23 * 60 * 60);
-/// The time by which it may lie in the future. The ledger accepts an hour.
+/// The longest time by which a message's time may lie in the future. The ledger accepts an hour.
 const MAX_LEAD: Duration = Duration::from_secs(50 * 60);
 
 /// The hash that tells a message from all others. It fills the random part of a UUIDv7.
@@ -51,12 +51,13 @@ pub fn institution(msgid: &str) -> Option<&str> {
 /// The time is the message's own if the ledger accepts that. Otherwise, it is the beginning of the gateway's time slot.
 pub fn timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
     let own = timestamp(msgid);
-    let fits = |margin| own.is_some_and(|at| now - MAX_AGE + margin <= at && at <= now + MAX_LEAD - margin);
+    let is_accepted =
+        |margin| own.is_some_and(|at| now - MAX_AGE + margin <= at && at <= now + MAX_LEAD - margin);
     let slot =
         UNIX_EPOCH + Duration::from_secs(clock::seconds(now) / TIME_SLOT.as_secs() * TIME_SLOT.as_secs());
     let slots = [slot, slot - TIME_SLOT, slot + TIME_SLOT];
     // Near the edge of the accepted range, another gateway may decide otherwise, so both kinds of times are possible.
-    match (fits(TIME_SLOT), fits(Duration::ZERO)) {
+    match (is_accepted(TIME_SLOT), is_accepted(Duration::ZERO)) {
         (true, _) => own.into_iter().collect(),
         (false, true) => own.into_iter().chain(slots).collect(),
         (false, false) => slots.into_iter().chain(own).collect(),
@@ -70,13 +71,16 @@ pub fn hash(institution: &str, infno: &str, msgid: &str, patient: &str) -> Messa
     if !patient.is_empty() {
         text = [&text, patient].join("\0");
     }
-    *digest::digest(&digest::SHA256, text.as_bytes()).as_ref().first_chunk().expect("a hash is longer")
+    *digest::digest(&digest::SHA256, text.as_bytes())
+        .as_ref()
+        .first_chunk()
+        .expect("SHA-256 has more bytes than a message hash")
 }
 
 /// The request id of a message with this hash.
 pub fn request(hash: &MessageHash, at: SystemTime) -> RequestId {
     let id = Builder::from_unix_timestamp_millis(clock::seconds(at) * 1_000, hash).into_uuid();
-    id.to_string().parse().expect("an id of version 7")
+    id.to_string().parse().expect("every UUIDv7 is a valid request id")
 }
 
 /// True if a request id belongs to a message with this hash, whatever its time is.
@@ -104,7 +108,7 @@ pub fn bill(setl_id: &str) -> String {
     name(setl_id, MAX_NAME_LENGTH)
 }
 
-/// The id of a settlement or of a refund in messages: the area, a letter, and its place in the log.
+/// The id of a settlement or of a refund in messages: the area, a letter, and its position in the log.
 pub fn settlement(area: &str, position: &str) -> Option<String> {
     let (index, place) = position.split_once('-')?;
     let index: u64 = index.parse().ok()?;
@@ -112,7 +116,7 @@ pub fn settlement(area: &str, position: &str) -> Option<String> {
     Some(format!("{area}G{index:013}{place:04}"))
 }
 
-/// The place in the log of a settlement: "1311-0".
+/// The position of a settlement in the log, such as "1311-0": the index of its entry, and its place in that entry.
 pub fn position(setl_id: &str) -> Option<String> {
     let (_, digits) =
         setl_id.split_once('G').filter(|(area, digits)| area.len() == 6 && digits.len() == 17)?;

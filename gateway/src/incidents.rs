@@ -15,7 +15,7 @@ pub(crate) enum Incident {
     AidAstray,
     /// A message about money went to the platform without the ledger.
     Unexamined,
-    /// The hospital was told that the outcome is unknown.
+    /// The answer to the hospital says that the outcome is unknown.
     OutcomeUnknown,
     /// An amount could not be read.
     AmountUnreadable,

@@ -34,7 +34,7 @@ impl PersonKey {
     pub fn person(&self, kind: &str, number: &str) -> String {
         let number: String = number.chars().filter(|letter| !letter.is_whitespace()).map(normalize).collect();
         let hash = hmac_sm3(&self.0, &[kind.as_bytes(), b"\0", number.as_bytes()]);
-        let bytes = *hash.first_chunk().expect("a hash is longer");
+        let bytes = *hash.first_chunk().expect("the hash has at least the 16 bytes of a UUID");
         Builder::from_custom_bytes(bytes).into_uuid().to_string()
     }
 }

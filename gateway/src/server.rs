@@ -87,7 +87,13 @@ impl Gateway {
                     let permit = server.connections.clone().try_acquire_owned().ok();
                     let watcher = shutdown.watcher();
                     let stopping = stopping.subscribe();
-                    tokio::spawn(server.clone().connection(stream, peer.ip(), permit, watcher, stopping));
+                    tokio::spawn(server.clone().serve_connection(
+                        stream,
+                        peer.ip(),
+                        permit,
+                        watcher,
+                        stopping,
+                    ));
                 }
                 Err(why) => {
                     tracing::warn!(%why, "a connection cannot be accepted");
@@ -103,6 +109,13 @@ impl Gateway {
         // Requests go on after their hospitals have hung up, so this waits for all their permits.
         drop(server.requests.acquire_many(server.gateway.settings.max_requests).await);
     }
+}
+
+/// Whether a port shows `/metrics`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum MetricsAccess {
+    Shown,
+    Hidden,
 }
 
 impl Server {
@@ -121,14 +134,16 @@ impl Server {
     /// Serves the port for monitoring for ever.
     async fn monitor(self: Arc<Self>, listener: TcpListener) {
         let pages = Router::new().fallback(async move |address: Uri| {
-            self.page(&address, true).await.unwrap_or_else(|| StatusCode::NOT_FOUND.into_response())
+            self.page(&address, MetricsAccess::Shown)
+                .await
+                .unwrap_or_else(|| StatusCode::NOT_FOUND.into_response())
         });
         // The server tries again after every error.
         _ = axum::serve(listener, pages).await;
     }
 
     /// Serves a connection. Without a permit, it gets only a refusal.
-    async fn connection(
+    async fn serve_connection(
         self: Arc<Self>,
         stream: TcpStream,
         peer: IpAddr,
@@ -151,7 +166,7 @@ impl Server {
         let request_seen = has_request.clone();
         let service = service_fn(move |request: Request<Incoming>| {
             request_seen.store(true, Ordering::Relaxed);
-            let answer = server.clone().request(request.map(Body::new), peer, is_overflow);
+            let answer = server.clone().answer_request(request.map(Body::new), peer, is_overflow);
             async move { Ok::<_, Infallible>(answer.await) }
         });
         let served = async {
@@ -198,10 +213,11 @@ impl Server {
     }
 
     /// Answers one HTTP request: a page for monitoring, or the message of a hospital.
-    async fn request(self: Arc<Self>, request: Request, peer: IpAddr, is_overflow: bool) -> Response {
+    async fn answer_request(self: Arc<Self>, request: Request, peer: IpAddr, is_overflow: bool) -> Response {
         let (mut head, mut body) = request.into_parts();
         if head.method != Method::POST && !is_overflow {
-            let page = self.page(&head.uri, !self.has_monitor_port).await;
+            let metrics = if self.has_monitor_port { MetricsAccess::Hidden } else { MetricsAccess::Shown };
+            let page = self.page(&head.uri, metrics).await;
             return page.unwrap_or_else(|| "POST a message of the national interface\n".into_response());
         }
 
@@ -264,11 +280,11 @@ impl Server {
     }
 
     /// The page for monitoring at an address, if there is one. `/healthz` is the older name of `/livez`.
-    async fn page(&self, address: &Uri, shows_metrics: bool) -> Option<Response> {
+    async fn page(&self, address: &Uri, metrics: MetricsAccess) -> Option<Response> {
         match address.path() {
             "/livez" | "/healthz" => Some("ok\n".into_response()),
             "/readyz" => Some(self.readiness(address.query() != Some("exclude=ledger")).await),
-            "/metrics" if shows_metrics => {
+            "/metrics" if metrics == MetricsAccess::Shown => {
                 Some(([(header::CONTENT_TYPE, OPEN_METRICS)], self.metrics().await).into_response())
             }
             "/metrics" => Some(StatusCode::NOT_FOUND.into_response()),
@@ -347,7 +363,7 @@ mod tests {
     async fn a_gateway_without_its_ledger_is_alive() {
         let (server, _port) = server().await;
         for path in ["/livez", "/healthz"] {
-            let page = server.page(&Uri::from_static(path), false).await.expect(path);
+            let page = server.page(&Uri::from_static(path), MetricsAccess::Hidden).await.expect(path);
             assert_eq!(page.status(), StatusCode::OK);
         }
     }
@@ -361,13 +377,16 @@ mod tests {
         let shutdown = GracefulShutdown::new();
         let stopping = watch::Sender::new(());
         let permit = server.connections.clone().try_acquire_owned().ok();
-        server.clone().connection(stream, peer.ip(), permit, shutdown.watcher(), stopping.subscribe()).await;
+        server
+            .clone()
+            .serve_connection(stream, peer.ip(), permit, shutdown.watcher(), stopping.subscribe())
+            .await;
         assert_eq!(hospital.read(&mut [0]).await.expect("an end"), 0);
 
         let endless = Body::from_stream(futures::stream::pending::<std::io::Result<Bytes>>());
         let request = Request::post("/").body(endless).expect("a request");
         assert_eq!(
-            server.clone().request(request, peer.ip(), false).await.status(),
+            server.clone().answer_request(request, peer.ip(), false).await.status(),
             StatusCode::REQUEST_TIMEOUT
         );
         assert!(server.gateway.monitor.metrics([]).contains("refusals_total{reason=\"slow\"} 2\n"));

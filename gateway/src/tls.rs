@@ -59,7 +59,7 @@ impl Certificate {
         let key = PrivateKeyDer::from_pem_slice(read_file(key_file)?.as_bytes())
             .map_err(|_| invalid(tr!("{} has no key in PEM without a password", key_file.display())))?;
         let config = ServerConfig::builder_with_provider(provider());
-        let config = config.with_safe_default_protocol_versions().expect("ring has both versions");
+        let config = config.with_safe_default_protocol_versions().expect("ring supports TLS 1.2 and 1.3");
         let config = config.with_no_client_auth().with_single_cert(chain.clone(), key).map_err(|_| {
             invalid(tr!("{} is not the RSA, ECDSA or Ed25519 key of tls_cert_file", key_file.display()))
         })?;
@@ -75,7 +75,7 @@ pub fn authorities(file: &Path) -> Result<TlsConnector, CliError> {
         return Err(no_certificate(file));
     }
     let config = ClientConfig::builder_with_provider(provider());
-    let config = config.with_safe_default_protocol_versions().expect("ring has both versions");
+    let config = config.with_safe_default_protocol_versions().expect("ring supports TLS 1.2 and 1.3");
     Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()).into())
 }
 

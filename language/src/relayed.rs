@@ -40,12 +40,18 @@ pub fn fixed(text: &str) -> &str {
     chinese(text).unwrap_or(text)
 }
 
-/// A template that a text fits.
+/// A template that a text matches.
 struct Match<'a> {
     english: &'a str,
     chinese: &'static str,
     /// The values in the text, with the names of their placeholders.
-    values: Vec<(&'a str, &'a str)>,
+    values: Vec<NamedValue<'a>>,
+}
+
+/// The part of a text that stands for a placeholder of its template.
+struct NamedValue<'a> {
+    name: &'a str,
+    value: &'a str,
 }
 
 impl Source {
@@ -68,7 +74,7 @@ impl Source {
         };
 
         let mut values = Vec::new();
-        for (name, value) in best.values {
+        for NamedValue { name, value } in best.values {
             let nested =
                 placeholders(best.chinese).find(|other| other.name == name && !other.format.is_empty());
             let value = match nested {
@@ -86,7 +92,7 @@ impl Source {
         let matches = templates
             .filter_map(|(english, chinese)| Some(Match { english, chinese, values: parse(english, text)? }));
         matches.min_by_key(|found| {
-            let value_bytes: usize = found.values.iter().map(|(_, value)| value.len()).sum();
+            let value_bytes: usize = found.values.iter().map(|named| named.value.len()).sum();
             (Reverse(found.english.find('{')), value_bytes)
         })
     }
@@ -100,8 +106,8 @@ pub fn is_english(text: &str) -> bool {
     !has_chinese && words.windows(2).any(|pair| pair.iter().all(is_word))
 }
 
-/// The values in a text with their names, if the text fits the template.
-fn parse<'a>(template: &'a str, text: &'a str) -> Option<Vec<(&'a str, &'a str)>> {
+/// The values in a text with their names, if the text matches the template.
+fn parse<'a>(template: &'a str, text: &'a str) -> Option<Vec<NamedValue<'a>>> {
     let literals: Vec<&str> = literals(template).collect();
     let [first, separators @ .., last] = &literals[..] else { return None };
     let mut rest = text.strip_prefix(first)?.strip_suffix(last)?;
@@ -112,5 +118,6 @@ fn parse<'a>(template: &'a str, text: &'a str) -> Option<Vec<(&'a str, &'a str)>
         rest = tail;
     }
     values.push(rest);
-    Some(placeholders(template).map(|placeholder| placeholder.name).zip(values).collect())
+    let names = placeholders(template).map(|placeholder| placeholder.name);
+    Some(names.zip(values).map(|(name, value)| NamedValue { name, value }).collect())
 }

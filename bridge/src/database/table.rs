@@ -70,7 +70,7 @@ async fn run(database: &mut Connection, sql: &str, rows: impl Iterator<Item = Va
         let mut part = Vec::new();
         while let Some(row) = rows.next_if(|_| part.len() < MAX_STATEMENT_BYTES) {
             part.push(if part.is_empty() { b'[' } else { b',' });
-            serde_json::to_writer(&mut part, &row).expect("a list takes every value");
+            serde_json::to_writer(&mut part, &row).expect("writing JSON to a Vec cannot fail");
         }
         part.push(b']');
         let part = String::from_utf8(part).expect("JSON is UTF-8");
@@ -113,13 +113,14 @@ impl Table {
             Column::Number | Column::Word | Column::Json => "?",
         });
         let row = format!("({})", placeholders.collect::<Vec<_>>().join(", "));
-        let mut rest = &rows[..];
-        while let Some((part, remaining)) = BATCH_SIZES.iter().find_map(|count| rest.split_at_checked(*count))
+        let mut unsent = &rows[..];
+        while let Some((part, remaining)) =
+            BATCH_SIZES.iter().find_map(|count| unsent.split_at_checked(*count))
         {
             let sql = format!("{begin} VALUES {} {end}", vec![row.as_str(); part.len()].join(", "));
             let values = part.iter().filter_map(Value::as_array).flatten();
             database.query(&sql, &values.map(parameter).collect::<Result<Vec<_>>>()?).await?;
-            rest = remaining;
+            unsent = remaining;
         }
         Ok(())
     }

@@ -45,7 +45,7 @@ const SETTLEMENT_QUERY: &str = "5203";
 const FILE_UPLOAD: &str = "9101";
 const FILE_DOWNLOAD: &str = "9102";
 /// The reconciliation of totals, that of rows, and the application for clearing. All three have sums.
-const SUMS: [&str; 3] = ["3201", "3202", "3203"];
+const SUMS_TRANSACTIONS: [&str; 3] = ["3201", "3202", "3203"];
 
 /// A platform with the ledger behind it.
 #[derive(Debug)]
@@ -71,8 +71,8 @@ struct Exchange<'a> {
 }
 
 impl Exchange<'_> {
-    /// Returns the head and the body of the request, with a changed object in `input`. Returns none if its signature covers the body, and the gateway has no
-    /// key for a new one.
+    /// Returns the head and the body of the request, with a changed object in `input`. Returns none if its signature
+    /// covers the body, and the gateway has no key for a new one.
     fn rewritten(
         &self,
         name: &str,
@@ -135,7 +135,8 @@ impl Front {
         self.persons.key.fingerprint()
     }
 
-    /// Warns while the ledger keeps the accounts of the provinces of these institutions, or of others that send. Never ends.
+    /// Warns while the ledger keeps the accounts of an institution's province, because the platform can spend the same
+    /// money. It watches these institutions and every other one that sends a request, and never returns.
     pub async fn warn_of_double_spending(&self, institutions: impl Iterator<Item = &String>) {
         institutions.for_each(|institution| self.double_spending.add_institution(institution));
         self.double_spending.warn(&self.client).await;
@@ -173,19 +174,20 @@ impl Front {
         body: Bytes,
     ) -> Result<Answer, GatewayError> {
         self.double_spending.add_institution(&request.institution);
-        let read = request.check_head().and_then(|()| request.input(&["data", "druginfo"]));
-        let is_read = read.is_ok();
-        let data = read.unwrap_or_default();
+        let input = request.check_head().and_then(|()| request.input(&["data", "druginfo"]));
+        let is_readable = input.is_ok();
+        let data = input.unwrap_or_default();
         let ledger = LedgerClient::new(&self.client, &request.institution).for_patient(data.text("psn_no"));
         let ledger = ledger.with_read_timeout(self.read_timeout.get());
         let exchange = Exchange { request, data, head, body, member, ledger };
 
+        // `infno` is the number of the transaction in the national interface.
         let infno = request.infno.as_str();
         let money = MoneyTransaction::of(infno);
         let moves_money =
             infno == REVERSAL || matches!(money, Some(MoneyTransaction::Settle | MoneyTransaction::Cancel));
         // A settlement that cannot be read gets no aid, because its cancellation could not return it.
-        if !is_read && (moves_money || money.is_some() || SUMS.contains(&infno)) {
+        if !is_readable && (moves_money || money.is_some() || SUMS_TRANSACTIONS.contains(&infno)) {
             return self.forward_unexamined(&exchange).await;
         }
         let _patient_guard = if moves_money { Some(self.patient_locks.lock(request).await?) } else { None };
@@ -196,7 +198,7 @@ impl Front {
         match infno {
             _ if money == Some(MoneyTransaction::Cancel) => self.cancel(&exchange).await,
             REVERSAL => self.reverse(&exchange).await,
-            _ if SUMS.contains(&infno) => self.sums(&exchange).await,
+            _ if SUMS_TRANSACTIONS.contains(&infno) => self.sums(&exchange).await,
             FILE_UPLOAD => self.upload(&exchange).await,
             _ => self.forward_and_add_aid(&exchange).await,
         }

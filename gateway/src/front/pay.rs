@@ -1,6 +1,7 @@
 //! The ledger pays what the platform has left to pay in cash, or forecasts it.
 
 use super::read_timeout::LEDGER_TIMEOUT;
+use super::unaided::AidStatus;
 use super::{Exchange, Front, retry_in_background, sums};
 use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
@@ -40,7 +41,7 @@ impl Front {
         }
         cache_keys.iter().for_each(|key| self.unaided.record_new(*key));
 
-        // Nothing is paid that the answer could not show.
+        // The ledger pays only if all amounts can be read, because the answer must show the aid in them.
         let cash = match check_readable(&info).and_then(|()| info.amount("psn_cash_pay")) {
             Ok(Yuan::ZERO) => return Ok(()),
             Ok(cash) => cash,
@@ -60,7 +61,7 @@ impl Front {
             amount: cash,
             total: optional_amount(&info, "medfee_sumamt"),
             fund: optional_amount(&info, "fund_pay_sumamt"),
-            // The platform has used it already.
+            // The platform has used the patient's own account already.
             own_account: false,
             med_type: med_type(&info, &exchange.data),
             bill,
@@ -69,16 +70,23 @@ impl Front {
         };
 
         // Until the ledger has answered, the settlement may have aid.
-        cache_keys.iter().for_each(|key| self.unaided.record(*key, false));
+        cache_keys.iter().for_each(|key| self.unaided.record(*key, AidStatus::PossiblyAided));
         let id = ledger.request(&request.infno, &request.msgid);
         let paid = match person {
             Some(_) if is_forecast => ledger.forecast(id, &share).await,
-            Some(_) => aid(ledger, request, id, &share).await,
+            Some(_) => pay_share(ledger, request, id, &share).await,
             None => aid_of_unknown_patient(ledger, &share).await,
         };
-        let is_unaided = !matches!(paid, Ok(Parts { aid: 1.., .. }) | Err(GatewayError::Unknown));
-        cache_keys.iter().for_each(|key| self.unaided.record(*key, is_unaided));
-        self.read_timeout.record(!paid.as_ref().is_err_and(GatewayError::is_unreachable));
+        let status = match paid {
+            Ok(Parts { aid: 1.., .. }) | Err(GatewayError::Unknown) => AidStatus::PossiblyAided,
+            _ => AidStatus::Unaided,
+        };
+        cache_keys.iter().for_each(|key| self.unaided.record(*key, status));
+        if paid.as_ref().is_err_and(GatewayError::is_unreachable) {
+            self.read_timeout.record_unreachable();
+        } else {
+            self.read_timeout.record_reachable();
+        }
         self.persons.record_lookup(matches!(&paid, Err(error) if error.is(Reason::PersonUnknown)));
 
         match paid.and_then(|parts| check_within_cash(parts, cash)) {
@@ -130,7 +138,7 @@ pub(super) fn settlement_key(ledger: &LedgerClient, bill: &str) -> MessageHash {
     ledger.clone().for_patient(None).hash("setl_id", bill)
 }
 
-/// The kind of treatment. Below rule level 5, the ledger has no other place for the platform's class (`clr_type`).
+/// The kind of treatment. Below rule level 5, the ledger has no other field for the platform's class (`clr_type`).
 fn med_type(info: &Fields, data: &Fields) -> Option<String> {
     let kind = info.text("med_type").or_else(|| data.text("med_type"));
     match info.text("clr_type") {
@@ -150,7 +158,7 @@ fn optional_amount(info: &Fields, name: &str) -> Option<Yuan> {
 }
 
 /// Pays a share. If another message has paid it, returns the parts of that payment.
-async fn aid(
+async fn pay_share(
     ledger: &LedgerClient,
     request: &Request,
     id: RequestId,
@@ -165,7 +173,7 @@ async fn aid(
             .map_err(|_| GatewayError::NotSent)?,
     };
     // A read comes first. It shows that the ledger can be reached before anything is done there, and most
-    // patients have nobody who helps.
+    // patients have no donor.
     let paid = match ledger.forecast(id, share).await {
         Ok(parts) if parts.aid == 0 => return Ok(parts),
         Ok(_) => ledger.settle(id, share).await.map(|paid| paid.parts),
@@ -224,20 +232,27 @@ pub(super) fn with_aid(mut info: Fields, aid: i64, quirks: Quirks) -> Result<Fie
     Ok(info)
 }
 
+/// The transaction that an answer describes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum AnswerSubject {
+    Settlement,
+    Cancellation,
+}
+
 /// Shows the aid of a payment in the answer about its settlement or its cancellation. If an amount cannot be read,
 /// `warn_msg` names the aid instead.
 pub(super) fn show_aid(
     exchange: &Exchange<'_>,
     answer: &mut Answer,
     payment: &Payment,
-    is_cancellation: bool,
+    subject: AnswerSubject,
 ) {
     let aid = Parts::from(payment).aid;
     let shown = match answer.output("setlinfo") {
         Some(info) => {
             // Most platforms write the amounts of a cancellation below zero.
             let sign = match info.fen("medfee_sumamt").unwrap_or_default().signum() {
-                0 if is_cancellation => -1,
+                0 if subject == AnswerSubject::Cancellation => -1,
                 0 => 1,
                 sign => sign,
             };
@@ -265,11 +280,12 @@ pub(super) fn show_aid(
 /// Reverses the request of a share that the hospital takes in cash, once the ledger can be reached. An earlier copy of the
 /// message may have been paid. If a later copy was paid, the hospital knows of the aid, and the payment stands.
 fn reverse_in_background(ledger: LedgerClient, id: RequestId, request: &Request) {
-    // The ledger was asked for this long, so this moment lies between earlier and later copies.
-    let between = clock::now() - LEDGER_TIMEOUT / 2;
+    // The gateway has tried to reach the ledger for `LEDGER_TIMEOUT`. The middle of that time separates the payments of
+    // earlier copies from those of later ones.
+    let cutoff = clock::now() - LEDGER_TIMEOUT / 2;
     let is_later = move |payment: &Payment| {
         let at = payment.at.and_then(|at| SystemTime::try_from(at).ok());
-        at.is_some_and(|at| at > between)
+        at.is_some_and(|at| at > cutoff)
     };
     let msgid = request.msgid.clone();
     let hash = ledger.hash(&request.infno, &request.msgid);

@@ -31,10 +31,14 @@ impl ReadTimeout {
         }
     }
 
-    /// Records if the ledger could be reached.
-    pub fn record(&self, is_reached: bool) {
-        let mut last_full_wait = self.last_full_wait.lock();
-        *last_full_wait = if is_reached { None } else { last_full_wait.or_else(|| Some(Instant::now())) };
+    /// Returns to the usual timeout.
+    pub fn record_reachable(&self) {
+        *self.last_full_wait.lock() = None;
+    }
+
+    /// Switches to the short timeout, unless that is in force already.
+    pub fn record_unreachable(&self) {
+        self.last_full_wait.lock().get_or_insert_with(Instant::now);
     }
 }
 
@@ -46,11 +50,11 @@ mod tests {
     fn only_some_patients_wait_for_a_lost_ledger() {
         let timeout = ReadTimeout::default();
         assert_eq!([timeout.get(), timeout.get()], [LEDGER_TIMEOUT; 2]);
-        timeout.record(false);
+        timeout.record_unreachable();
         assert_eq!([timeout.get(), timeout.get()], [FAIL_FAST_TIMEOUT; 2]);
         *timeout.last_full_wait.lock() = Instant::now().checked_sub(3 * LEDGER_TIMEOUT);
         assert_eq!([timeout.get(), timeout.get()], [LEDGER_TIMEOUT, FAIL_FAST_TIMEOUT]);
-        timeout.record(true);
+        timeout.record_reachable();
         assert_eq!(timeout.get(), LEDGER_TIMEOUT);
     }
 }

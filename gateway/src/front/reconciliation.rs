@@ -1,7 +1,7 @@
 //! Lets a hospital reconcile with the platform. The hospital's books contain the aid, and those of the platform do not.
 //! The aid is therefore subtracted from the sums and files that the hospital sends, and added to those that it receives.
 
-use super::pay::show_aid;
+use super::pay::{AnswerSubject, show_aid};
 use super::{Exchange, Front, sums};
 use crate::archive::ArchivedText;
 use crate::book::{self, MAX_CONCURRENT_LOOKUPS};
@@ -108,7 +108,7 @@ impl Front {
         name: &str,
         change: impl FnOnce(&mut Fields) -> Result<(), GatewayError>,
     ) -> Result<Answer, GatewayError> {
-        let problem = match aid {
+        let reason = match aid {
             Ok(0) => return self.forward(exchange).await,
             Ok(_) => match exchange.rewritten(name, change) {
                 Ok(Some((head, body))) => {
@@ -126,7 +126,7 @@ impl Front {
             exchange,
             &mut answer,
             "sums or rows pass with the aid in them",
-            &format!("对账金额未扣除共济支付：{problem}"),
+            &format!("对账金额未扣除共济支付：{reason}"),
         );
         Ok(answer)
     }
@@ -171,7 +171,12 @@ impl Front {
                     || is_cancelled
                     || payment.cancellations.iter().any(|cancellation| cancellation.confirmed)
                 {
-                    show_aid(exchange, answer, &payment, payment.bill != ids::bill(&setl_id));
+                    let subject = if payment.bill == ids::bill(&setl_id) {
+                        AnswerSubject::Settlement
+                    } else {
+                        AnswerSubject::Cancellation
+                    };
+                    show_aid(exchange, answer, &payment, subject);
                 }
             }
             Ok(None) => {}

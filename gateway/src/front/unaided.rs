@@ -11,41 +11,50 @@ const GENERATION_CAPACITY: usize = 200_000;
 /// The hash of a message or of a settlement's id.
 type Id = MessageHash;
 
-/// The latest ids, each with true if it has no aid. The cache may be lost: without it, the ledger is asked.
+/// What the gateway knows about the aid of a settlement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AidStatus {
+    /// It is certain that the ledger has paid nothing.
+    Unaided,
+    /// The ledger has paid, or its answer is not known.
+    PossiblyAided,
+}
+
+/// The status of the latest ids. The cache may be lost: without it, the ledger is asked.
 #[derive(Debug, Default)]
 pub struct UnaidedCache(Mutex<Generations>);
 
 /// Once the current generation is full, it replaces the previous one.
 #[derive(Debug, Default)]
 struct Generations {
-    current: HashMap<Id, bool>,
-    previous: HashMap<Id, bool>,
+    current: HashMap<Id, AidStatus>,
+    previous: HashMap<Id, AidStatus>,
 }
 
 impl UnaidedCache {
-    /// Records if an id has no aid.
-    pub fn record(&self, id: Id, is_unaided: bool) {
+    /// Records the status of an id, and replaces an earlier one.
+    pub fn record(&self, id: Id, status: AidStatus) {
         let Generations { current, previous } = &mut *self.0.lock();
         if current.len() >= GENERATION_CAPACITY {
             std::mem::swap(current, previous);
             current.clear();
         }
-        current.insert(id, is_unaided);
+        current.insert(id, status);
     }
 
     /// Records that an id has no aid yet, unless it is known already.
     pub fn record_new(&self, id: Id) {
         if self.get(id).is_none() {
-            self.record(id, true);
+            self.record(id, AidStatus::Unaided);
         }
     }
 
     /// True if the id has no aid. False if it is not known.
     pub fn is_unaided(&self, id: Id) -> bool {
-        self.get(id) == Some(true)
+        self.get(id) == Some(AidStatus::Unaided)
     }
 
-    fn get(&self, id: Id) -> Option<bool> {
+    fn get(&self, id: Id) -> Option<AidStatus> {
         let generations = self.0.lock();
         generations.current.get(&id).or_else(|| generations.previous.get(&id)).copied()
     }
@@ -59,13 +68,13 @@ mod tests {
     fn only_the_oldest_ids_are_forgotten() {
         let id = |number: usize| *(number as u128).to_le_bytes().first_chunk().expect("it is longer");
         let unaided = UnaidedCache::default();
-        (0..=2 * GENERATION_CAPACITY).for_each(|number| unaided.record(id(number), true));
+        (0..=2 * GENERATION_CAPACITY).for_each(|number| unaided.record(id(number), AidStatus::Unaided));
         assert_eq!(
             [GENERATION_CAPACITY - 1, GENERATION_CAPACITY, 2 * GENERATION_CAPACITY]
                 .map(|number| unaided.is_unaided(id(number))),
             [false, true, true]
         );
-        unaided.record(id(GENERATION_CAPACITY), false);
+        unaided.record(id(GENERATION_CAPACITY), AidStatus::PossiblyAided);
         unaided.record_new(id(GENERATION_CAPACITY));
         assert!(!unaided.is_unaided(id(GENERATION_CAPACITY)));
     }

@@ -4,8 +4,9 @@
 //! message may therefore pass several gateways at once. Below rule level 5, the ledger cannot track cancellations. There,
 //! the gateway refunds the aid first, and reverses the refund if the platform refuses.
 
-use super::pay::{settlement_key, show_aid};
+use super::pay::{AnswerSubject, settlement_key, show_aid};
 use super::read_timeout::LEDGER_TIMEOUT;
+use super::unaided::AidStatus;
 use super::{Exchange, Front, refuse_if_not_sent, retry_in_background, sums};
 use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
@@ -160,12 +161,16 @@ impl Front {
         };
         let message = ledger.hash(&request.infno, &request.msgid);
         let found = paid(ledger, &bill).await;
-        self.read_timeout.record(!found.as_ref().is_err_and(GatewayError::is_unreachable));
+        if found.as_ref().is_err_and(GatewayError::is_unreachable) {
+            self.read_timeout.record_unreachable();
+        } else {
+            self.read_timeout.record_reachable();
+        }
         let is_unaided = match &found {
             Ok(payment) => payment.is_none(),
             Err(_) => self.unaided.is_unaided(settlement_key(ledger, &bill)),
         };
-        self.unaided.record(message, is_unaided);
+        self.unaided.record(message, if is_unaided { AidStatus::Unaided } else { AidStatus::PossiblyAided });
         let payment = match found {
             Ok(Some(payment)) => payment,
             Ok(None) => return self.forward(exchange).await,
@@ -192,7 +197,7 @@ impl Front {
         if answer.is_done() {
             let tracked = tracked.answered(&answer.output("setlinfo").unwrap_or_default());
             after_platform(request, tracked.record(Step::Confirmed).await)?;
-            show_aid(exchange, &mut answer, &payment, true);
+            show_aid(exchange, &mut answer, &payment, AnswerSubject::Cancellation);
         }
         Ok(answer)
     }
@@ -227,7 +232,7 @@ impl Front {
                 // An earlier message has refunded it. If that is reversed, this one has still cancelled it.
                 ledger.make_refund_final(id, payment).await?;
             }
-            show_aid(exchange, &mut answer, payment, true);
+            show_aid(exchange, &mut answer, payment, AnswerSubject::Cancellation);
         }
         Ok(answer)
     }

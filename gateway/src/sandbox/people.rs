@@ -164,7 +164,7 @@ async fn enrol_with_relative(
 }
 
 fn amount(fen: u64) -> Yuan {
-    Yuan::from_fen(fen).expect("a small amount")
+    Yuan::from_fen(fen).expect("the sandbox's amounts are within the range of Yuan")
 }
 
 /// Credits an account that has never had any money.

@@ -28,7 +28,7 @@ pub(super) fn register(context: &Context<'_>) -> Result<Output, GatewayError> {
 
     let text = [context.request.institution.as_str(), &patient.number, &number].join("\0");
     let hash = digest::digest(&digest::SHA256, text.as_bytes());
-    let first: &[u8; 8] = hash.as_ref().first_chunk().expect("a hash is longer");
+    let first: &[u8; 8] = hash.as_ref().first_chunk().expect("the hash has at least 8 bytes");
     let id = format!("{AREA}G9{:012}", u64::from_be_bytes(*first) % 1_000_000_000_000);
     let registered =
         Fields::default().with("mdtrt_id", id).with("psn_no", patient.psn_no).with(names.number, number);

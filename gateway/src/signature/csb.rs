@@ -21,8 +21,17 @@ const TEST_API_VERSION: &str = "1.0.0";
 #[derive(Clone, Copy, Debug)]
 pub struct Csb;
 
-/// The values are those of the headers in the order of their names.
-fn signature(secret: &str, [key, name, time, version]: [&str; 4]) -> String {
+/// The values of the headers that the signature covers.
+struct SignedHeaders<'a> {
+    key: &'a str,
+    name: &'a str,
+    time: &'a str,
+    version: &'a str,
+}
+
+/// Signs the headers in the order of their names.
+fn signature(secret: &str, headers: &SignedHeaders<'_>) -> String {
+    let SignedHeaders { key, name, time, version } = headers;
     let text = format!("{KEY}={key}&{NAME}={name}&{TIME}={time}&{VERSION}={version}");
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, secret.as_bytes());
     STANDARD.encode(hmac::sign(&key, text.as_bytes()))
@@ -44,7 +53,9 @@ impl Family for Csb {
 
     fn sign(&self, key: &Key, _body: &[u8], now: SystemTime, _nonce: &str) -> Headers {
         let time = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis().to_string();
-        let signature = signature(&key.secret, [&key.id, TEST_API_NAME, &time, TEST_API_VERSION]);
+        let signed =
+            SignedHeaders { key: &key.id, name: TEST_API_NAME, time: &time, version: TEST_API_VERSION };
+        let signature = signature(&key.secret, &signed);
         vec![
             (KEY, key.id.clone()),
             (NAME, TEST_API_NAME.to_owned()),
@@ -55,8 +66,10 @@ impl Family for Csb {
     }
 
     fn is_signed(&self, secret: &str, headers: &HeaderMap, _body: &[u8]) -> bool {
-        let values = [KEY, NAME, TIME, VERSION].map(|name| text(headers, name).unwrap_or_default());
+        let value = |name| text(headers, name).unwrap_or_default();
+        let signed =
+            SignedHeaders { key: value(KEY), name: value(NAME), time: value(TIME), version: value(VERSION) };
         let theirs = text(headers, SIGNATURE).unwrap_or_default();
-        constant_time_eq(signature(secret, values).as_bytes(), theirs.as_bytes())
+        constant_time_eq(signature(secret, &signed).as_bytes(), theirs.as_bytes())
     }
 }

@@ -84,7 +84,7 @@ fn constant_time_eq(ours: &[u8], theirs: &[u8]) -> bool {
 
 /// HMAC-SM3.
 pub(crate) fn hmac_sm3(secret: &[u8], parts: &[&[u8]]) -> Vec<u8> {
-    let mut mac = Hmac::<Sm3>::new_from_slice(secret).expect("a key of any length");
+    let mut mac = Hmac::<Sm3>::new_from_slice(secret).expect("HMAC accepts a key of any length");
     parts.iter().for_each(|part| mac.update(part));
     mac.finalize().into_bytes().to_vec()
 }

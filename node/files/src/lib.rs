@@ -255,7 +255,9 @@ fn move_aside(path: &Path) -> Result<PathBuf, CliError> {
     let stem = path.file_stem().unwrap_or_default().display();
     let suffix = path.extension().unwrap_or_default().display();
     let mut names = (1..).map(|number: u64| path.with_file_name(format!("{stem}-kept-{number}.{suffix}")));
-    let free = names.find(|name| fs::symlink_metadata(name).is_err()).expect("the numbers have no end");
+    let free = names
+        .find(|name| fs::symlink_metadata(name).is_err())
+        .expect("an endless sequence of names contains a free one");
     fs::rename(path, &free).map_err(|error| write_error(&free, &error))?;
     Ok(free)
 }

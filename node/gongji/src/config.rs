@@ -343,15 +343,22 @@ fn check_format(key: &Key, text: &str) -> Result<(), String> {
     }
 }
 
+/// Whether [`render`] says where each value comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origins {
+    Shown,
+    Hidden,
+}
+
 /// Formats every setting that has a value, one on each line.
-pub fn render(config: &Config, with_origin: bool) -> String {
+pub fn render(config: &Config, origins: Origins) -> String {
     let mut text = String::new();
     let width = KEYS.iter().map(|key| key.name.len()).max().unwrap_or(0);
     for key in KEYS {
         let Some(value) = config.get(key.name) else { continue };
         let literal =
             if key.kind == ValueKind::Count { value.text.clone() } else { format!("{:?}", value.text) };
-        text += &if with_origin {
+        text += &if origins == Origins::Shown {
             format!("{:width$} = {literal:20} # {}\n", key.name, value.origin)
         } else {
             format!("{:width$} = {literal}\n", key.name)

@@ -153,7 +153,7 @@ impl Agency {
             call: Some(call),
             ..Default::default()
         };
-        Prepared::new(&transaction).expect("its id is well-formed")
+        Prepared::new(&transaction).expect("a fresh request id is well-formed")
     }
 
     /// Sends calls in their order. Each comes with the index of its row, which is returned with its answer.

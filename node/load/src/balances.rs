@@ -25,7 +25,9 @@ impl LoadRow for BalanceRow {
     const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     fn read(rows: &BookRows) -> Result<BalanceRow, String> {
-        let column = rows.first_of(Self::AMOUNT_COLUMNS).expect("each table has one");
+        let column = rows
+            .first_of(Self::AMOUNT_COLUMNS)
+            .expect("a table is only opened if it has a column of amounts");
         Ok(BalanceRow { person: rows.person(PERSON)?, fen: rows.non_negative_fen(column)? })
     }
 
@@ -51,7 +53,7 @@ impl LoadRow for BalanceRow {
     }
 
     async fn load(agency: &Agency, rows: &[BalanceRow]) -> Result<Vec<Verdict>, CliError> {
-        let lookups = rows.iter().map(|row| row.verdict_from_ledger(agency, agency.may_know(row.person)));
+        let lookups = rows.iter().map(|row| row.first_verdict(agency));
         let mut verdicts = run_concurrently(lookups).await?;
 
         let pending = (0..rows.len()).filter(|index| verdicts[*index].is_none());
@@ -74,14 +76,17 @@ impl LoadRow for BalanceRow {
         }
 
         // A used reference is no error if its booking is this very balance.
-        let lookups = already_booked.iter().map(|index| rows[*index].verdict_from_ledger(agency, true));
+        let lookups = already_booked.iter().map(|index| rows[*index].verdict_from_ledger(agency));
         let found = run_concurrently(lookups).await?;
         for (index, verdict) in already_booked.into_iter().zip(found) {
             if verdict.is_some() {
                 verdicts[index] = verdict;
             }
         }
-        Ok(verdicts.into_iter().map(|verdict| verdict.expect("it was answered")).collect())
+        Ok(verdicts
+            .into_iter()
+            .map(|verdict| verdict.expect("every row has a verdict from its lookup or from its credit"))
+            .collect())
     }
 }
 
@@ -101,21 +106,30 @@ impl BalanceRow {
         })
     }
 
-    /// The verdict on a row that must not be sent. The ledger is asked only if the account `may_have_credits`.
-    async fn verdict_from_ledger(
-        &self,
-        agency: &Agency,
-        may_have_credits: bool,
-    ) -> Result<Option<Verdict>, CliError> {
-        let verdict_without_credits = (self.fen == 0).then_some(Verdict::Zero);
-        let person = if may_have_credits { agency.person(self.person).await? } else { None };
+    /// The verdict on a row that must not be sent. The ledger is asked only if the account may have credits.
+    async fn first_verdict(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
+        if agency.may_know(self.person) {
+            self.verdict_from_ledger(agency).await
+        } else {
+            Ok(self.verdict_without_credits())
+        }
+    }
+
+    /// The verdict if the account has had no credits: a balance of zero is not sent, and any other one is.
+    fn verdict_without_credits(&self) -> Option<Verdict> {
+        (self.fen == 0).then_some(Verdict::Zero)
+    }
+
+    /// Looks the account up in the ledger, and returns a verdict if the row must not be sent.
+    async fn verdict_from_ledger(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
+        let person = agency.person(self.person).await?;
         let account = match person.and_then(|person| person.account) {
             Some(account)
                 if agency.scope.contains(&account.area) && yuan::parse(&account.credited) != Some(0) =>
             {
                 account
             }
-            _ => return Ok(verdict_without_credits),
+            _ => return Ok(self.verdict_without_credits()),
         };
 
         Ok(match self.opening_booking(agency, &account.area).await? {
@@ -126,7 +140,7 @@ impl BalanceRow {
                 "the person has another opening balance in the ledger: {} yuan. Book the difference as a correction",
                 booking.amount
             ))),
-            None if self.fen == 0 || agency.allow_credited => verdict_without_credits,
+            None if self.fen == 0 || agency.allow_credited => self.verdict_without_credits(),
             // The balance may have come by a transfer, or as a credit without a reference.
             None => Some(Verdict::Rejected(tr!(
                 "the account has had credits, perhaps this very balance. If not, load it with \

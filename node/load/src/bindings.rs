@@ -93,7 +93,7 @@ impl LoadRow for BindingRow {
 
     fn key(&self) -> u128 {
         let hash = blake3::hash(&[*self.donor.as_bytes(), *self.beneficiary.as_bytes()].concat());
-        u128::from_le_bytes(*hash.as_bytes().first_chunk().expect("a hash is longer"))
+        u128::from_le_bytes(*hash.as_bytes().first_chunk().expect("the hash has at least 16 bytes"))
     }
 
     async fn prepare(_agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
@@ -145,7 +145,10 @@ impl LoadRow for BindingRow {
         for (index, verdict) in run_concurrently(quota_verdicts).await? {
             verdicts[index] = Some(verdict);
         }
-        Ok(verdicts.into_iter().map(|verdict| verdict.expect("it was answered")).collect())
+        Ok(verdicts
+            .into_iter()
+            .map(|verdict| verdict.expect("every row has a verdict after the last step"))
+            .collect())
     }
 }
 

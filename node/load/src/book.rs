@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
-/// The most bytes that are read for one row.
+/// The limit of the bytes that are read for one row.
 const MAX_ROW_BYTES: u64 = 4 << 20;
 
 /// The length of the part of a file by which its format is recognized.

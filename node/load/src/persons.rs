@@ -91,7 +91,9 @@ impl LoadRow for PersonRow {
 
         let verdict = |step| match step {
             Step::Finished(verdict) => verdict,
-            Step::Enrol | Step::SetStatus { .. } => unreachable!("it was answered"),
+            Step::Enrol | Step::SetStatus { .. } => {
+                unreachable!("every row is finished once its enrolment and its status are answered")
+            }
         };
         Ok(steps.into_iter().map(verdict).collect())
     }

@@ -110,7 +110,8 @@ impl LoadProgress {
                     return Err(CliError::new(Exit::Differs, message).because(cause).next(restart_hint()));
                 }
                 observer.notice(&tr!("going on with an earlier load, after {} rows", last.tally.rows()));
-                return LoadProgress::open_at(path, reader.bytes, earlier, &last, true);
+                let progress = LoadProgress::open_at(path, reader.bytes, earlier, &last)?;
+                return Ok(LoadProgress { is_resumed: true, ..progress });
             }
             if difference.is_none() {
                 let count = rejected.len();
@@ -131,7 +132,7 @@ impl LoadProgress {
         let line = json_line(&header);
         replace(&path, &line)?;
         let last = FinishedBatch { index: header.index, ..Default::default() };
-        LoadProgress::open_at(path, line.len() as u64, header, &last, false)
+        LoadProgress::open_at(path, line.len() as u64, header, &last)
     }
 
     /// Opens the file for appending, and cuts it off after `bytes`, where its last whole line ends.
@@ -140,12 +141,11 @@ impl LoadProgress {
         bytes: u64,
         header: LoadHeader,
         last: &FinishedBatch,
-        is_resumed: bool,
     ) -> Result<LoadProgress, CliError> {
         let file =
             File::options().append(true).open(&path).and_then(|file| file.set_len(bytes).map(|()| file));
         let file = file.map_err(|error| io_error("write", &path, &error))?;
-        Ok(LoadProgress { path, file, header, tally: last.tally, index: last.index, is_resumed })
+        Ok(LoadProgress { path, file, header, tally: last.tally, index: last.index, is_resumed: false })
     }
 
     /// Records a finished batch durably.
@@ -176,7 +176,7 @@ impl LoadProgress {
 }
 
 fn json_line(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("it has numbers and texts") + "\n"
+    serde_json::to_string(value).expect("a record of numbers and strings can always be serialised") + "\n"
 }
 
 fn restart_hint() -> String {

@@ -111,7 +111,7 @@ pub(crate) fn csv_io_error(error: csv::Error) -> io::Error {
     }
     match error.into_kind() {
         csv::ErrorKind::Io(error) => error,
-        _ => unreachable!("checked above"),
+        _ => unreachable!("is_io_error is only true for ErrorKind::Io"),
     }
 }
 

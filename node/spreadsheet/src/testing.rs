@@ -101,6 +101,13 @@ fn text_variants(text: &str) -> Vec<Variant> {
 /// The cells of a sample. The first row has the headings.
 struct Table(Vec<Vec<String>>);
 
+/// How a workbook stores numbers and dates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum CellTypes {
+    Native,
+    Text,
+}
+
 impl Table {
     fn text(&self, delimiter: &str) -> String {
         let cell = |cell: &String| {
@@ -208,21 +215,22 @@ impl Table {
 
     fn workbooks(&self) -> Vec<Variant> {
         let text = |cell: &str| cell.to_owned();
-        let typed = self.workbook(0, &text, true);
+        let typed = self.workbook(0, &text, CellTypes::Native);
         vec![
-            equivalent("a workbook of texts", self.workbook(0, &text, false)),
+            equivalent("a workbook of texts", self.workbook(0, &text, CellTypes::Text)),
             equivalent("a workbook with numbers and dates", typed.clone()),
-            equivalent("a workbook with rows above", self.workbook(4, &text, true)),
+            equivalent("a workbook with rows above", self.workbook(4, &text, CellTypes::Native)),
             equivalent(
                 "a workbook with a calculation",
-                self.workbook(0, &|cell| format!("{cell}0000001"), true),
+                self.workbook(0, &|cell| format!("{cell}0000001"), CellTypes::Native),
             ),
             ambiguous("a workbook that was cut off", &typed[..typed.len() / 2]),
         ]
     }
 
     /// A workbook with a second sheet. `change` is for the amounts.
-    fn workbook(&self, rows_above: u32, change: &dyn Fn(&str) -> String, typed: bool) -> Vec<u8> {
+    fn workbook(&self, rows_above: u32, change: &dyn Fn(&str) -> String, types: CellTypes) -> Vec<u8> {
+        let typed = types == CellTypes::Native;
         let mut book = Workbook::new();
         book.add_worksheet()
             .set_name("说明")

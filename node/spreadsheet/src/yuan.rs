@@ -31,18 +31,18 @@ pub fn format_capitals(fen: i128) -> String {
     let sign = if fen < 0 { "负" } else { "" };
     let yuan = fen.unsigned_abs() / 100;
     let fen = (fen.unsigned_abs() % 100) as usize;
-    let ten = fen / 10;
-    let one = fen % 10;
+    let jiao = fen / 10;
+    let odd_fen = fen % 10;
     let mut text = format!("人民币{sign}");
     if yuan > 0 || fen == 0 {
         text += &format!("{}元", capital_numeral(yuan));
     }
-    match (ten, one) {
+    match (jiao, odd_fen) {
         (0, 0) => text += "整",
-        (ten, 0) => text += &format!("{}角整", CAPITAL_DIGITS[ten]),
-        (0, one) if yuan == 0 => text += &format!("{}分", CAPITAL_DIGITS[one]),
-        (0, one) => text += &format!("零{}分", CAPITAL_DIGITS[one]),
-        (ten, one) => text += &format!("{}角{}分", CAPITAL_DIGITS[ten], CAPITAL_DIGITS[one]),
+        (jiao, 0) => text += &format!("{}角整", CAPITAL_DIGITS[jiao]),
+        (0, odd_fen) if yuan == 0 => text += &format!("{}分", CAPITAL_DIGITS[odd_fen]),
+        (0, odd_fen) => text += &format!("零{}分", CAPITAL_DIGITS[odd_fen]),
+        (jiao, odd_fen) => text += &format!("{}角{}分", CAPITAL_DIGITS[jiao], CAPITAL_DIGITS[odd_fen]),
     }
     text
 }
@@ -57,9 +57,9 @@ fn capital_numeral(number: u128) -> String {
         return CAPITAL_DIGITS[number as usize].to_owned(); // below ten
     };
     let above = number / unit;
-    let rest = number % unit;
-    let between = if rest > 0 && rest < unit / 10 { "零" } else { "" };
-    let below = if rest > 0 { capital_numeral(rest) } else { String::new() };
+    let remainder = number % unit;
+    let between = if remainder > 0 && remainder < unit / 10 { "零" } else { "" };
+    let below = if remainder > 0 { capital_numeral(remainder) } else { String::new() };
     format!("{}{name}{between}{below}", capital_numeral(above))
 }
 

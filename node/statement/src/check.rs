@@ -38,12 +38,21 @@ impl CheckItem {
         CheckItem { name, found: found.to_string(), expected: Some(expected.to_string()) }
     }
 
-    /// An amount, which is only compared if both sides were read at one log index.
-    fn amount(name: &'static str, found: i128, expected: i128, compared: bool) -> CheckItem {
-        CheckItem {
-            name,
-            found: yuan::format_grouped(found),
-            expected: compared.then(|| yuan::format_grouped(expected)),
+    fn amount(name: &'static str, found: i128, expected: i128) -> CheckItem {
+        CheckItem::compared(name, yuan::format_grouped(found), yuan::format_grouped(expected))
+    }
+
+    /// An amount that is only compared if both sides were read at one log index.
+    fn amount_if_comparable(
+        name: &'static str,
+        found: i128,
+        expected: i128,
+        is_comparable: bool,
+    ) -> CheckItem {
+        if is_comparable {
+            CheckItem::amount(name, found, expected)
+        } else {
+            CheckItem::plain(name, yuan::format_grouped(found))
         }
     }
 
@@ -73,13 +82,18 @@ pub fn items(
     let receivable: i128 = across().map(|pair| pair.receivable.amount).sum();
     if is_province {
         let name = "跨省应付合计＝账本中本省应付 payable across = what the province owes";
-        items.push(CheckItem::amount(name, payable, data.position.payable, is_comparable));
+        items.push(CheckItem::amount_if_comparable(name, payable, data.position.payable, is_comparable));
         let name = "跨省应收合计＝账本中本省应收 receivable across = what the province is owed";
-        items.push(CheckItem::amount(name, receivable, data.position.receivable, is_comparable));
+        items.push(CheckItem::amount_if_comparable(
+            name,
+            receivable,
+            data.position.receivable,
+            is_comparable,
+        ));
     }
     let by_use: i128 = across().flat_map(|pair| pair.by_use).sum();
     let name = "分用途净额合计＝应收－应付 net by use = receivable - payable";
-    items.push(CheckItem::amount(name, by_use, receivable - payable, true));
+    items.push(CheckItem::amount(name, by_use, receivable - payable));
 
     if let Some(closed) = &data.closed {
         items.extend(closing_items(closed, pairs));
@@ -158,8 +172,8 @@ fn movement_items(data: &StatementData, totals: &MovementTotals, is_comparable: 
     let refunded = "明细退费合计＝账本退费合计 movements refunded = obligations refunded";
     let differing = "明细与账本不符的清算项数 lines whose movements differ from their obligation";
     vec![
-        CheckItem::amount(charged, found.charged, expected.charged, true),
-        CheckItem::amount(refunded, found.refunded, expected.refunded, true),
+        CheckItem::amount(charged, found.charged, expected.charged),
+        CheckItem::amount(refunded, found.refunded, expected.refunded),
         CheckItem::compared(differing, count_differing_obligations(data, totals), 0),
     ]
 }

@@ -5,7 +5,7 @@
 
 use crate::data::{ClearingLine, LocalTime, StatementData};
 use crate::marks::{LINES_SHEET, Mark, ORDER_SHEET};
-use crate::summary::{AreaPair, Side, closed_amount, total};
+use crate::summary::{AreaPair, Counting, Side, closed_amount, total};
 use crate::words::{self, Direction};
 use ledger::Province;
 use ledger::state::Use;
@@ -106,12 +106,12 @@ pub fn cover(data: &StatementData, pairs: &[AreaPair]) -> Form {
     }
     let rows = by_province
         .iter()
-        .map(|(other, pairs)| cover_row(data, words::full_province(*other), pairs, false))
+        .map(|(other, pairs)| cover_row(data, words::full_province(*other), pairs, Counting::OwnDirection))
         .collect();
 
-    let mut totals = vec![cover_row(data, "合计".into(), &across, false)];
+    let mut totals = vec![cover_row(data, "合计".into(), &across, Counting::OwnDirection)];
     if !inside.is_empty() {
-        totals.push(cover_row(data, "另：省内各地区".into(), &inside, true));
+        totals.push(cover_row(data, "另：省内各地区".into(), &inside, Counting::BothDirections));
     }
 
     let sheet = Sheet { name: "对账单", columns: COVER, rows };
@@ -124,11 +124,11 @@ pub fn cover(data: &StatementData, pairs: &[AreaPair]) -> Form {
 }
 
 /// A row of the first sheet, with the sums of some pairs.
-fn cover_row(data: &StatementData, name: String, pairs: &[&AreaPair], inside: bool) -> Vec<Cell> {
+fn cover_row(data: &StatementData, name: String, pairs: &[&AreaPair], counting: Counting) -> Vec<Cell> {
     let status =
-        |direction, amount| closed_amount(data.closed.is_some(), total(pairs, inside, direction, amount));
-    let payable = total(pairs, inside, Direction::Payable, |side| side.amount);
-    let receivable = total(pairs, inside, Direction::Receivable, |side| side.amount);
+        |direction, amount| closed_amount(data.closed.is_some(), total(pairs, counting, direction, amount));
+    let payable = total(pairs, counting, Direction::Payable, |side| side.amount);
+    let receivable = total(pairs, counting, Direction::Receivable, |side| side.amount);
     vec![
         text(name),
         Cell::Money(payable),
@@ -145,16 +145,26 @@ fn cover_row(data: &StatementData, name: String, pairs: &[&AreaPair], inside: bo
 
 /// The notes below the first sheet: the totals in capitals, and for a closed month whom to pay.
 fn cover_notes(data: &StatementData, across: &[&AreaPair]) -> Vec<String> {
-    let payable = total(across, false, Direction::Payable, |side| side.amount);
-    let receivable = total(across, false, Direction::Receivable, |side| side.amount);
+    let payable = total(across, Counting::OwnDirection, Direction::Payable, |side| side.amount);
+    let receivable = total(across, Counting::OwnDirection, Direction::Receivable, |side| side.amount);
     let mut notes = vec![
         format!("应付合计（大写）：{}", yuan::format_capitals(payable)),
         format!("应收合计（大写）：{}", yuan::format_capitals(receivable)),
     ];
 
     if let Some(closed) = &data.closed {
-        let payee = yuan::format_grouped(total(across, false, Direction::Payable, Side::due_to_payee));
-        let fund = yuan::format_grouped(total(across, false, Direction::Payable, Side::due_to_fund));
+        let payee = yuan::format_grouped(total(
+            across,
+            Counting::OwnDirection,
+            Direction::Payable,
+            Side::due_to_payee,
+        ));
+        let fund = yuan::format_grouped(total(
+            across,
+            Counting::OwnDirection,
+            Direction::Payable,
+            Side::due_to_fund,
+        ));
         notes.push(format!(
             "未付合计中，尚需付给收方 {payee} 元，尚需归还预付金 {fund} 元。请按“{ORDER_SHEET}”付款。"
         ));

@@ -129,7 +129,7 @@ pub fn pairs(data: &StatementData) -> Vec<AreaPair> {
 }
 
 fn use_index(usage: Use) -> usize {
-    Use::ALL.iter().position(|known| *known == usage).expect("all uses are named")
+    Use::ALL.iter().position(|known| *known == usage).expect("Use::ALL lists every use")
 }
 
 /// Builds the page of pairs.
@@ -155,7 +155,7 @@ pub fn summary(data: &StatementData, pairs: &[AreaPair]) -> Sheet {
         row.extend(status_cells(&pair.receivable, data.closed.is_some()));
         let lines = [pair.payable.line, pair.receivable.line].into_iter().flatten();
         row.push(Cell::Count(lines.clone().map(|line| line.disputes).sum()));
-        row.extend(due_cells(&[pair], false, data.closed.is_some()));
+        row.extend(due_cells(&[pair], Counting::OwnDirection, data.closed.is_some()));
         let disputes: Vec<&str> = lines.filter_map(|line| data.disputes(&line)).collect();
         row.push(text(disputes.join("；")));
         row
@@ -216,22 +216,36 @@ pub fn provinces(data: &StatementData, pairs: &[AreaPair]) -> Sheet {
             text(province.to_string()),
             text(name),
         ];
-        row.extend(amount_cells(pairs, inside, closed));
-        row.extend(due_cells(pairs, inside, closed));
+        let counting = if inside { Counting::BothDirections } else { Counting::OwnDirection };
+        row.extend(amount_cells(pairs, counting, closed));
+        row.extend(due_cells(pairs, counting, closed));
         row
     };
     Sheet { name: "provinces", columns: PROVINCES, rows: by_province.iter().map(row).collect() }
 }
 
-/// Adds up an amount of the sides that go in one direction. If the pairs lie `inside` a province, each side is both a
-/// payable and a receivable of it.
-pub fn total(pairs: &[&AreaPair], inside: bool, direction: Direction, amount: fn(&Side) -> i128) -> i128 {
+/// How the two sides of a pair count in a total.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Counting {
+    /// Each side counts in its own direction, as seen from our area.
+    OwnDirection,
+    /// Each side is both a payable and a receivable. This is for pairs inside a province.
+    BothDirections,
+}
+
+/// Adds up an amount of the sides that go in one direction.
+pub fn total(
+    pairs: &[&AreaPair],
+    counting: Counting,
+    direction: Direction,
+    amount: fn(&Side) -> i128,
+) -> i128 {
     let mut sum = 0;
     for pair in pairs {
-        if inside || direction == Direction::Payable {
+        if counting == Counting::BothDirections || direction == Direction::Payable {
             sum += amount(&pair.payable);
         }
-        if inside || direction == Direction::Receivable {
+        if counting == Counting::BothDirections || direction == Direction::Receivable {
             sum += amount(&pair.receivable);
         }
     }
@@ -244,24 +258,24 @@ pub fn closed_amount(closed: bool, fen: i128) -> Cell {
 }
 
 /// The outstanding payables and receivables, each divided between the payee and the fund.
-fn due_cells(pairs: &[&AreaPair], inside: bool, closed: bool) -> Vec<Cell> {
+fn due_cells(pairs: &[&AreaPair], counting: Counting, closed: bool) -> Vec<Cell> {
     let mut cells = Vec::new();
     for direction in [Direction::Payable, Direction::Receivable] {
         for amount in [Side::due_to_payee, Side::due_to_fund] {
-            cells.push(closed_amount(closed, total(pairs, inside, direction, amount)));
+            cells.push(closed_amount(closed, total(pairs, counting, direction, amount)));
         }
     }
     cells
 }
 
 /// The payable, the receivable and the net amount, and then how much of each direction is advanced, paid and outstanding.
-fn amount_cells(pairs: &[&AreaPair], inside: bool, closed: bool) -> Vec<Cell> {
-    let payable = total(pairs, inside, Direction::Payable, |side| side.amount);
-    let receivable = total(pairs, inside, Direction::Receivable, |side| side.amount);
+fn amount_cells(pairs: &[&AreaPair], counting: Counting, closed: bool) -> Vec<Cell> {
+    let payable = total(pairs, counting, Direction::Payable, |side| side.amount);
+    let receivable = total(pairs, counting, Direction::Receivable, |side| side.amount);
     let mut cells = vec![Cell::Money(payable), Cell::Money(receivable), Cell::Money(receivable - payable)];
     for direction in [Direction::Payable, Direction::Receivable] {
         for amount in [Side::advanced, Side::paid, Side::outstanding] {
-            cells.push(closed_amount(closed, total(pairs, inside, direction, amount)));
+            cells.push(closed_amount(closed, total(pairs, counting, direction, amount)));
         }
     }
     cells

@@ -298,8 +298,8 @@ impl<'a> SheetWriter<'a> {
     }
 
     fn set_up_printing(&mut self) -> Result<(), XlsxError> {
-        // Zero means any number of pages.
-        let pages_tall = if self.is_check() { 1 } else { 0 };
+        const ANY_NUMBER_OF_PAGES: u16 = 0;
+        let pages_tall = if self.is_check() { 1 } else { ANY_NUMBER_OF_PAGES };
         // A sheet without signatures below its rows is signed in the footer of each page.
         let signatures = if self.is_signed() {
             ""

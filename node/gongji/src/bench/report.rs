@@ -9,8 +9,8 @@ use std::fmt::Write;
 const PERCENTILES: [(&str, f64); 3] = [("p50", 50.0), ("p99", 99.0), ("p999", 99.9)];
 
 /// The name of a mode, as the command line takes it.
-fn mode_name(mode_name: Mode) -> String {
-    mode_name.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
+fn mode_name(mode: Mode) -> String {
+    mode.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
 }
 
 fn mib(bytes: u64) -> f64 {

@@ -205,7 +205,7 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
 
 fn verify(choice: &Choice, scratch: Option<PathBuf>) -> Result<Exit, CliError> {
     let source = choice.source()?;
-    let parents = scratch.map_or_else(|| scratch_parents(&source.path), |place| vec![place]);
+    let parents = scratch.map_or_else(|| scratch_parents(&source.path), |parent| vec![parent]);
     let scratch = TempDir::new("gongji-verify", &parents)
         .map_err(|error| error.next(tr!("--scratch with a folder on a disk")))?;
     let state = rebuild(&source, scratch.path()).map_err(from_fault)?;

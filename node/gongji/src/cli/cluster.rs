@@ -184,7 +184,7 @@ let learners = learners.len();
         }
         ClusterCommand::Promote(OneNode { nodes, node, output }) => {
             let reply = Operator::connect(&nodes).await?.promote(node).await?;
-            let margin = reply.margin.as_ref().map(status::margin).unwrap_or_default();
+            let margin = reply.margin.as_ref().map(status::describe_margin).unwrap_or_default();
             output.print(&reply, || {
                 show::line(tr!(
                     "{} has been a voter since index {}: {margin}",
@@ -197,7 +197,7 @@ let learners = learners.len();
         ClusterCommand::Demote(OneNode { nodes, node, output }) => {
             let operator = Operator::connect(&nodes).await?;
             let reply = operator.demote(node).await?;
-            let margin = reply.margin.as_ref().map(status::margin).unwrap_or_default();
+            let margin = reply.margin.as_ref().map(status::describe_margin).unwrap_or_default();
             output.print(&reply, || {
                 let voter = node_label(node);
                 show::line(tr!(

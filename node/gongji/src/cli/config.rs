@@ -2,7 +2,7 @@
 
 use super::start;
 use crate::cli_error::{CliError, Exit};
-use crate::config::{Config, render};
+use crate::config::{Config, Origins, render};
 use anyhow::Result;
 use std::path::PathBuf;
 
@@ -35,7 +35,10 @@ pub fn run(command: ConfigCommand) -> Result<Exit> {
             start::settings(&config)?;
             println!("ok");
         }
-        ConfigCommand::Show { origin, start } => print!("{}", render(&start.gather()?, origin)),
+        ConfigCommand::Show { origin, start } => {
+            let origins = if origin { Origins::Shown } else { Origins::Hidden };
+            print!("{}", render(&start.gather()?, origins));
+        }
     }
     Ok(Exit::Done)
 }

@@ -3,7 +3,7 @@
 mod mask;
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Connection, Nodes, connect, connect_one, host_and_port};
+use crate::remote::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
 use crate::{json, show};
 use client::trust::Purpose;
 use files::PartialFile;
@@ -89,7 +89,7 @@ impl Bundle {
         }
         let mut answered = BTreeSet::new();
         for result in
-            futures::future::join_all(addresses.iter().map(|address| collect_one(first, address))).await
+            futures::future::join_all(addresses.iter().map(|address| collect_from_node(first, address))).await
         {
             match result {
                 Ok(NodeTexts { node, texts }) => {
@@ -125,9 +125,9 @@ struct NodeTexts {
 }
 
 /// Collects the texts of the node at an address. A node of an earlier version has only its status.
-async fn collect_one(first: &Connection, address: &str) -> Result<NodeTexts, CliError> {
+async fn collect_from_node(first: &Connection, address: &str) -> Result<NodeTexts, CliError> {
     let node =
-        connect_one(&first.address_like_own(address), first.keyring.as_ref(), &Purpose::Operate).await?;
+        connect_to_node(&first.address_like_own(address), first.keyring.as_ref(), &Purpose::Operate).await?;
     let own = node.cluster().status(v1::StatusRequest { local: true, ..Default::default() }).await;
     let own = own.map_err(node.call_error("status"))?.into_inner();
     let mut texts = vec![("status.json", format!("{:#}\n", json::with_defaults(&own)))];

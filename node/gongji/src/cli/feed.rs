@@ -2,7 +2,7 @@
 
 mod file;
 
-use super::export::line::{caller, format_stamp};
+use super::export::line::{format_caller, format_stamp};
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::json;
@@ -134,7 +134,7 @@ fn format_events(events: &[v1::FeedEvent], format: RowFormat) -> String {
 fn csv_text(write: impl FnOnce(&mut PlainCsvWriter<Vec<u8>>) -> io::Result<()>) -> String {
     let mut csv = PlainCsvWriter::new(Vec::new());
     write(&mut csv).expect("all rows have the same columns");
-    String::from_utf8(csv.finish().expect("memory takes all rows")).expect("the cells are UTF-8")
+    String::from_utf8(csv.finish().expect("writing to a Vec cannot fail")).expect("the cells are UTF-8")
 }
 
 /// Writes a row for each posting of an event, or one row for an event without postings.
@@ -142,7 +142,7 @@ fn write_rows(csv: &mut PlainCsvWriter<Vec<u8>>, event: &v1::FeedEvent) -> io::R
     let index = event.index.to_string();
     let stamp = event.at.and_then(|at| node::wire::stamp_from_proto("", &at).ok());
     let at = stamp.map(format_stamp).unwrap_or_default();
-    let caller = Caller::from_proto(event.caller.clone()).as_ref().map(caller).unwrap_or_default();
+    let caller = Caller::from_proto(event.caller.clone()).as_ref().map(format_caller).unwrap_or_default();
 
     // In JSON, an event is an object whose only key is its name.
     let object = event.event.as_ref().map(json::without_defaults).unwrap_or_default();

@@ -65,9 +65,9 @@ pub enum ProofCommand {
 pub async fn run(command: ProofCommand) -> Result<Exit, CliError> {
     match command {
         ProofCommand::Receipt { decision, out, nodes } => {
-            let place = decision.split_once('-');
-            let place = place.and_then(|(index, place)| Some((index.parse().ok()?, place.parse().ok()?)));
-            let (index, place) = place.ok_or_else(|| {
+            let parts = decision.split_once('-');
+            let position = parts.and_then(|(index, place)| Some((index.parse().ok()?, place.parse().ok()?)));
+            let (index, place) = position.ok_or_else(|| {
                 CliError::usage(tr!("{:?} is not a decision", decision))
                     .next("gongji receipt 1311-0 --out FILE")
             })?;
@@ -80,7 +80,7 @@ pub async fn run(command: ProofCommand) -> Result<Exit, CliError> {
         ProofCommand::Verify { file, witnesses, since, page } => match (file, page) {
             (Some(file), _) => verify(&file, since.as_deref(), &witnesses),
             (None, page) => {
-                let page = page.expect("clap demands one of them");
+                let page = page.expect("clap requires either a file or a page");
                 let (keys, _) = read_policy(&witnesses)?;
                 write_output(&page, &node::console::verify_page(&keys))
             }
@@ -196,6 +196,7 @@ fn signers(quorum: &Quorum) -> String {
 /// Describes a proved decision.
 pub fn describe_decision(proved: &Proved) -> String {
     let decision = show::record(&json::without_defaults(&proved.decision));
-    let place = tr!("proved: decided at {}, log index {}", format_stamp(Stamp(proved.time_ms)), proved.index);
-    format!("{decision}\n{place}\n{}", signers(&proved.quorum))
+    let summary =
+        tr!("proved: decided at {}, log index {}", format_stamp(Stamp(proved.time_ms)), proved.index);
+    format!("{decision}\n{summary}\n{}", signers(&proved.quorum))
 }

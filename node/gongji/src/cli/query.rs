@@ -42,11 +42,11 @@ pub struct QueryArgs {
     output: Output,
 }
 
-/// Gives a command its place in the help: the commands stand there in the order of their examples.
+/// Sorts a command into the help, which lists the commands in the order of their examples.
 fn in_order(command: clap::Command) -> clap::Command {
     let is_example = |line: &str| line.split(' ').skip(1).take(2).eq(["query", command.get_name()]);
-    let place = include_str!("examples.txt").lines().position(is_example);
-    command.display_order(place.unwrap_or(usize::MAX))
+    let position = include_str!("examples.txt").lines().position(is_example);
+    command.display_order(position.unwrap_or(usize::MAX))
 }
 
 /// The consistency of the answer.

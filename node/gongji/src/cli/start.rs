@@ -6,7 +6,7 @@ use super::cluster;
 use super::runtime::block_on_node;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::keys::{KEYS, Key};
-use crate::config::{Config, IDS_PER_PROVINCE, Misspelling, memory, misspelt_variables, render};
+use crate::config::{Config, IDS_PER_PROVINCE, Misspelling, Origins, memory, misspelt_variables, render};
 use crate::log_filter;
 use crate::remote::connect::unusable_certificates;
 use crate::show;
@@ -154,7 +154,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     let settings = Settings { expected, moved: moved.collect(), keyring, console, ..settings };
 
     log::init(log_filter::parse(config.text("log.level"))?, config.log_format());
-    node::health::process::record_settings(render(&config, true));
+    node::health::process::record_settings(render(&config, Origins::Shown));
     let version = env!("CARGO_PKG_VERSION");
     let rule_level = ledger::level::LATEST;
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");

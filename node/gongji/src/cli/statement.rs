@@ -6,7 +6,7 @@ mod submit;
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::Nodes;
 use crate::remote::scope::ScopeArgs;
-use crate::remote::statement::build;
+use crate::remote::statement::{OpenMonth, build};
 use crate::show::{self, Output};
 use comfy_table::Cell;
 use language::half;
@@ -66,7 +66,8 @@ pub async fn run(command: StatementCommand) -> Result<Exit, CliError> {
         StatementCommand::Build { month, scope, out, open, nodes, output } => {
             let owner =
                 Owner::from_code(&scope.scope(&nodes)?.code).expect("a scope is a province or an area");
-            let (data, report) = build(&nodes, month, owner, open, &out).await?;
+            let open_month = if open { OpenMonth::Allow } else { OpenMonth::Refuse };
+            let (data, report) = build(&nodes, month, owner, open_month, &out).await?;
             match output {
                 Output::Json => show::line(statement_json(&data, &report, &out)),
                 Output::Table => show::line(describe_statement(&data, &report, &out)),
@@ -253,9 +254,9 @@ fn differences_table(differences: &[Difference]) -> String {
             Cell::new(&line.row),
             Cell::new(describe_difference(line)),
             Cell::new(line.payer),
-            Cell::new(area(line.payer)),
+            Cell::new(area_name(line.payer)),
             Cell::new(line.payee),
-            Cell::new(area(line.payee)),
+            Cell::new(area_name(line.payee)),
             Cell::new(usage),
             show::number(diff::format_amount(line.ours)),
             show::number(diff::format_amount(line.theirs)),
@@ -302,7 +303,7 @@ fn diff_json(diff: &Diff) -> Value {
             "row": line.row,
             "payer": line.payer.to_string(),
             "payee": line.payee.to_string(),
-            "use": line.usage.map(usage),
+            "use": line.usage.map(use_name),
             "ours": line.ours.map(yuan::text),
             "theirs": line.theirs.map(yuan::text),
             "also": line.other_columns.iter().map(|ColumnDifference { column, ours, theirs }| {
@@ -322,12 +323,12 @@ fn diff_json(diff: &Diff) -> Value {
     })
 }
 
-fn area(area: ledger::Area) -> &'static str {
+fn area_name(area: ledger::Area) -> &'static str {
     provinces::area_name(&area.to_string()).unwrap_or_default()
 }
 
 /// The English name of a use.
-fn usage(usage: ledger::state::Use) -> &'static str {
+fn use_name(usage: ledger::state::Use) -> &'static str {
     words::usage(usage).split_once(' ').map_or("", |(_, english)| english)
 }
 

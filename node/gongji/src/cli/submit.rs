@@ -172,10 +172,10 @@ pub async fn send(
     }
     let mut results = Vec::new();
     while !lines.is_empty() {
-        let rest = lines.split_off(lines_in_next_batch(&lines));
+        let later_lines = lines.split_off(lines_in_next_batch(&lines));
         let outcomes = submission.decide(&lines).await?;
         results.extend(outcomes.into_iter().flatten().map(|outcome| outcome.result));
-        lines = rest;
+        lines = later_lines;
     }
     Ok(results)
 }
@@ -207,7 +207,7 @@ struct PendingLine<'a> {
 impl FileSubmission<'_> {
     async fn send(&mut self, mut lines: Vec<InputLine>) -> Result<(), CliError> {
         while !lines.is_empty() {
-            let rest = lines.split_off(lines_in_next_batch(&lines));
+            let later_lines = lines.split_off(lines_in_next_batch(&lines));
             let outcomes = self.decide(&lines).await?;
             let mut out = io::stdout().lock();
             for (line, outcome) in lines.iter().zip(outcomes) {
@@ -223,7 +223,7 @@ impl FileSubmission<'_> {
             }
             // The output is flushed, because another program may wait for each result.
             out.flush().map_err(|error| print_error(lines[0].number, &error))?;
-            lines = rest;
+            lines = later_lines;
         }
         Ok(())
     }
@@ -273,7 +273,9 @@ impl FileSubmission<'_> {
                     }
                 }
             }
-            batch.push(line.request.prepare(request_id).expect("its id is well-formed"));
+            batch.push(
+                line.request.prepare(request_id).expect("the request id of a parsed line is well-formed"),
+            );
             sent.push(*line);
         }
 
@@ -304,11 +306,11 @@ impl FileSubmission<'_> {
         let senders: Vec<Client> =
             lines.iter().map(|line| self.client.sending(&line.request.transaction)).collect();
         let mut results = Vec::with_capacity(batch.len());
-        let mut rest = batch;
+        let mut unsent = batch;
         for run in senders.chunk_by(Client::shares_connections) {
-            let (message, remainder) = rest.split_at(run.len());
+            let (message, remainder) = unsent.split_at(run.len());
             results.extend(run[0].submit_batch(message).await);
-            rest = remainder;
+            unsent = remainder;
         }
         results
     }
@@ -319,7 +321,7 @@ impl FileSubmission<'_> {
             let info = self.node.server_info("submit").await?;
             self.ids = Some(RequestIds::begin(self.file, &self.client, &info).await?);
         }
-        Ok(self.ids.as_mut().expect("opened above"))
+        Ok(self.ids.as_mut().expect("the request ids were opened above"))
     }
 
     /// Forecasts each line by itself.
@@ -327,7 +329,8 @@ impl FileSubmission<'_> {
         for line in lines {
             let output = match &line.request {
                 Ok(line_request) => {
-                    let prepared = line_request.prepare(None).expect("its id is well-formed");
+                    let prepared =
+                        line_request.prepare(None).expect("the request id of a parsed line is well-formed");
                     let forecast = self.client.sending(&line_request.transaction).forecast(&prepared).await;
                     let result = forecast.map(|read| read.value);
                     let mut output = self.counts.count(line.number, prepared.request_id(), result);
@@ -361,9 +364,9 @@ fn print_error(number: usize, error: &io::Error) -> CliError {
 /// The number of lines that fit into one message.
 fn lines_in_next_batch(lines: &[InputLine]) -> usize {
     let mut bytes = 0;
-    let fits = |line: &&InputLine| {
+    let is_within_limit = |line: &&InputLine| {
         bytes += line.bytes;
         bytes <= MAX_BATCH_BYTES
     };
-    lines.iter().take_while(fits).count().max(1)
+    lines.iter().take_while(is_within_limit).count().max(1)
 }

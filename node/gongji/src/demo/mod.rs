@@ -12,11 +12,12 @@ mod sums;
 use crate::bench::{self, mix};
 use crate::cli_error::{CliError, Exit, from_testbed};
 use crate::remote::connect::Nodes;
+use crate::remote::statement::OpenMonth;
 use crate::remote::{audit, statement, status, witnesses};
 use crate::temp_dir::TempDir;
 use anyhow::Result;
 use client::Outcome;
-use client::proof::{Proof, WitnessPolicy};
+use client::proof::{Proof, ProofRefused, Proved, WitnessPolicy};
 use client::v1::HandOverRequest;
 use country::{Family, Plan, TrafficProfile, hospital, month_of};
 use gateway::Gateway;
@@ -103,8 +104,8 @@ pub async fn run(args: DemoArgs) -> Result<Exit> {
 /// The provinces of the demo, those that vote in front.
 fn choose_provinces(count: usize) -> Vec<Province> {
     let first = FIRST_PROVINCES.iter().filter_map(|code| provinces::province(*code));
-    let rest = PROVINCES.iter().copied().filter(|province| !FIRST_PROVINCES.contains(&province.code));
-    first.chain(rest).take(count).collect()
+    let others = PROVINCES.iter().copied().filter(|province| !FIRST_PROVINCES.contains(&province.code));
+    first.chain(others).take(count).collect()
 }
 
 async fn run_demo(args: DemoArgs) -> Result<Exit> {
@@ -229,9 +230,10 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
 
 /// Writes the statement of Jiangsu for a month, and returns its workbook. Fails unless the month is closed.
 async fn statement_of_jiangsu(cluster: &Cluster, month: &str, folder: &Path) -> Result<PathBuf, CliError> {
-    let month = node::wire::month_from_proto("month", month).expect("a month");
-    let province = ledger::Province::new(JIANGSU).expect("a province");
-    let (_, report) = statement::build(&bench::nodes_of(cluster), month, province, false, folder).await?;
+    let month = node::wire::month_from_proto("month", month).expect("the demo's month is well-formed");
+    let province = ledger::Province::new(JIANGSU).expect("JIANGSU is the code of a province");
+    let (_, report) =
+        statement::build(&bench::nodes_of(cluster), month, province, OpenMonth::Refuse, folder).await?;
     let workbook = report.files.iter().find(|file| file.name.ends_with(".xlsx"));
     Ok(folder.join(&workbook.expect("a statement has a workbook").name))
 }
@@ -312,9 +314,7 @@ async fn prove(
         payment.split_once('-').and_then(|(index, place)| Some((index.parse().ok()?, place.parse().ok()?)));
     let (index, place) = position.unwrap_or_default();
     let receipt = cluster.client(0).prove(index, place).await.map_err(CliError::from)?.to_string();
-    // From here on, only the two texts are used.
-    let offline = || receipt.parse::<Proof>()?.verify(&witnesses.parse::<WitnessPolicy>()?);
-    let proved = offline();
+    let proved = verify_offline(&receipt, &witnesses);
     let signed = proved.as_ref().map_or(0, |proved| proved.quorum.signed.len());
     let what = tr!(
         "the receipt of his payment {payment} is proved offline: signed by {signed} of {count} provinces",
@@ -325,6 +325,11 @@ async fn prove(
     let error = proved.err().map_or_else(String::new, |refused| refused.to_string());
     narrator.check(&what, signed > count / 2, error);
     Ok(())
+}
+
+/// Verifies a receipt without a node, from its text and that of the witnesses' policy alone.
+fn verify_offline(receipt: &str, witnesses: &str) -> Result<Proved, ProofRefused> {
+    receipt.parse::<Proof>()?.verify(&witnesses.parse::<WitnessPolicy>()?)
 }
 
 /// The first violation, for people.

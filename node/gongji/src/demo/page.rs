@@ -92,7 +92,8 @@ async fn family(State(page): State<Arc<StoryPage>>) -> Response {
         let suzhou = page.client.acting_as(Caller::agency(SUZHOU));
         let henan = page.client.acting_as(Caller::agency(ZHENGZHOU));
         done(suzhou.enrol_person(&daughter, Insurance::Employee, SUZHOU)).await?;
-        done(suzhou.credit_account(&daughter, CREDIT.parse().expect("an amount"), &month)).await?;
+        done(suzhou.credit_account(&daughter, CREDIT.parse().expect("CREDIT is a valid amount"), &month))
+            .await?;
         done(henan.enrol_person(&father, Insurance::Resident, ZHENGZHOU)).await?;
         Ok::<_, CliError>(json!({
             "daughter": daughter,

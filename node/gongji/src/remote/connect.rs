@@ -67,10 +67,10 @@ impl Nodes {
 /// The error for a folder of certificates that cannot be used. Its next step fits the cause, and suggests a new key only if
 /// nothing else helps.
 pub fn unusable_certificates(error: &client::Error) -> CliError {
-    let problem = CliError::new(Exit::NotAllowed, describe_client_error(error));
-    let client::Error::Certificates { folder, problem: cause } = error else { return problem };
+    let unusable = CliError::new(Exit::NotAllowed, describe_client_error(error));
+    let client::Error::Certificates { folder, problem: cause } = error else { return unusable };
     let place = folder.display();
-    problem.next(match cause.as_str() {
+    unusable.next(match cause.as_str() {
         _ if !folder.exists() => tr!("--certs DIR; `gongji cert --help` explains how to get certificates"),
         cause if cause.contains("chmod 600") => cause.split(": ").last().unwrap_or_default().into(),
         cause if cause.starts_with("ca.crt") => tr!("copy ca.crt, the certificate of the authority, into {place}", place),
@@ -169,7 +169,7 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
     }
     let mut errors: Vec<CliError> = Vec::new();
     for address in &nodes.addresses {
-        match connect_one(address, keyring.as_ref(), &purpose).await {
+        match connect_to_node(address, keyring.as_ref(), &purpose).await {
             Ok(connection) => return Ok(connection),
             Err(error) => errors.push(error),
         }
@@ -189,7 +189,7 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
 }
 
 /// Connects to one node, step by step.
-pub async fn connect_one(
+pub async fn connect_to_node(
     given: &str,
     keyring: Option<&Keyring>,
     purpose: &Purpose,
@@ -421,7 +421,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_scheme_that_is_not_spoken_is_refused() {
-        let error = connect_one("grpc://127.0.0.1:7701", None, &Purpose::Read).await.unwrap_err();
+        let error = connect_to_node("grpc://127.0.0.1:7701", None, &Purpose::Read).await.unwrap_err();
         assert!(error.exit == 2 && error.what.contains("grpc"), "{error}");
         assert_eq!(error.next, "--addr 127.0.0.1:7701");
     }

@@ -38,16 +38,24 @@ macro_rules! pages {
     }};
 }
 
-/// Writes the statement of a province or of an area for a month to a folder. `open` allows a month that is not closed.
+/// What to do if the month is not closed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OpenMonth {
+    /// Write a preliminary statement.
+    Allow,
+    Refuse,
+}
+
+/// Writes the statement of a province or of an area for a month to a folder.
 pub async fn build(
     nodes: &Nodes,
     month: Month,
     owner: impl Into<Owner>,
-    open: bool,
+    open_month: OpenMonth,
     out: &Path,
 ) -> Result<(StatementData, Report), CliError> {
     let node = connect(nodes, Purpose::Read).await?;
-    StatementFetcher::new(node, month, owner.into()).build(open, out).await
+    StatementFetcher::new(node, month, owner.into()).build(open_month, out).await
 }
 
 /// Reads one month of a province or of an area.
@@ -77,15 +85,15 @@ struct Origin {
     state_digest: StateDigest,
 }
 
-/// Returns the period if it is closed. `open` allows an open one.
+/// Returns the period if it is closed. Otherwise, returns none or fails, as `open_month` says.
 fn closed_period(
     month: &str,
     period: Option<v1::Period>,
-    open: bool,
+    open_month: OpenMonth,
 ) -> Result<Option<v1::Period>, CliError> {
     match period {
         Some(period) if period.closed_at.is_some() => Ok(Some(period)),
-        _ if open => Ok(None),
+        _ if open_month == OpenMonth::Allow => Ok(None),
         Some(_) => Err(CliError::new(Exit::Refused, tr!("{month} is being closed", month))
             .because(tr!("a large month takes some seconds"))
             .next(tr!("repeat the command in a moment"))),
@@ -104,12 +112,12 @@ impl StatementFetcher {
         StatementFetcher { node, query, month, owner, read_indexes: None }
     }
 
-    /// Reads the month and writes its statement. `open` allows a month that is not closed.
+    /// Reads the month and writes its statement.
     ///
     /// # Errors
     /// The month is not closed, the node does not answer, or a file cannot be written.
-    async fn build(mut self, open: bool, dir: &Path) -> Result<(StatementData, Report), CliError> {
-        let data = self.fetch_data(open).await?;
+    async fn build(mut self, open_month: OpenMonth, dir: &Path) -> Result<(StatementData, Report), CliError> {
+        let data = self.fetch_data(open_month).await?;
         let mut statement = StatementWriter::create(data.clone(), dir)?;
         let request = v1::ListMovementsRequest {
             month: wire::format_month(self.month),
@@ -131,8 +139,8 @@ impl StatementFetcher {
         Ok((data, statement.finish()?))
     }
 
-    async fn fetch_data(&mut self, open: bool) -> Result<StatementData, CliError> {
-        let period = closed_period(&wire::format_month(self.month), self.period().await?, open)?;
+    async fn fetch_data(&mut self, open_month: OpenMonth) -> Result<StatementData, CliError> {
+        let period = closed_period(&wire::format_month(self.month), self.period().await?, open_month)?;
         self.read_indexes = None;
         let obligations = self.obligations().await?;
         let mut closed = None;
@@ -289,11 +297,11 @@ mod tests {
     #[test]
     fn a_month_that_is_being_closed_is_not_closed_again() {
         let begun = Some(v1::Period::default());
-        let error = closed_period("2026-10", begun, false).expect_err("it is not closed yet");
+        let error = closed_period("2026-10", begun, OpenMonth::Refuse).expect_err("it is not closed yet");
         assert!(error.what.contains("is being closed"), "{error}");
         assert!(!error.next.contains("close_period"), "{error}");
-        let error = closed_period("2026-10", None, false).expect_err("it is open");
+        let error = closed_period("2026-10", None, OpenMonth::Refuse).expect_err("it is open");
         assert!(error.next.contains("close_period"), "{error}");
-        assert_eq!(closed_period("2026-10", None, true).expect("a preliminary statement"), None);
+        assert_eq!(closed_period("2026-10", None, OpenMonth::Allow).expect("a preliminary statement"), None);
     }
 }

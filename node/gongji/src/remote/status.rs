@@ -114,9 +114,9 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
         0 => tr!("payments stop if another voter fails"),
         _ => tr!("payments have stopped"),
     };
-    let has_certificate_trouble =
+    let has_certificate_error =
         voters.iter().any(|node| !answers(node) && node.trouble.contains("certificate"));
-    Some(if has_certificate_trouble {
+    Some(if has_certificate_error {
         let silent = labels(|node| !answers(node));
         tr!(
             "{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}",
@@ -155,12 +155,12 @@ fn headline(status: &v1::StatusResponse) -> String {
             }
         }
     };
-    let margin = status.margin.as_ref().map(margin).unwrap_or_default();
+    let margin = status.margin.as_ref().map(describe_margin).unwrap_or_default();
     format!("{}  {margin}", tr!("cluster {short}…  {leader}  term {}", short, leader, status.term))
 }
 
 /// Formats the margin for failures: `need 2 of 3, 1 may fail`.
-pub fn margin(margin: &v1::Margin) -> String {
+pub fn describe_margin(margin: &v1::Margin) -> String {
     let v1::Margin { voters, needed, reachable, spare, unfit } = margin;
     match spare {
         _ if *unfit > 0 && reachable >= needed => {

@@ -1,6 +1,6 @@
 //! The public keys with which the nodes sign the ledger's history.
 
-use super::connect::{Nodes, RESPONSE_TIMEOUT, connect, connect_one, host_and_port, status_error};
+use super::connect::{Nodes, RESPONSE_TIMEOUT, connect, connect_to_node, host_and_port, status_error};
 use crate::cli_error::{CliError, Exit};
 use client::proof::{WitnessKey, WitnessPolicy};
 use client::trust::{NodeConnector, Purpose};
@@ -18,7 +18,7 @@ pub async fn policy(nodes: &Nodes) -> Result<String, CliError> {
     for member in first.status().await?.nodes.into_iter().filter_map(|node| node.member) {
         let address = first.address_like_own(&member.api_address);
         // This first connection gives a precise error. The second one also checks the node's id in its certificate.
-        let connection = connect_one(&address, first.keyring.as_ref(), &Purpose::Read).await?;
+        let connection = connect_to_node(&address, first.keyring.as_ref(), &Purpose::Read).await?;
         let channel = match &first.keyring {
             None => connection.channel,
             Some(keyring) => {

@@ -66,8 +66,8 @@ impl RejectsWriter {
         added: [&str; 2],
     ) -> Result<(), CliError> {
         let names = rows.table.names().iter().map(String::as_str);
-        let kept = names.enumerate().filter(|(_, name)| !ADDED_COLUMNS.contains(name));
-        let cells = kept.map(|(position, name)| (name, row.get(position).unwrap_or_default()));
+        let original_columns = names.enumerate().filter(|(_, name)| !ADDED_COLUMNS.contains(name));
+        let cells = original_columns.map(|(position, name)| (name, row.get(position).unwrap_or_default()));
         if self.format == FileFormat::Workbook {
             // An amount in merged cells stands in their first row only.
             let cells = cells.map(|(name, cell)| match decode(cell).strip_suffix(MERGED_MARKER) {

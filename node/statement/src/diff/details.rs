@@ -103,7 +103,7 @@ fn difference(ours: Option<MovementRow>, theirs: Option<MovementRow>) -> Differe
         compare("use", words::usage(ours.usage).to_owned(), words::usage(theirs.usage).to_owned());
     }
 
-    let row = ours.or(theirs).expect("one statement has the row");
+    let row = ours.or(theirs).expect("at least one of the two statements has the row");
     Difference {
         row: row.id.to_string(),
         payer: row.payer,

@@ -284,12 +284,12 @@ impl StatementId {
     /// An empty page has no other source for them.
     fn from_file_name(path: &Path) -> StatementId {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let Some(rest) = name.strip_prefix("gongji-") else { return StatementId::default() };
-        let (month, rest) = rest.split_at_checked(7).unwrap_or_default();
-        let province = rest.strip_prefix('-').and_then(|rest| rest.get(..2)).and_then(parse_province);
+        let Some(after_prefix) = name.strip_prefix("gongji-") else { return StatementId::default() };
+        let (month, after_month) = after_prefix.split_at_checked(7).unwrap_or_default();
+        let province = after_month.strip_prefix('-').and_then(|code| code.get(..2)).and_then(parse_province);
         let month = province.map(|_| month.to_owned());
-        let area = rest.get(1..7).and_then(parse_area);
-        StatementId { month, province, area, is_preliminary: rest.contains("-open") }
+        let area = after_month.get(1..7).and_then(parse_area);
+        StatementId { month, province, area, is_preliminary: after_month.contains("-open") }
     }
 
     pub fn owner(&self) -> Option<Owner> {

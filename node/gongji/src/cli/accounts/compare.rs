@@ -121,7 +121,7 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     } else {
         rows.first_of(&["amount", "balance", "frozen"])
     };
-    let column = column.expect("each table has one");
+    let column = column.expect("a table is only opened if it has a column of amounts");
     eprintln!("{}", tr!("the column {:?} is compared", rows.heading(column)));
 
     let mut sorter = ExternalSorter::beside(&args.theirs);

@@ -1,7 +1,7 @@
 //! Chooses the node from which a backup is taken. The stale data of a node that is cut off must not count as a fresh backup.
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Connection, Nodes, connect, connect_one, host_and_port};
+use crate::remote::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
 use crate::show;
 use client::trust::Purpose;
 use proto::v1::{self, Role};
@@ -26,7 +26,7 @@ pub(super) async fn try_each_node<T>(
     for address in addresses_by_preference(&status, host_and_port(&node.address)) {
         let attempt = async {
             let address = node.address_like_own(&address);
-            let connection = connect_one(&address, node.keyring.as_ref(), &Purpose::Operate).await?;
+            let connection = connect_to_node(&address, node.keyring.as_ref(), &Purpose::Operate).await?;
             request(&connection).await
         };
         let node_errors = [Exit::Unreachable, Exit::NotFound, Exit::NotAllowed].map(Exit::code);
@@ -77,7 +77,7 @@ async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusR
     let status = first.status().await?;
     if check_fresh(&status).is_err() {
         for address in nodes.addresses.iter().filter(|address| **address != first.address) {
-            if let Ok(other) = connect_one(address, first.keyring.as_ref(), &Purpose::Operate).await
+            if let Ok(other) = connect_to_node(address, first.keyring.as_ref(), &Purpose::Operate).await
                 && let Ok(status) = other.status().await
                 && check_fresh(&status).is_ok()
             {

@@ -46,7 +46,7 @@ pub(super) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exi
             .next(format!("gongji backup save --changes --out {}", folder_of(out).display())));
     }
     let save = async |node: &Connection| {
-        let base = if changes { newest_whole(node, out).await? } else { None };
+        let base = if changes { newest_whole_backup(node, out).await? } else { None };
         match base {
             Some((base, index)) => save_changes(node, &target, &base, index).await,
             None => save_from(node, &target, None).await,
@@ -66,7 +66,7 @@ pub(super) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exi
 }
 
 /// The file and the log index of the newest whole backup of a node's cluster in a folder.
-async fn newest_whole(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, CliError> {
+async fn newest_whole_backup(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, CliError> {
     let cluster = node.server_info("backup").await?.cluster;
     let mut backups = BackupFolder::list(folder).map_err(from_fault)?.backups.into_iter();
     let newest = backups.rfind(|(_, head)| head.cluster == cluster && head.base.is_none());
@@ -105,8 +105,11 @@ async fn request_backup(
 ) -> Result<BoxStream<'static, Result<v1::BackupResponse, Status>>, Status> {
     if let Some(since) = since {
         match node.cluster().backup_changes(v1::BackupChangesRequest { since }).await {
-            Ok(pieces) => {
-                return Ok(pieces.into_inner().map_ok(|piece| piece.backup.unwrap_or_default()).boxed());
+            Ok(responses) => {
+                return Ok(responses
+                    .into_inner()
+                    .map_ok(|response| response.backup.unwrap_or_default())
+                    .boxed());
             }
             // An older program does not know the method, and so gives nobody the right to call it.
             Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {}
@@ -118,12 +121,12 @@ async fn request_backup(
 
 /// Takes a backup from one node, or the changes since a log index.
 async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Result<SavedBackup, CliError> {
-    let mut pieces = request_backup(node, since).await.map_err(|status| backup_error(&status, node))?;
+    let mut responses = request_backup(node, since).await.map_err(|status| backup_error(&status, node))?;
     let bar = show::progress_bar("{wide_bar} {bytes}/{total_bytes}  {eta}");
     let first = loop {
-        match next_message(&mut pieces, node).await? {
-            Some(piece) if piece.piece.is_empty() => bar.tick(),
-            Some(piece) => break piece,
+        match next_message(&mut responses, node).await? {
+            Some(response) if response.piece.is_empty() => bar.tick(),
+            Some(response) => break response,
             None => return Err(no_answer(node)),
         }
     };
@@ -144,7 +147,7 @@ async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Re
         match backup::verify_backup(&path) {
             Ok(head) => {
                 // The node counts a backup only once it was received to its end.
-                while next_message(&mut pieces, node).await?.is_some() {}
+                while next_message(&mut responses, node).await?.is_some() {}
                 touch(&path);
                 return Ok(SavedBackup { path, head, is_new: false });
             }
@@ -153,9 +156,9 @@ async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Re
     }
     let mut file = LockedFile::create(temporary)?;
     file.part.write(&first.piece)?;
-    while let Some(piece) = next_message(&mut pieces, node).await? {
-        file.part.write(&piece.piece)?;
-        bar.inc(piece.piece.len() as u64);
+    while let Some(response) = next_message(&mut responses, node).await? {
+        file.part.write(&response.piece)?;
+        bar.inc(response.piece.len() as u64);
     }
     file.part.sync()?;
     bar.finish_and_clear();
@@ -174,10 +177,10 @@ mod tests {
 
     #[test]
     fn a_backup_does_not_take_the_name_of_a_missing_folder() {
-        let place = tempfile::tempdir().expect("a folder");
-        let error = target(&place.path().join("backup")).expect_err("refused");
+        let folder = tempfile::tempdir().expect("a folder");
+        let error = target(&folder.path().join("backup")).expect_err("refused");
         assert!(error.exit == 2 && error.next.starts_with("mkdir -p "), "{error}");
-        assert!(matches!(target(&place.path().join("a.backup")), Ok(Target::File(_))));
-        assert!(matches!(target(place.path()), Ok(Target::Folder(_))));
+        assert!(matches!(target(&folder.path().join("a.backup")), Ok(Target::File(_))));
+        assert!(matches!(target(folder.path()), Ok(Target::Folder(_))));
     }
 }

@@ -97,7 +97,7 @@ fn line(decision: &Decision, by: Selection) -> Option<ExportLine> {
         None if by == Selection::Party && decision.caller == Caller::Node => Value::Null,
         None => return None,
     };
-    let line = ExportLine { caller: caller(&decision.caller), transaction, ..ExportLine::default() };
+    let line = ExportLine { caller: format_caller(&decision.caller), transaction, ..ExportLine::default() };
     Some(match &decision.outcome {
         Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => ExportLine {
             index: receipt.index.to_string(),
@@ -133,7 +133,7 @@ fn reason(refused: &Refused) -> Value {
     }
 }
 
-pub fn caller(caller: &Caller) -> String {
+pub fn format_caller(caller: &Caller) -> String {
     match caller {
         Caller::National => "national".into(),
         Caller::Province(code) => format!("province:{code}"),

@@ -161,7 +161,9 @@ impl FeedFile {
     pub fn sync(&mut self) -> Result<(), CliError> {
         let tail = self.file.sync_data().and_then(|()| tail(&self.file, self.cursor.bytes));
         self.cursor.tail = tail.map_err(|error| write_error(&self.path, &error))?;
-        let text = serde_json::to_string(&self.cursor).expect("it has numbers and texts") + "\n";
+        let text = serde_json::to_string(&self.cursor)
+            .expect("a cursor of numbers and strings can always be serialised")
+            + "\n";
         self.synced_at = Instant::now();
         self.synced_next = self.cursor.next;
         replace(&cursor_path(&self.path), &text)

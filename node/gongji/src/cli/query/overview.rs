@@ -173,11 +173,11 @@ fn text(overview: &Value, relations: &str) -> String {
     } else {
         tr!("a bill would be refused now: {refusal}", refusal)
     };
-    let sources: Vec<Value> = rows(&spendable["sources"]).iter().map(source).collect();
+    let sources: Vec<Value> = rows(&spendable["sources"]).iter().map(source_row).collect();
     let payment = |payment: &Value| {
         let reasons = rows(&payment["obstacles"]).iter().map(|entry| {
             let relation = show::format_value("relation", &entry["relation"]);
-            format!("{relation} {}", obstacle(entry)).trim_start().to_owned()
+            format!("{relation} {}", describe_obstacle(entry)).trim_start().to_owned()
         });
         merge(with_sums(payment), json!({"obstacles": reasons.collect::<Vec<_>>().join(&tr!("; "))}))
     };
@@ -219,17 +219,17 @@ fn merge(record: Value, more: Value) -> Value {
     Value::Object(merged)
 }
 
-fn source(source: &Value) -> Value {
+fn source_row(source: &Value) -> Value {
     let relation = if source["relation"].is_null() {
         json!({"relation": tr!("own account")})
     } else {
         source["relation"].clone()
     };
-    merge(relation, json!({"amount": source["amount"], "obstacle": obstacle(&source["obstacle"])}))
+    merge(relation, json!({"amount": source["amount"], "obstacle": describe_obstacle(&source["obstacle"])}))
 }
 
 /// The words for an obstacle: its rule, or else its kind.
-fn obstacle(obstacle: &Value) -> String {
+fn describe_obstacle(obstacle: &Value) -> String {
     let [kind, reason, cause] =
         ["kind", "reason", "release_cause"].map(|field| show::format_value(field, &obstacle[field]));
     match obstacle["kind"].as_str() {

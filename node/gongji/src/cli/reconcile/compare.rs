@@ -226,7 +226,7 @@ impl TheirRows {
         if rows.is_empty() {
             return Err(tr!("it has the headings, but no row below them"));
         }
-        rows.sort_unstable_by(|one, other| (one.key(), one.line).cmp(&(other.key(), other.line)));
+        rows.sort_unstable_by(|left, right| (left.key(), left.line).cmp(&(right.key(), right.line)));
         // Only a payment with an id of the ledger must be unique.
         let duplicates = rows.windows(2).filter(|pair| pair[0].key() == pair[1].key()).map(|pair| &pair[1]);
         let duplicates = duplicates
@@ -244,7 +244,7 @@ impl TheirRows {
             row.parts = aid.unwrap_or_default().to_array().map(|fen| fen as i64); // it came from this type
             aid.is_some()
         });
-        self.0.sort_unstable_by(|one, other| (one.key(), one.line).cmp(&(other.key(), other.line)));
+        self.0.sort_unstable_by(|left, right| (left.key(), left.line).cmp(&(right.key(), right.line)));
         Comparison { aid_only: true, ..self.compare(max_listed) }
     }
 
@@ -318,8 +318,12 @@ impl Comparison {
     pub fn finish(mut self) -> ComparisonResult {
         let mut unmatched = std::mem::take(&mut self.rows);
         unmatched.retain(|row| !row.is_matched);
-        unmatched.sort_unstable_by(|one, other| {
-            (log_position(&one.id), &one.id, one.line).cmp(&(log_position(&other.id), &other.id, other.line))
+        unmatched.sort_unstable_by(|left, right| {
+            (log_position(&left.id), &left.id, left.line).cmp(&(
+                log_position(&right.id),
+                &right.id,
+                right.line,
+            ))
         });
         for theirs in unmatched {
             let row = DayRow { id: theirs.id.to_string(), ..DayRow::default() };
@@ -365,14 +369,22 @@ fn is_id(column: &str, text: &str) -> bool {
     log_position(text).is_some() || text.len() >= min_length && letters(text) && parse_day(text).is_none()
 }
 
+/// The position of a transaction in the log. Positions sort in the order of the log.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct LogPosition {
+    index: u64,
+    /// The place of the transaction in its log entry.
+    place: u32,
+}
+
 /// The log position in an id of the ledger.
-fn log_position(id: &str) -> Option<(u64, u32)> {
+fn log_position(id: &str) -> Option<LogPosition> {
     let (index, place) = id.split_once('-')?;
     let is_plain = |number: &str| number == "0" || !number.starts_with(['0', '+']);
     if !is_plain(index) || !is_plain(place) {
         return None;
     }
-    Some((index.parse().ok()?, place.parse().ok()?))
+    Some(LogPosition { index: index.parse().ok()?, place: place.parse().ok()? })
 }
 
 #[cfg(test)]
@@ -405,7 +417,10 @@ mod tests {
         comparison.add_row(row("2-0"), Parts::from_array([100, 100, 0, 0]));
         comparison.add_row(row("3-0"), Parts::from_array([5, 0, 5, 0]));
         let compared = comparison.finish();
-        let results = compared.differences.iter().map(|one| (one.row.id.as_str(), one.result().code()));
+        let results = compared
+            .differences
+            .iter()
+            .map(|difference| (difference.row.id.as_str(), difference.result().code()));
         assert_eq!(results.collect::<Vec<_>>(), [("2-0", 3), ("3-0", 1), ("9-0", 2)]);
         assert_eq!(compared.counts, [1, 1, 2, 1]);
         assert_eq!((compared.differing(), compared.is_balanced()), (4, false));
@@ -423,7 +438,8 @@ mod tests {
         // The aid was charged again in cash.
         comparison.add_row(row("4-0"), Parts::from_array([200, 0, 200, 0]));
         let compared = comparison.finish();
-        let differing: Vec<&str> = compared.differences.iter().map(|one| one.row.id.as_str()).collect();
+        let differing: Vec<&str> =
+            compared.differences.iter().map(|difference| difference.row.id.as_str()).collect();
         assert_eq!(differing, ["4-0"]);
     }
 

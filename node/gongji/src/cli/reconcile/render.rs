@@ -66,7 +66,7 @@ fn totals_table(totals: &[v1::ReconcileTotal]) -> String {
     for total in totals {
         let parts = total.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
         let cells = [
-            Cell::new(insurance(total.insurance())),
+            Cell::new(insurance_name(total.insurance())),
             Cell::new(total.clearing_type),
             Cell::new(clearing(total.clearing_type())),
             Cell::new(u8::from(total.is_refund)),
@@ -179,7 +179,7 @@ fn compared_json(compared: &ComparisonResult) -> Value {
     })
 }
 
-fn insurance(insurance: v1::Insurance) -> &'static str {
+fn insurance_name(insurance: v1::Insurance) -> &'static str {
     match insurance {
         v1::Insurance::Employee => "310",
         v1::Insurance::Resident => "390",

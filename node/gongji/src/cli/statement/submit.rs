@@ -150,7 +150,7 @@ async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>,
                 MarkState::Pending => {}
                 state => return Ok(state),
             }
-            let caller = client.caller().expect("the client has one");
+            let caller = client.caller().expect("the client was created with a caller");
             let request = Transaction {
                 request_id: RequestId::at(time).to_string(),
                 ..transaction(marked, line, caller)

@@ -221,7 +221,7 @@ impl RequestIds {
                 }
             }
         }
-        LineState::Pending(unused_id.expect("there is a seed"))
+        LineState::Pending(unused_id.expect("a seed exists, so every line has an unused id"))
     }
 
     /// True if a refused line must be sent again with another id. Its old id has expired, or was

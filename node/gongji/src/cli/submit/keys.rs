@@ -86,7 +86,7 @@ impl Seed {
         bytes[..UUID_TIME_BYTES].copy_from_slice(&self.seed.as_bytes()[..UUID_TIME_BYTES]);
         let id = uuid::Builder::from_bytes(bytes).with_version(uuid::Version::SortRand);
         let id = id.with_variant(uuid::Variant::RFC4122).into_uuid();
-        id.to_string().parse().expect("a UUIDv7")
+        id.to_string().parse().expect("every UUIDv7 is a valid request id")
     }
 
     /// True if a request id has the time of this seed.
