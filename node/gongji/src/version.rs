@@ -1,6 +1,5 @@
 //! The version of this program, the commit from which it was built, and the rules that it knows.
 
-use ledger::rules::ActivateRules;
 use std::sync::LazyLock;
 
 /// The first digits of the commit's id, or "unknown".
