@@ -48,6 +48,6 @@ impl Client {
                 self.for_node(&leader).map_err(|error: Error| Status::unavailable(error.to_string()))?;
             channel = at_leader.operating().channel();
         }
-        unreachable!("the last answer is returned")
+        unreachable!("the loop returns the last answer")
     }
 }

@@ -10,8 +10,8 @@ use tokio::time::Instant;
 use tonic::Status;
 
 impl Client {
-    /// Gets the proof of a decision at `index` and `place` in the log. [`Proof::verify`] checks it without
-    /// any node, and its text is a file for others.
+    /// Gets the proof of the decision with the offset `place` in the log entry `index`. [`Proof::verify`]
+    /// checks it without any node, and its text can be saved as a file for others.
     ///
     /// # Errors
     /// This client may not see the decision, there is none, or too few nodes sign it in time.
@@ -27,7 +27,8 @@ impl Client {
     }
 
     /// Gets the newest head of the ledger's history, with the proof that it continues an earlier one with
-    /// `since` log entries, or 0. [`Continuation::verify`] checks it.
+    /// `since` log entries. Without an earlier head, pass 0: every head continues the empty tree.
+    /// [`Continuation::verify`] checks it.
     ///
     /// # Errors
     /// There is no such earlier head, or too few nodes sign in time.
@@ -42,7 +43,7 @@ impl Client {
     }
 }
 
-/// Reads the text of a node.
+/// Parses a proof or a continuation that a node has sent.
 fn parse_proof<T: FromStr<Err = Unreadable>>(text: &str) -> Result<T, Status> {
     text.parse().map_err(|error| Status::unknown(format!("the node's proof cannot be read: {error}")))
 }

@@ -38,6 +38,13 @@ pub struct Read<T> {
     pub node: u64,
 }
 
+/// How much of a list a query returns.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    RowsAndTotals,
+    TotalsOnly,
+}
+
 /// The index in a header, or 0 without a header.
 pub(crate) fn reply_index(header: Option<&pb::ReplyHeader>) -> u64 {
     header.map_or(0, |header| header.index)

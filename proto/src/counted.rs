@@ -89,7 +89,7 @@ fn decode_limited<T: Message + Name + Default>(bytes: Bytes) -> Result<T, Status
     {
         return Err(status::bad_field(field, &problem));
     }
-    T::decode(bytes).map_err(|problem| Status::internal(problem.to_string()))
+    T::decode(bytes).map_err(|error| Status::internal(error.to_string()))
 }
 
 /// A field that exceeds the limits of lists.

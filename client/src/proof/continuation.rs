@@ -15,14 +15,16 @@
 use super::head::{SignedHead, TreeHead, Unreadable};
 use super::policy::{Quorum, WitnessPolicy};
 use super::tree::{TreeHash, continues};
-use super::{ProofRefused, hashes_from_lines, hashes_to_lines, normalize_whitespace};
+use super::{ProofRefused, hashes_to_lines, normalize_whitespace, parse_number_and_hashes};
 use std::fmt;
 use std::str::FromStr;
 
 /// A signed head, with the proof that it continues an earlier one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Continuation {
+    /// The number of log entries in the earlier head.
     since: u64,
+    /// The consistency path from the earlier head to this one.
     path: Vec<TreeHash>,
     signed: SignedHead,
 }
@@ -58,6 +60,13 @@ impl Continuation {
         }
         Ok(quorum)
     }
+
+    /// Parses the fields of a continuation, without checking that the text is canonical.
+    fn parse_lenient(text: &str) -> Option<Continuation> {
+        let (size_and_path, signed) = text.strip_prefix("old ")?.split_once("\n\n")?;
+        let (since, path) = parse_number_and_hashes(size_and_path)?;
+        Some(Continuation { since, path, signed: signed.parse().ok()? })
+    }
 }
 
 impl fmt::Display for Continuation {
@@ -71,12 +80,7 @@ impl FromStr for Continuation {
 
     fn from_str(text: &str) -> Result<Continuation, Unreadable> {
         let text = &*normalize_whitespace(text);
-        let parse = || {
-            let (proof, signed) = text.strip_prefix("old ")?.split_once("\n\n")?;
-            let (since, path) = hashes_from_lines(proof)?;
-            Some(Continuation { since, path, signed: signed.parse().ok()? })
-        };
-        let canonical = parse().filter(|parse| parse.to_string() == text);
+        let canonical = Continuation::parse_lenient(text).filter(|parsed| parsed.to_string() == text);
         canonical.ok_or(Unreadable("the file was changed, or is not the head of a ledger"))
     }
 }

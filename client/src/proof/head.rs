@@ -20,9 +20,12 @@ use std::fmt;
 use std::str::FromStr;
 
 /// The type of timestamped Ed25519 signatures in C2SP's `signed-note`.
-const COSIGNATURE: u8 = 4;
+const COSIGNATURE_KEY_TYPE: u8 = 4;
 
-/// The first lines of a ledger's tree.
+/// The length of a key's id, with which each of its signatures begins.
+const KEY_ID_BYTES: usize = 4;
+
+/// The size and the root of a ledger's tree at some moment. C2SP calls it a checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TreeHead {
     /// The ledger, as in [`origin`].
@@ -44,13 +47,21 @@ impl fmt::Display for TreeHead {
     }
 }
 
-/// A signature below a head.
+/// A witness's signature over a head.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeadSignature {
     /// The name of the key.
     pub name: String,
-    /// The id of the key, and the signature with its time.
+    /// The id of the key, the time in seconds (eight bytes, big-endian), and the Ed25519 signature.
     bytes: Vec<u8>,
+}
+
+impl HeadSignature {
+    /// Parses the line of a signature: a dash, the key's name, and the bytes in Base64.
+    fn parse_line(line: &str) -> Option<HeadSignature> {
+        let (name, bytes) = line.strip_prefix("— ")?.split_once(' ')?;
+        Some(HeadSignature { name: name.to_owned(), bytes: BASE64_STANDARD.decode(bytes).ok()? })
+    }
 }
 
 /// A head with its signatures.
@@ -60,6 +71,19 @@ pub struct SignedHead {
     pub head: TreeHead,
     /// The signatures. Those of unknown keys are ignored.
     pub signatures: Vec<HeadSignature>,
+}
+
+impl SignedHead {
+    /// Parses the fields of a signed head, without checking that the text is canonical.
+    fn parse_lenient(text: &str) -> Option<SignedHead> {
+        let (head, signatures) = text.split_once("\n\n")?;
+        let mut lines = head.split('\n');
+        let origin = lines.next()?.to_owned();
+        let size = lines.next()?.parse().ok()?;
+        let root = BASE64_STANDARD.decode(lines.next()?).ok()?.try_into().ok()?;
+        let signatures = signatures.lines().map(HeadSignature::parse_line).collect::<Option<_>>()?;
+        Some(SignedHead { head: TreeHead { origin, size, root }, signatures })
+    }
 }
 
 impl fmt::Display for SignedHead {
@@ -80,24 +104,12 @@ pub struct Unreadable(pub(super) &'static str);
 impl FromStr for SignedHead {
     type Err = Unreadable;
 
-    /// Reads what [`SignedHead`] writes, however it was wrapped, and nothing else.
+    /// Reads exactly what [`SignedHead`] writes. Only changes of whitespace by mail programs and editors are
+    /// tolerated.
     fn from_str(text: &str) -> Result<SignedHead, Unreadable> {
         let text = &*normalize_whitespace(text);
-        let read = || {
-            let (head, signatures) = text.split_once("\n\n")?;
-            let mut lines = head.split('\n');
-            let origin = lines.next()?.to_owned();
-            let size = lines.next()?.parse().ok()?;
-            let root = BASE64_STANDARD.decode(lines.next()?).ok()?.try_into().ok()?;
-            let signature = |line: &str| {
-                let (name, bytes) = line.strip_prefix("— ")?.split_once(' ')?;
-                Some(HeadSignature { name: name.to_owned(), bytes: BASE64_STANDARD.decode(bytes).ok()? })
-            };
-            let signatures = signatures.lines().map(signature).collect::<Option<_>>()?;
-            Some(SignedHead { head: TreeHead { origin, size, root }, signatures })
-        };
-        read()
-            .filter(|read| read.to_string() == text)
+        SignedHead::parse_lenient(text)
+            .filter(|parsed| parsed.to_string() == text)
             .ok_or(Unreadable("this is not the signed head of a ledger"))
     }
 }
@@ -125,13 +137,15 @@ impl WitnessKey {
         &self.public
     }
 
+    /// The public key after a byte with its type, as C2SP encodes it.
     fn typed_key(&self) -> Vec<u8> {
-        [&[COSIGNATURE][..], &self.public].concat()
+        [&[COSIGNATURE_KEY_TYPE][..], &self.public].concat()
     }
 
-    fn id(&self) -> [u8; 4] {
+    /// The id of the key: the first bytes of a hash over its name and its typed key.
+    fn id(&self) -> [u8; KEY_ID_BYTES] {
         let hash = sha256(&[self.name.as_bytes(), b"\n", &self.typed_key()].concat());
-        *hash.first_chunk().expect("a hash is longer")
+        *hash.first_chunk().expect("a SHA-256 hash is longer than a key id")
     }
 
     /// Checks a signature of this key. Returns its time in seconds since 1970, or none if another key has
@@ -143,13 +157,27 @@ impl WitnessKey {
         if signature.name != self.name || !signature.bytes.starts_with(&self.id()) {
             return Ok(None);
         }
-        let read = || {
-            let (time, signature) = signature.bytes[4..].split_first_chunk()?;
-            let time = u64::from_be_bytes(*time);
-            let key = UnparsedPublicKey::new(&ED25519, self.public);
-            key.verify(signed_text(head, time).as_bytes(), signature).ok().map(|()| time)
-        };
-        read().map(Some).ok_or(Unreadable("a signature is wrong"))
+        let time = self.verified_time(head, signature).ok_or(Unreadable("a signature is wrong"))?;
+        Ok(Some(time))
+    }
+
+    /// The time of a signature that begins with this key's id. None if the signature is wrong.
+    fn verified_time(&self, head: &TreeHead, signature: &HeadSignature) -> Option<u64> {
+        let (time, signature) = signature.bytes[KEY_ID_BYTES..].split_first_chunk()?;
+        let time = u64::from_be_bytes(*time);
+        let key = UnparsedPublicKey::new(&ED25519, self.public);
+        key.verify(signed_text(head, time).as_bytes(), signature).ok()?;
+        Some(time)
+    }
+
+    /// Parses the fields of a key. It ignores the id, which follows from the others.
+    fn parse_lenient(text: &str) -> Option<WitnessKey> {
+        let mut parts = text.splitn(3, '+');
+        let name = parts.next()?.to_owned();
+        let _id = parts.next()?;
+        let typed_key = BASE64_STANDARD.decode(parts.next()?).ok()?;
+        let public = typed_key.strip_prefix(&[COSIGNATURE_KEY_TYPE])?.try_into().ok()?;
+        Some(WitnessKey { name, public })
     }
 }
 
@@ -169,15 +197,8 @@ impl FromStr for WitnessKey {
     type Err = Unreadable;
 
     fn from_str(text: &str) -> Result<WitnessKey, Unreadable> {
-        let read = || {
-            let mut parts = text.splitn(3, '+');
-            let name = parts.next()?.to_owned();
-            let _id = parts.next()?;
-            let typed_key = BASE64_STANDARD.decode(parts.next()?).ok()?;
-            let public = typed_key.strip_prefix(&[COSIGNATURE])?.try_into().ok()?;
-            Some(WitnessKey { name, public })
-        };
-        let key = read().filter(|key| key.to_string() == text && !key.name.is_empty());
+        let key =
+            WitnessKey::parse_lenient(text).filter(|key| key.to_string() == text && !key.name.is_empty());
         key.ok_or(Unreadable("this is not the key of a witness (NAME+ID+KEY, Ed25519 cosignatures)"))
     }
 }
@@ -191,7 +212,8 @@ pub struct WitnessSecret {
 impl WitnessSecret {
     /// Makes the key of a node from 32 secret bytes. The same bytes make the same key.
     pub fn new(origin: &str, node: u64, secret: &[u8; 32]) -> WitnessSecret {
-        let pair = Ed25519KeyPair::from_seed_unchecked(secret).expect("32 bytes are a seed");
+        let pair =
+            Ed25519KeyPair::from_seed_unchecked(secret).expect("any 32 bytes are a valid Ed25519 seed");
         let public = pair.public_key().as_ref().try_into().expect("an Ed25519 key has 32 bytes");
         WitnessSecret { key: WitnessKey { name: format!("{origin}/{node}"), public }, pair }
     }

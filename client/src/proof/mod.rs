@@ -20,6 +20,9 @@
 //! # }
 //! ```
 //!
+//! The texts have the formats of C2SP, the Community Cryptography Specification Project (c2sp.org), for
+//! transparency logs ("tlog"). A *head* is the tree's size and root, and a *witness* is a node that signs heads.
+//!
 //! `node/src/notary/` keeps the tree, and makes the proofs.
 
 mod continuation;
@@ -79,11 +82,12 @@ impl EntryLeaf {
 pub struct Proof {
     /// The decision, and its inclusion path to the log entry.
     entry: pb::ProvedEntry,
-    /// The place of the log entry in the tree.
-    leaf: u64,
+    /// The index of the log entry's leaf in the tree.
+    leaf_index: u64,
     /// The inclusion path from the log entry to the head.
     path: Vec<TreeHash>,
-    signed: SignedHead,
+    /// The head to which the path leads.
+    signed_head: SignedHead,
 }
 
 /// The reason why a proof is refused.
@@ -126,10 +130,11 @@ pub struct Proved {
 
 impl Proof {
     /// Puts a proof together. `decisions` are the leaf hashes of the entry's decisions, and `decision` is
-    /// the encoded one at `place`.
+    /// the encoded one with the index `place` among them. `leaf` is the index of the entry in the ledger's
+    /// tree, and `path` is its inclusion path to the `signed` head.
     ///
     /// # Panics
-    /// The place is not among the decisions.
+    /// `place` is not an index of `decisions`.
     pub fn new(
         entry: &EntryLeaf,
         decisions: &[TreeHash],
@@ -148,14 +153,43 @@ impl Proof {
             decision: decision.into(),
             rest: Vec::new().into(),
         };
-        let mut proof = Proof { entry, leaf, path, signed };
-        proof.entry.rest = sha256(proof.rest().as_bytes()).to_vec().into();
+        let mut proof = Proof { entry, leaf_index: leaf, path, signed_head: signed };
+        proof.entry.rest = proof.inclusion_checksum().to_vec().into();
         proof
     }
 
-    /// The lines after `extra`.
-    fn rest(&self) -> String {
-        format!("index {}\n{}\n{}", self.leaf, hashes_to_lines(&self.path), self.signed)
+    /// The text after the line `extra`: the index of the leaf, its inclusion path, and the signed head.
+    fn inclusion_text(&self) -> String {
+        format!("index {}\n{}\n{}", self.leaf_index, hashes_to_lines(&self.path), self.signed_head)
+    }
+
+    /// The checksum of that text, which [`pb::ProvedEntry`] carries in its field `rest`. It reveals damaged
+    /// files, and proves nothing.
+    fn inclusion_checksum(&self) -> TreeHash {
+        sha256(self.inclusion_text().as_bytes())
+    }
+
+    /// The root to which the two paths lead: from the decision to its log entry, and from there to the head.
+    /// None if a path is malformed.
+    fn computed_root(&self) -> Option<TreeHash> {
+        let entry = &self.entry;
+        let decision_path = entry.path.iter().map(|hash| TreeHash::try_from(hash.as_ref()).ok());
+        let decision_path = decision_path.collect::<Option<Vec<_>>>()?;
+        let root = root_of_path(leaf_hash(&entry.decision), entry.place, entry.decisions, &decision_path)?;
+
+        let pb::ProvedEntry { index, time_ms, decisions, .. } = *entry;
+        let leaf = EntryLeaf { index, time_ms, decisions, root };
+        root_of_path(leaf.hash(), self.leaf_index, self.signed_head.head.size, &self.path)
+    }
+
+    /// Parses the fields of a proof, without checking that the text is canonical or intact.
+    fn parse_lenient(text: &str) -> Option<Proof> {
+        let text = text.strip_prefix(FORMAT)?.strip_prefix("\nextra ")?;
+        let (extra, inclusion) = text.split_once('\n')?;
+        let entry = pb::ProvedEntry::decode(&*BASE64_STANDARD.decode(extra).ok()?).ok()?;
+        let (index_and_path, signed_head) = inclusion.strip_prefix("index ")?.split_once("\n\n")?;
+        let (leaf_index, path) = parse_number_and_hashes(index_and_path)?;
+        Some(Proof { entry, leaf_index, path, signed_head: signed_head.parse().ok()? })
     }
 
     /// Checks the proof. Nothing but the proof and the witnesses' public keys is needed.
@@ -164,22 +198,13 @@ impl Proof {
     /// The proof does not hold.
     pub fn verify(&self, witnesses: &WitnessPolicy) -> Result<Proved, ProofRefused> {
         let entry = &self.entry;
-        let hash = |bytes: &prost::bytes::Bytes| TreeHash::try_from(bytes.as_ref()).ok();
-        let computed_root = || {
-            let decision_path = entry.path.iter().map(hash).collect::<Option<Vec<_>>>()?;
-            let root =
-                root_of_path(leaf_hash(&entry.decision), entry.place, entry.decisions, &decision_path)?;
-            let pb::ProvedEntry { index, time_ms, decisions, .. } = *entry;
-            let leaf = EntryLeaf { index, time_ms, decisions, root };
-            root_of_path(leaf.hash(), self.leaf, self.signed.head.size, &self.path)
-        };
-        if computed_root() != Some(self.signed.head.root) {
+        if self.computed_root() != Some(self.signed_head.head.root) {
             return Err(ProofRefused::NotInTree);
         }
-        let quorum = witnesses.require(&self.signed)?;
+        let quorum = witnesses.require(&self.signed_head)?;
         let decision = pb::Decision::decode(entry.decision.clone());
         let decision = decision.map_err(|_| Unreadable("the decision is of another version"))?;
-        let head = self.signed.head.clone();
+        let head = self.signed_head.head.clone();
         Ok(Proved { decision, index: entry.index, time_ms: entry.time_ms, head, quorum })
     }
 }
@@ -190,9 +215,10 @@ fn normalize_whitespace(text: &str) -> String {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let lines = text.trim_start_matches(['\u{feff}', '\n']).split('\n');
     let text = lines.map(|line| line.trim_end_matches([' ', '\t'])).collect::<Vec<_>>().join("\n");
-    let end = text.trim_end_matches('\n');
-    match end.rsplit('\n').next() {
-        Some(last) if last.starts_with("— ") => format!("{end}\n"),
+    let content = text.trim_end_matches('\n');
+    match content.rsplit('\n').next() {
+        // The line of a signature begins with a dash, and the last one ends with a single line break.
+        Some(last) if last.starts_with("— ") => format!("{content}\n"),
         // A head without signatures ends with a blank line.
         _ => text,
     }
@@ -203,8 +229,8 @@ fn hashes_to_lines(hashes: &[TreeHash]) -> String {
     hashes.iter().map(|hash| BASE64_STANDARD.encode(hash) + "\n").collect()
 }
 
-/// Reads a number, and a line for each hash below it.
-fn hashes_from_lines(text: &str) -> Option<(u64, Vec<TreeHash>)> {
+/// Reads a line with a number, and then a line for each hash.
+fn parse_number_and_hashes(text: &str) -> Option<(u64, Vec<TreeHash>)> {
     let mut lines = text.split('\n');
     let number = lines.next()?.parse().ok()?;
     let hash = |line: &str| BASE64_STANDARD.decode(line).ok()?.try_into().ok();
@@ -214,7 +240,7 @@ fn hashes_from_lines(text: &str) -> Option<(u64, Vec<TreeHash>)> {
 impl fmt::Display for Proof {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let extra = BASE64_STANDARD.encode(self.entry.encode_to_vec());
-        write!(f, "{FORMAT}\nextra {extra}\n{}", self.rest())
+        write!(f, "{FORMAT}\nextra {extra}\n{}", self.inclusion_text())
     }
 }
 
@@ -225,19 +251,11 @@ impl FromStr for Proof {
     fn from_str(text: &str) -> Result<Proof, Unreadable> {
         let text = &*normalize_whitespace(text);
         let damaged = Unreadable("the file was changed, or is not a proof of gongji");
-        let read = || {
-            let extra = text.strip_prefix(FORMAT)?.strip_prefix("\nextra ")?;
-            let (extra, rest) = extra.split_once('\n')?;
-            let entry = pb::ProvedEntry::decode(&*BASE64_STANDARD.decode(extra).ok()?).ok()?;
-            let (index, signed) = rest.strip_prefix("index ")?.split_once("\n\n")?;
-            let (leaf, path) = hashes_from_lines(index)?;
-            Some(Proof { entry, leaf, path, signed: signed.parse().ok()? })
-        };
-        let proof = read().ok_or(damaged)?;
+        let proof = Proof::parse_lenient(text).ok_or(damaged)?;
         if proof.entry.version > VERSION {
             return Err(Unreadable("the proof was made by a newer version of gongji"));
         }
-        let is_intact = proof.to_string() == text && proof.entry.rest == sha256(proof.rest().as_bytes())[..];
+        let is_intact = proof.to_string() == text && proof.entry.rest == proof.inclusion_checksum()[..];
         if is_intact { Ok(proof) } else { Err(damaged) }
     }
 }

@@ -17,13 +17,16 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::Write;
 use std::str::FromStr;
 
+/// A node's id is its province's two digits, followed by six more.
+const NODE_IDS_PER_PROVINCE: u64 = 1_000_000;
+
 /// The witnesses whose signatures count, and how many of them are needed.
 #[derive(Clone, Debug)]
 pub struct WitnessPolicy {
     witnesses: Vec<Witness>,
     /// The groups in the order of the file. Each has only members that stand before it.
     groups: Vec<Group>,
-    /// The last group. All others only count through it.
+    /// The group that the line `quorum` names. All others only count through it.
     quorum: Group,
 }
 
@@ -68,7 +71,7 @@ impl WitnessPolicy {
         let mut provinces: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
         let mut text = String::new();
         for (node, key) in keys.iter().filter_map(|key| Some((key.node()?, key))) {
-            provinces.entry(node / 1_000_000).or_default().push(node);
+            provinces.entry(node / NODE_IDS_PER_PROVINCE).or_default().push(node);
             writeln!(text, "witness {node} {key}").expect("writing to a String cannot fail");
         }
         let mut members = String::new();
@@ -86,18 +89,19 @@ impl WitnessPolicy {
     /// # Errors
     /// There are too few, or the signature of a known witness is wrong.
     pub fn require(&self, signed: &SignedHead) -> Result<Quorum, ProofRefused> {
-        let quorum = self.count(signed)?;
+        let quorum = self.tally_signatures(signed)?;
         if quorum.is_reached() { Ok(quorum) } else { Err(ProofRefused::TooFewWitnesses(quorum)) }
     }
 
-    fn count(&self, signed: &SignedHead) -> Result<Quorum, Unreadable> {
+    /// Verifies the signatures, and finds the members of the quorum that they satisfy.
+    fn tally_signatures(&self, signed: &SignedHead) -> Result<Quorum, Unreadable> {
         let mut satisfied = BTreeSet::new();
-        let mut latest = 0;
+        let mut latest_time = 0;
         for Witness { name, key } in &self.witnesses {
             for signature in &signed.signatures {
                 if let Some(time) = key.check(&signed.head, signature)? {
                     satisfied.insert(name.as_str());
-                    latest = latest.max(time);
+                    latest_time = latest_time.max(time);
                 }
             }
         }
@@ -115,9 +119,15 @@ impl WitnessPolicy {
             signed: signed_by(&self.quorum, &satisfied),
             needed: *needed,
             members: members.len(),
-            time: latest,
+            time: latest_time,
         })
     }
+}
+
+/// Whether a declared witness or group is a member of a group yet. It may be in one at most.
+enum Membership {
+    Ungrouped,
+    Grouped,
 }
 
 impl FromStr for WitnessPolicy {
@@ -127,8 +137,7 @@ impl FromStr for WitnessPolicy {
         let mut witnesses = Vec::<Witness>::new();
         let mut groups = Vec::new();
         let mut quorum = None;
-        // All declared names. True for those that are already members of a group.
-        let mut used: HashMap<String, bool> = HashMap::new();
+        let mut declared: HashMap<String, Membership> = HashMap::new();
         let text = normalize_whitespace(text);
         for line in text.lines() {
             let words: Vec<&str> = line.split([' ', '\t']).filter(|word| !word.is_empty()).collect();
@@ -140,14 +149,16 @@ impl FromStr for WitnessPolicy {
                     if witnesses.iter().any(|known| known.key.public() == key.public()) {
                         return Err(Unreadable("two witnesses have the same key"));
                     }
-                    declare(&mut used, name)?;
+                    declare(&mut declared, name)?;
                     witnesses.push(Witness { name: name.to_owned(), key });
                 }
                 ["group", name, needed, ref members @ ..] => {
                     for member in members {
-                        match used.get_mut(*member) {
-                            Some(used) if !*used => *used = true,
-                            Some(_) => return Err(Unreadable("a witness or group is in two groups")),
+                        match declared.get_mut(*member) {
+                            Some(membership @ Membership::Ungrouped) => *membership = Membership::Grouped,
+                            Some(Membership::Grouped) => {
+                                return Err(Unreadable("a witness or group is in two groups"));
+                            }
                             None => return Err(Unreadable("a group has an unknown member")),
                         }
                     }
@@ -159,12 +170,12 @@ impl FromStr for WitnessPolicy {
                     if needed == 0 || needed > members.len() {
                         return Err(Unreadable("a group needs none of its members, or more than it has"));
                     }
-                    declare(&mut used, name)?;
+                    declare(&mut declared, name)?;
                     let members = members.iter().map(|member| member.to_string()).collect();
                     groups.push(Group { name: name.to_owned(), needed, members });
                 }
                 ["quorum", "none"] => return Err(Unreadable("without a quorum, nothing is proved")),
-                ["quorum", name] if quorum.is_none() && used.contains_key(name) => {
+                ["quorum", name] if quorum.is_none() && declared.contains_key(name) => {
                     quorum = Some(name.to_owned());
                 }
                 ["log", ..] => return Err(Unreadable("heads of gongji have no signature of a log")),
@@ -180,9 +191,9 @@ impl FromStr for WitnessPolicy {
     }
 }
 
-/// Adds a name, which no group has used yet.
-fn declare(used: &mut HashMap<String, bool>, name: &str) -> Result<(), Unreadable> {
-    if name == "none" || used.insert(name.to_owned(), false).is_some() {
+/// Declares the name of a witness or a group. The format reserves `none`.
+fn declare(declared: &mut HashMap<String, Membership>, name: &str) -> Result<(), Unreadable> {
+    if name == "none" || declared.insert(name.to_owned(), Membership::Ungrouped).is_some() {
         return Err(Unreadable("a name is used twice"));
     }
     Ok(())

@@ -30,13 +30,14 @@ pub(super) fn signed_text(transactions: &[TreeHash]) -> String {
 /// Signs the encoded transactions of a message. Fills in their defaults first, so they may get longer. None
 /// if the key cannot sign.
 pub(crate) fn seal(pair: &CertificateKeyPair, transactions: &mut [Bytes]) -> Option<pb::Seal> {
-    let hashes = transactions.iter_mut().map(|bytes| {
+    let mut hashes = Vec::with_capacity(transactions.len());
+    for bytes in transactions {
         let mut transaction = pb::Transaction::decode(bytes.clone()).ok()?;
         proto::defaults::fill(&mut transaction);
         *bytes = transaction.encode_to_vec().into();
-        Some(leaf_hash(bytes))
-    });
-    let signature = pair.sign(signed_text(&hashes.collect::<Option<Vec<_>>>()?).as_bytes())?;
+        hashes.push(leaf_hash(bytes));
+    }
+    let signature = pair.sign(signed_text(&hashes).as_bytes())?;
     Some(pb::Seal {
         signature: signature.into(),
         certificates: pair.certificates().map(|certificate| certificate.to_vec().into()).collect(),

@@ -247,7 +247,7 @@ fn a_forged_proof_never_shows_anything_else() {
     let genuine = sample(&NODES);
     let truth = genuine.verify(&witnesses).expect("it holds");
     let encoded = genuine.entry.encode_to_vec();
-    let rest = genuine.rest();
+    let rest = genuine.inclusion_text();
     let mut accepted = 0;
     let mut check = |entry: &[u8], rest: &[u8]| {
         let (Ok(mut entry), Ok(rest)) = (pb::ProvedEntry::decode(entry), std::str::from_utf8(rest)) else {

@@ -20,56 +20,64 @@ use ring::digest::{Context, SHA256, digest};
 /// A SHA-256 hash.
 pub type TreeHash = [u8; 32];
 
+/// The first byte of what is hashed for a leaf. It differs from that of a parent, so that neither can pass
+/// for the other.
+const LEAF_PREFIX: u8 = 0;
+
+/// The first byte of what is hashed for a parent.
+const PARENT_PREFIX: u8 = 1;
+
 /// The number of leaves in the left half of a tree of at least two leaves.
-fn left_half(size: u64) -> u64 {
+fn left_half_size(size: u64) -> u64 {
     1 << (size - 1).ilog2()
 }
 
 /// The SHA-256 hash of some bytes.
 pub fn sha256(bytes: &[u8]) -> TreeHash {
-    hash_of(&digest(&SHA256, bytes))
+    to_tree_hash(&digest(&SHA256, bytes))
 }
 
-fn hash_of(digest: &ring::digest::Digest) -> TreeHash {
+fn to_tree_hash(digest: &ring::digest::Digest) -> TreeHash {
     digest.as_ref().try_into().expect("SHA-256 has 32 bytes")
 }
 
 /// The hash of a leaf with this content.
 pub fn leaf_hash(content: &[u8]) -> TreeHash {
     let mut hash = Context::new(&SHA256);
-    hash.update(&[0]);
+    hash.update(&[LEAF_PREFIX]);
     hash.update(content);
-    hash_of(&hash.finish())
+    to_tree_hash(&hash.finish())
 }
 
 /// The hash of a tree with these two halves.
 pub fn parent_hash(left: &TreeHash, right: &TreeHash) -> TreeHash {
-    let mut bytes = [1; 65];
+    // The prefix stays in the first byte, and the two hashes follow it.
+    let mut bytes = [PARENT_PREFIX; 65];
     bytes[1..33].copy_from_slice(left);
     bytes[33..].copy_from_slice(right);
     sha256(&bytes)
 }
 
-/// Returns the hash of a complete subtree with 2^`height` leaves. `place` counts the subtrees of this
+/// Returns the hash of a complete subtree with 2^`height` leaves. `index` counts the subtrees of this
 /// height from the left.
 pub trait Subtrees {
     /// The reason why a hash cannot be read.
     type Error;
 
     /// Reads a hash.
-    fn subtree(&self, height: u32, place: u64) -> Result<TreeHash, Self::Error>;
+    fn subtree(&self, height: u32, index: u64) -> Result<TreeHash, Self::Error>;
 }
 
 /// All leaves of a small tree, in memory.
 impl Subtrees for [TreeHash] {
     type Error = std::convert::Infallible;
 
-    fn subtree(&self, height: u32, place: u64) -> Result<TreeHash, Self::Error> {
+    fn subtree(&self, height: u32, index: u64) -> Result<TreeHash, Self::Error> {
         if height == 0 {
-            return Ok(self[usize::try_from(place).expect("a place in memory")]);
+            return Ok(self[usize::try_from(index).expect("the index of a leaf in memory fits into usize")]);
         }
-        let left = self.subtree(height - 1, 2 * place)?;
-        Ok(parent_hash(&left, &self.subtree(height - 1, 2 * place + 1)?))
+        let left = self.subtree(height - 1, 2 * index)?;
+        Ok(parent_hash(&left, &self.subtree(height - 1, 2 * index + 1)?))
     }
 }
 
@@ -86,8 +94,11 @@ fn range_hash<S: Subtrees + ?Sized>(tree: &S, first: u64, size: u64) -> Result<T
     if size.is_power_of_two() {
         return tree.subtree(size.ilog2(), first / size);
     }
-    let left = left_half(size);
-    Ok(parent_hash(&range_hash(tree, first, left)?, &range_hash(tree, first + left, size - left)?))
+    let left_size = left_half_size(size);
+    Ok(parent_hash(
+        &range_hash(tree, first, left_size)?,
+        &range_hash(tree, first + left_size, size - left_size)?,
+    ))
 }
 
 /// Proves that a leaf is in a tree with this many leaves.
@@ -107,14 +118,14 @@ pub fn inclusion_path<S: Subtrees + ?Sized>(
     let mut size = size;
     let mut path = Vec::new();
     while size > 1 {
-        let left = left_half(size);
-        if leaf < first + left {
-            path.push(range_hash(tree, first + left, size - left)?);
-            size = left;
+        let left_size = left_half_size(size);
+        if leaf < first + left_size {
+            path.push(range_hash(tree, first + left_size, size - left_size)?);
+            size = left_size;
         } else {
-            path.push(range_hash(tree, first, left)?);
-            first += left;
-            size -= left;
+            path.push(range_hash(tree, first, left_size)?);
+            first += left_size;
+            size -= left_size;
         }
     }
     path.reverse();
@@ -138,14 +149,14 @@ pub fn consistency_path<S: Subtrees + ?Sized>(
     let mut size = size;
     let mut path = Vec::new();
     while old > 0 && old < first + size {
-        let left = left_half(size);
-        if old <= first + left {
-            path.push(range_hash(tree, first + left, size - left)?);
-            size = left;
+        let left_size = left_half_size(size);
+        if old <= first + left_size {
+            path.push(range_hash(tree, first + left_size, size - left_size)?);
+            size = left_size;
         } else {
-            path.push(range_hash(tree, first, left)?);
-            first += left;
-            size -= left;
+            path.push(range_hash(tree, first, left_size)?);
+            first += left_size;
+            size -= left_size;
         }
     }
     // The verifier knows the root of the older tree, but not the hash of a part of it.
@@ -165,12 +176,12 @@ pub fn root_of_path(hash: TreeHash, leaf: u64, size: u64, path: &[TreeHash]) -> 
     if size == 1 {
         return path.is_empty().then_some(hash);
     }
-    let (sibling, rest) = path.split_last()?;
-    let left = left_half(size);
-    if leaf < left {
-        Some(parent_hash(&root_of_path(hash, leaf, left, rest)?, sibling))
+    let (sibling, lower_path) = path.split_last()?;
+    let left_size = left_half_size(size);
+    if leaf < left_size {
+        Some(parent_hash(&root_of_path(hash, leaf, left_size, lower_path)?, sibling))
     } else {
-        Some(parent_hash(sibling, &root_of_path(hash, leaf - left, size - left, rest)?))
+        Some(parent_hash(sibling, &root_of_path(hash, leaf - left_size, size - left_size, lower_path)?))
     }
 }
 
@@ -185,31 +196,53 @@ pub fn continues(old: (u64, &TreeHash), new: (u64, &TreeHash), path: &[TreeHash]
     if old_size > new_size {
         return false;
     }
-    roots_of_path(old_root, old_size, new_size, true, path) == Some((*old_root, *new_root))
+    let computed = consistency_roots(old_root, old_size, new_size, Subtree::Leftmost, path);
+    computed == Some(Roots { old: *old_root, new: *new_root })
 }
 
-/// The roots of both trees to which a consistency proof leads. `whole` is true while the older tree
-/// begins at the first leaf, so that its root is known.
-fn roots_of_path(
-    known: &TreeHash,
-    old: u64,
+/// Where a subtree lies in the newer tree.
+#[derive(Clone, Copy)]
+enum Subtree {
+    /// It begins at the first leaf. If it ends where the older tree does, its hash is the old root, which a
+    /// proof leaves out.
+    Leftmost,
+    /// It begins at a later leaf.
+    Inner,
+}
+
+/// The hashes of one subtree, as the older and the newer tree have it.
+#[derive(PartialEq, Eq)]
+struct Roots {
+    old: TreeHash,
+    new: TreeHash,
+}
+
+/// The hashes to which a consistency proof leads, for a subtree of `size` leaves whose first `old_size` are
+/// in the older tree. None if the proof does not have the form for these sizes.
+fn consistency_roots(
+    old_root: &TreeHash,
+    old_size: u64,
     size: u64,
-    is_leftmost: bool,
+    subtree: Subtree,
     path: &[TreeHash],
-) -> Option<(TreeHash, TreeHash)> {
-    if old == size {
-        return match path {
-            [] if is_leftmost => Some((*known, *known)),
-            [shared] if !is_leftmost => Some((*shared, *shared)),
+) -> Option<Roots> {
+    if old_size == size {
+        return match (subtree, path) {
+            (Subtree::Leftmost, []) => Some(Roots { old: *old_root, new: *old_root }),
+            (Subtree::Inner, [shared]) => Some(Roots { old: *shared, new: *shared }),
             _ => None,
         };
     }
-    let (sibling, rest) = path.split_last()?;
-    let left = left_half(size);
-    if old <= left {
-        let (older, newer) = roots_of_path(known, old, left, is_leftmost, rest)?;
-        return Some((older, parent_hash(&newer, sibling)));
+
+    let (sibling, lower_path) = path.split_last()?;
+    let left_size = left_half_size(size);
+    if old_size <= left_size {
+        // Only the newer tree has the right half.
+        let left = consistency_roots(old_root, old_size, left_size, subtree, lower_path)?;
+        return Some(Roots { old: left.old, new: parent_hash(&left.new, sibling) });
     }
-    let (older, newer) = roots_of_path(known, old - left, size - left, false, rest)?;
-    Some((parent_hash(sibling, &older), parent_hash(sibling, &newer)))
+    // Both trees have the same left half.
+    let right =
+        consistency_roots(old_root, old_size - left_size, size - left_size, Subtree::Inner, lower_path)?;
+    Some(Roots { old: parent_hash(sibling, &right.old), new: parent_hash(sibling, &right.new) })
 }

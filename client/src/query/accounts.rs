@@ -1,6 +1,6 @@
 //! The accounts of an area or a province, as of one log index.
 
-use super::{Read, querying};
+use super::{Detail, Read, querying};
 use crate::connect::Client;
 use crate::error::{Error, classify};
 use crate::retry::{RetryError, describe};
@@ -36,22 +36,23 @@ impl Client {
     /// Begins to list the accounts of an area or a province, in the order in which their owners were
     /// enrolled.
     pub async fn accounts(&self, keeper: Keeper) -> Result<Accounts, Error> {
-        self.list_accounts(keeper, false).await
+        self.list_accounts(keeper, Detail::RowsAndTotals).await
     }
 
     /// Returns only the number and the sums of these accounts. The node still reads all of them, so this may
     /// take longer than the client's deadline.
     pub async fn account_totals(&self, keeper: Keeper) -> Result<Read<pb::AccountTotals>, Error> {
-        let mut accounts = self.list_accounts(keeper, true).await?;
+        let mut accounts = self.list_accounts(keeper, Detail::TotalsOnly).await?;
         while accounts.next().await?.is_some() {}
         Read::of(accounts.header, accounts.totals).found("totals")
     }
 
-    async fn list_accounts(&self, keeper: Keeper, totals_only: bool) -> Result<Accounts, Error> {
+    async fn list_accounts(&self, keeper: Keeper, detail: Detail) -> Result<Accounts, Error> {
         let keeper = Some(match keeper {
             Keeper::Area(code) => list_accounts_request::Keeper::Area(code),
             Keeper::Province(code) => list_accounts_request::Keeper::Province(code),
         });
+        let totals_only = detail == Detail::TotalsOnly;
         let request = pb::ListAccountsRequest { keeper, totals_only, consistency: self.consistency.into() };
         let attempts =
             self.call_with_retries(Instant::now() + self.settings.deadline, async |channel, timeout| {

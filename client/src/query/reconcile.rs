@@ -1,6 +1,6 @@
 //! The reconciliation of a day (对账).
 
-use super::{Read, querying};
+use super::{Detail, Read, querying};
 use crate::connect::{Client, ConnectSettings};
 use crate::error::Error;
 use crate::retry::RetryError;
@@ -37,7 +37,7 @@ impl Client {
         payee: Payee,
         day: impl Into<String>,
     ) -> Result<Read<Reconciliation>, Error> {
-        self.reconciliation(payee, day.into(), false).await
+        self.reconciliation(payee, day.into(), Detail::RowsAndTotals).await
     }
 
     /// Returns only the totals of a day ("2026-10-03") (对总账).
@@ -46,7 +46,8 @@ impl Client {
         payee: Payee,
         day: impl Into<String>,
     ) -> Result<Read<Vec<pb::ReconcileTotal>>, Error> {
-        let Read { value, index, age, node } = self.reconciliation(payee, day.into(), true).await?;
+        let Read { value, index, age, node } =
+            self.reconciliation(payee, day.into(), Detail::TotalsOnly).await?;
         Ok(Read { value: value.totals, index, age, node })
     }
 
@@ -54,12 +55,13 @@ impl Client {
         &self,
         payee: Payee,
         day: String,
-        totals_only: bool,
+        detail: Detail,
     ) -> Result<Read<Reconciliation>, Error> {
         let who = match payee {
             Payee::Institution(code) => reconcile_request::Who::Institution(code),
             Payee::Area(area) => reconcile_request::Who::Area(area),
         };
+        let totals_only = detail == Detail::TotalsOnly;
         let request =
             pb::ReconcileRequest { who: Some(who), day, totals_only, consistency: self.consistency.into() };
         let deadline = Instant::now() + self.settings.deadline;

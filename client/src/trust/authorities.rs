@@ -79,6 +79,13 @@ impl CertificateRefused {
     }
 }
 
+/// Whose authorities are the anchors of a certificate's path.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Issuer {
+    Nation,
+    Province,
+}
+
 impl Authorities {
     /// The names of the authorities, as TLS sends them.
     pub(super) fn subjects(&self) -> Vec<DistinguishedName> {
@@ -185,13 +192,12 @@ impl Authorities {
         // A province's authority may only issue certificates for that province, even if the
         // national authority has signed it.
         let not_through_a_province = |path: &VerifiedPath<'_>| {
-            let is_provincial = path
-                .intermediate_certificates()
-                .any(|intermediates| self.is_provincial(&intermediates.der()));
+            let is_provincial =
+                path.intermediate_certificates().any(|certificate| self.is_provincial(&certificate.der()));
             if is_provincial { Err(webpki::Error::UnknownIssuer) } else { Ok(()) }
         };
         // Returns the certificates between this one and its authority.
-        let verify = |national: bool,
+        let verify = |issuer: Issuer,
                       anchors: &[TrustAnchor<'static>],
                       others: &[CertificateDer<'_>],
                       now,
@@ -206,26 +212,23 @@ impl Authorities {
             });
             let algorithms = super::crypto::signature_algorithms();
             let limit: &dyn Fn(&VerifiedPath<'_>) -> Result<(), webpki::Error> = &not_through_a_province;
-            let limit = national.then_some(limit);
+            let limit = (issuer == Issuer::Nation).then_some(limit);
             let path =
                 end_entity.verify_for_usage(algorithms, anchors, others, now, usage, revocation, limit)?;
-            Ok(path
-                .intermediate_certificates()
-                .map(|intermediates| intermediates.der().into_owned())
-                .collect())
+            Ok(path.intermediate_certificates().map(|certificate| certificate.der().into_owned()).collect())
         };
 
         // A province's authority may issue a certificate if all its names are in that province.
         let province =
             names[0].province().filter(|first| names.iter().all(|name| name.province() == Some(*first)));
         let provincial = province.and_then(|province| self.provincial.get(&province));
-        let by_nation = verify(true, &self.national, others, now, None);
-        let (national, anchors, intermediates) = match (by_nation, provincial) {
-            (Ok(intermediates), _) => (true, &self.national, intermediates),
+        let by_nation = verify(Issuer::Nation, &self.national, others, now, None);
+        let (issuer, anchors, intermediates) = match (by_nation, provincial) {
+            (Ok(intermediates), _) => (Issuer::Nation, &self.national, intermediates),
             (Err(error), None) => return Err(self.refusal(&error, &end_entity)),
             (Err(_), Some(anchors)) => {
-                let intermediates = verify(false, anchors, others, now, None);
-                (false, anchors, intermediates.map_err(|error| self.refusal(&error, &end_entity))?)
+                let intermediates = verify(Issuer::Province, anchors, others, now, None);
+                (Issuer::Province, anchors, intermediates.map_err(|error| self.refusal(&error, &end_entity))?)
             }
         };
 
@@ -233,8 +236,7 @@ impl Authorities {
         // Only the certificates in the verified path are checked. Otherwise, an attacker could add
         // others and hide behind their errors.
         let is_revoked = |list| {
-            verify(national, anchors, &intermediates, now, Some(list)).err()
-                == Some(webpki::Error::CertRevoked)
+            verify(issuer, anchors, &intermediates, now, Some(list)).err() == Some(webpki::Error::CertRevoked)
                 && !is_excused(list, &end_entity)
         };
         if self.revoked.iter().any(is_revoked) {
@@ -244,7 +246,7 @@ impl Authorities {
         // The library reveals the expiry only in an error, so the certificate is verified for a time after
         // the end of every certificate.
         let far_future = UnixTime::since_unix_epoch(Duration::from_secs(u64::from(u32::MAX) * 64));
-        let until = match verify(national, anchors, &intermediates, far_future, None) {
+        let until = match verify(issuer, anchors, &intermediates, far_future, None) {
             Err(webpki::Error::CertExpired { not_after, .. }) => not_after.as_secs(),
             _ => u64::from(u32::MAX),
         };

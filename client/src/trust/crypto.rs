@@ -12,7 +12,7 @@ use std::sync::{Arc, LazyLock};
 /// The system has no random numbers.
 pub fn random_secret() -> [u8; 32] {
     let mut secret = [0; 32];
-    provider().secure_random.fill(&mut secret).expect("the system has random numbers");
+    provider().secure_random.fill(&mut secret).expect("the operating system provides random numbers");
     secret
 }
 

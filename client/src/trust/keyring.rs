@@ -464,7 +464,7 @@ impl Keys {
     /// Returns the own certificate that fits a purpose best.
     pub fn pair(&self, purpose: &Purpose) -> &CertificateKeyPair {
         let best = self.pairs.iter().min_by_key(|pair| purpose.rank(pair));
-        best.expect("a keyring holds a certificate")
+        best.expect("a keyring always holds at least one certificate")
     }
 
     /// Returns the own certificate in a file. A file that was once there counts for as long as the

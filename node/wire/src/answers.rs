@@ -90,7 +90,7 @@ pub fn decision_to_proto(caller: Caller, request: RequestId, answer: &Answer) ->
 
 /// Appends the encoded `Result` of a decided transaction.
 pub fn append_result(request: RequestId, answer: &Answer, out: &mut Vec<u8>) {
-    answer_to_proto(request, answer).encode(out).expect("a vector grows");
+    answer_to_proto(request, answer).encode(out).expect("encoding into a vector cannot run out of space");
 }
 
 /// Appends the encoded `Decision` with its transaction. Nodes hash and sign these bytes, so they must never
@@ -98,5 +98,5 @@ pub fn append_result(request: RequestId, answer: &Answer, out: &mut Vec<u8>) {
 pub fn append_decision(transaction: &Transaction, answer: &Answer, out: &mut Vec<u8>) {
     let mut decision = decision_to_proto(transaction.caller, transaction.request, answer);
     decision.transaction = Some(transaction_to_proto(transaction));
-    decision.encode(out).expect("a vector grows");
+    decision.encode(out).expect("encoding into a vector cannot run out of space");
 }

@@ -25,7 +25,7 @@ pub fn write(message: &DynamicMessage, skip_defaults: bool) -> Value {
         .skip_default_fields(skip_defaults);
     message
         .serialize_with_options(serde_json::value::Serializer, &options)
-        .expect("proto3 JSON of a well-formed message")
+        .expect("every well-formed message has a proto3 JSON form")
 }
 
 /// The problem of a JSON text.
@@ -64,9 +64,9 @@ impl JsonCodec {
     /// # Errors
     /// The field and its problem.
     pub fn read<M: Message + Default>(&self, text: &str) -> Result<M, Malformed> {
-        self.read_dynamic(text, false)?
+        self.read_dynamic(text, Lists::Unlimited)?
             .transcode_to()
-            .map_err(|problem| Malformed { field: String::new(), problem: problem.to_string() })
+            .map_err(|error| Malformed { field: String::new(), problem: error.to_string() })
     }
 
     /// Reads a message that somebody has sent. Its lists are limited as in [`proto::counted`].
@@ -74,11 +74,11 @@ impl JsonCodec {
     /// # Errors
     /// The field and its problem.
     pub fn read_request(&self, text: &str) -> Result<DynamicMessage, Malformed> {
-        self.read_dynamic(text, true)
+        self.read_dynamic(text, Lists::Limited)
     }
 
-    fn read_dynamic(&self, text: &str, limit_lists: bool) -> Result<DynamicMessage, Malformed> {
-        if let Some(malformed) = validate(text, limit_lists) {
+    fn read_dynamic(&self, text: &str, lists: Lists) -> Result<DynamicMessage, Malformed> {
+        if let Some(malformed) = validate(text, lists) {
             return Err(malformed);
         }
         let mut track = serde_path_to_error::Track::new();
@@ -86,30 +86,32 @@ impl JsonCodec {
         let tracked = serde_path_to_error::Deserializer::new(&mut json, &mut track);
         let options = DeserializeOptions::new().deny_unknown_fields(true);
         let dynamic = DynamicMessage::deserialize_with_options(self.descriptor.clone(), tracked, &options)
-            .map_err(|problem| self.malformed(&track.path().to_string(), &problem))?;
-        json.end().map_err(|problem| self.malformed("", &problem))?;
+            .map_err(|error| self.malformed(&track.path().to_string(), &error))?;
+        json.end().map_err(|error| self.malformed("", &error))?;
         Ok(dynamic)
     }
 
     /// Writes a message as a JSON value with all fields. Numbers of 64 bits become strings.
     pub fn write<M: Message>(&self, message: &M) -> Value {
-        self.value(message, false)
+        let skip_defaults = false;
+        write(&self.to_dynamic(message), skip_defaults)
     }
 
     /// Writes a message as a JSON value without fields that have their default.
     pub fn write_short<M: Message>(&self, message: &M) -> Value {
-        self.value(message, true)
+        let skip_defaults = true;
+        write(&self.to_dynamic(message), skip_defaults)
     }
 
-    fn value<M: Message>(&self, message: &M, skip_defaults: bool) -> Value {
+    fn to_dynamic<M: Message>(&self, message: &M) -> DynamicMessage {
         let mut dynamic = DynamicMessage::new(self.descriptor.clone());
         dynamic.transcode_from(message).expect("the descriptor belongs to the message");
-        write(&dynamic, skip_defaults)
+        dynamic
     }
 
     /// Turns an error of the JSON parser into the path of a field and a problem that a person can act on.
-    fn malformed(&self, path: &str, problem: &serde_json::Error) -> Malformed {
-        let text = problem.to_string();
+    fn malformed(&self, path: &str, error: &serde_json::Error) -> Malformed {
+        let text = error.to_string();
         // The input is a single line, so serde_json's line number would only confuse.
         let (text, column) = match text.rsplit_once(" at line ") {
             Some((text, place)) => {
@@ -196,9 +198,17 @@ impl JsonCodec {
     }
 }
 
+/// Whether the lists of a message are limited as in [`proto::counted`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lists {
+    Limited,
+    Unlimited,
+}
+
 /// Finds the first field that appears twice in its object. JSON allows this, and most readers
-/// silently use the last one. If `limit_lists`, it also finds the first list that is too long.
-fn validate(text: &str, limit_lists: bool) -> Option<Malformed> {
+/// silently use the last one. If lists are limited, it also finds the first list that is too long.
+fn validate(text: &str, lists: Lists) -> Option<Malformed> {
+    let limit_lists = lists == Lists::Limited;
     let mut path = Vec::new();
     let mut problem = None;
     let fields = Validator { path: &mut path, problem: &mut problem, limit_lists };
@@ -311,16 +321,16 @@ pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Opt
         .into_iter()
         .map(|name| {
             // "hearbeat" without its table should still find "raft.heartbeat".
-            let whole = strsim::jaro_winkler(given, name);
-            let part = if given.contains('.') {
+            let of_full_name = strsim::jaro_winkler(given, name);
+            let of_last_part = if given.contains('.') {
                 0.0
             } else {
                 strsim::jaro_winkler(given, &last(name)) * LAST_PART_WEIGHT
             };
-            (whole.max(part), name)
+            (of_full_name.max(of_last_part), name)
         })
         .filter(|(similarity, _)| *similarity > MIN_SIMILARITY)
-        .max_by(|(one, _), (other, _)| one.total_cmp(other))
+        .max_by(|(left, _), (right, _)| left.total_cmp(right))
         .map(|(_, name)| name)
 }
 
