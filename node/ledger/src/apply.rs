@@ -112,8 +112,8 @@ fn apply_rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     let verb = transaction.call.verb();
     let caller = &transaction.caller;
     ensure(transaction.not_after.is_none_or(|deadline| state.now <= deadline), Refusal::DeadlinePassed)?;
-    let is_permitted =
-        verb.permits(caller) || (state.rule_level() >= level::AGENCY_COUNTERS && verb.also_permits(caller));
+    let is_permitted = verb.permits(caller)
+        || (state.rule_level() >= level::AGENCY_COUNTERS && verb.permits_on_behalf(caller));
     ensure(is_permitted, Refusal::NotPermitted)?;
     ensure(state.ledger.is_some() || matches!(transaction.call, Call::Genesis(_)), Refusal::NotBegun)?;
     ensure(verb.belongs_to(state, caller), Refusal::NotPermitted)?;

@@ -90,8 +90,8 @@ impl Auditor<'_, '_> {
     }
 
     /// True if two moments are in order. Those from before a setback of ledger time need not be.
-    fn are_in_order(&self, one: Stamp, later: Stamp) -> bool {
-        one <= later || one <= self.state.past.latest
+    fn are_in_order(&self, earlier: Stamp, later: Stamp) -> bool {
+        earlier <= later || earlier <= self.state.past.latest
     }
 
     /// True if the area was open at this moment. Openings cannot be set for the past, so the
@@ -105,12 +105,12 @@ impl Auditor<'_, '_> {
     }
 
     /// True if two areas are the same, or have been merged.
-    fn are_same_area(&self, one: Area, other: Area) -> bool {
+    fn are_same_area(&self, first: Area, second: Area) -> bool {
         let pool = |area| self.state.effective_area_in(area, self.state.latest_month());
-        one == other || pool(one) == pool(other)
+        first == second || pool(first) == pool(second)
     }
 
-    fn were_open_between(&self, one: Area, other: Area, at: Stamp) -> bool {
-        one.province() == other.province() || self.was_open(one, at) && self.was_open(other, at)
+    fn were_open_between(&self, first: Area, second: Area, at: Stamp) -> bool {
+        first.province() == second.province() || self.was_open(first, at) && self.was_open(second, at)
     }
 }

@@ -1,4 +1,4 @@
-//! The rules of the ledger. Each request has a file of its own.
+//! The rules of the ledger. Each verb has a file of its own, and so has each step that verbs share.
 //!
 //! A verb such as [`SetQuota`] is a struct with the request's parameters. It implements `Verb`,
 //! which says who may send the request, and what it does:
@@ -23,9 +23,31 @@
 //! A rule first checks everything, in the order of [`Refusal`]. Then it writes, and never refuses
 //! after that. `docs/rules.md` lists the rules by topic. The comments here cite their ids, such as rule `refund-order`.
 //!
-//! Some files have no verb. They hold steps that several rules share, such as the checks of the caller
-//! (`permissions`), payments (`pay`), refunds (`refunding`), holds (`hold`) and the end of relations
-//! (`release`). Read `activate_wallet` first, then `settle` and `pay`.
+//! Read `activate_wallet` first, then `settle` and `pay`.
+//!
+//! # Shared steps
+//!
+//! These files have no verb. They hold steps of the rules, and the head of each names the verbs that use it.
+//!
+//! | File | Job |
+//! |---|---|
+//! | `application` | applications for quota that wait for a province |
+//! | `booking` | credits, debits and fundings that are recorded one by one |
+//! | `calendar` | working days, for the deadlines of transfers |
+//! | `delayed_return` | unused quota that returns to the donor a month later |
+//! | `hint` | the hint that comes with a refusal |
+//! | `hold` | the end of a hold: confirmed, voided or expired |
+//! | `invoice` | references and bill numbers, so that a bill is paid once |
+//! | `offer` | quotas that wait for the beneficiary (deprecated) |
+//! | `pay` | the steps of a payment, for `settle`, `pay_premium` and holds |
+//! | `permissions` | whether a person, an area or a record belongs to the caller |
+//! | `post` | debts between pooling areas |
+//! | `quota` | the raising and the expiry of a quota |
+//! | `refunding` | the steps of a refund, for `refund`, `reverse`, `recover` and others |
+//! | `release` | the end of relations and of proposals |
+//! | `tally` | the statistics of payments and refunds |
+//! | `transfer` | the states and deadlines of a transfer to another province |
+//! | `undo_refund` | the undoing of a refund |
 
 // Steps that several rules share.
 mod application;
@@ -167,9 +189,9 @@ pub(crate) trait Verb {
     /// True if this caller may send the request, as far as the transaction itself shows.
     fn permits(&self, caller: &Caller) -> bool;
 
-    /// True for a further caller who may send the request from [`level::AGENCY_COUNTERS`] on. Most are
-    /// agencies that act for a person (rule `rights-counter`).
-    fn also_permits(&self, _caller: &Caller) -> bool {
+    /// True if this caller may send the request on behalf of the usual one, from [`level::AGENCY_COUNTERS`]
+    /// on. Most are agencies that act for a person at their service counter (rule `rights-counter`).
+    fn permits_on_behalf(&self, _caller: &Caller) -> bool {
         false
     }
 

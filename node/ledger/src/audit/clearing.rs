@@ -176,7 +176,7 @@ impl Auditor<'_, '_> {
         for (case, ..) in transferred.into_keys() {
             let id = state.cases.key(case);
             let message = "the transferred obligations of the case are missing";
-            self.audit.expect(Invariant::Obligations, &id, false, message);
+            self.audit.fail(Invariant::Obligations, &id, message);
         }
     }
 
@@ -235,7 +235,7 @@ impl Auditor<'_, '_> {
         }
         for key in usage.into_keys() {
             let message = "there are obligations, but no usage of the fund";
-            self.audit.expect(Invariant::Positions, &key, false, message);
+            self.audit.fail(Invariant::Positions, &key, message);
         }
     }
 
@@ -385,7 +385,7 @@ impl Auditor<'_, '_> {
             self.audit.check(Invariant::Positions, province, is_balanced, message);
         }
         for (province, _) in drawn.into_iter().filter(|(_, drawn)| *drawn != 0) {
-            self.audit.expect(Invariant::Positions, &province, false, "there are advances, but no fund");
+            self.audit.fail(Invariant::Positions, &province, "there are advances, but no fund");
         }
     }
 }

@@ -44,9 +44,10 @@ impl Auditor<'_, '_> {
             self.audit.expect(Invariant::OnePair, id, is_found, "the person cannot be found by id");
             self.check_deduction_order(person, record);
             self.check_no_surviving_relations(person, record);
-            for (case, open) in [(record.transfer, true), (record.failed_transfer, false)] {
+            for (case, must_be_open) in [(record.transfer, true), (record.failed_transfer, false)] {
                 let Some(case) = case.map(|case| &state.cases[case]) else { continue };
-                let is_in_state = if open { case.state.is_open() } else { case.state == CaseState::Failed };
+                let is_in_state =
+                    if must_be_open { case.state.is_open() } else { case.state == CaseState::Failed };
                 let message = "the case of the person has another state, or belongs to someone else";
                 self.audit.check(Invariant::Cases, id, case.person == person && is_in_state, message);
             }

@@ -104,9 +104,13 @@ impl Audit {
         condition: bool,
         message: &'static str,
     ) {
-        if condition {
-            return;
+        if !condition {
+            self.fail(invariant, record, message);
         }
+    }
+
+    /// Records an error, without counting a check.
+    pub(crate) fn fail(&mut self, invariant: Invariant, record: &dyn fmt::Debug, message: &'static str) {
         if self.findings.len() < MAX_FINDINGS {
             self.findings.push(Finding { invariant, record: format!("{record:?}"), message });
         } else {

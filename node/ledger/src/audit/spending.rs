@@ -122,10 +122,10 @@ impl Auditor<'_, '_> {
         let state = self.state;
         let is_valid = match record.payee {
             Payee::Institution(institution, med_type) => {
-                state.institutions.get(institution).is_some_and(|place| {
-                    let left = place.lineage.iter().flat_map(|lineage| &lineage.left);
-                    let mut areas = [&place.area].into_iter().chain(left);
-                    usage(place.kind, med_type) == record.usage
+                state.institutions.get(institution).is_some_and(|registered| {
+                    let left = registered.lineage.iter().flat_map(|lineage| &lineage.left);
+                    let mut areas = [&registered.area].into_iter().chain(left);
+                    usage(registered.kind, med_type) == record.usage
                         && areas.any(|area| self.are_same_area(*area, record.area))
                 })
             }

@@ -188,8 +188,8 @@ pub fn position_range(state: &State, month: Month) -> Option<(Position, Position
     let end = first(month.next().start().day()).map_or(Position::MAX, |(_, position)| position);
     // While ledger time was ahead, decisions were booked to the month that it showed. They may precede
     // `begin`.
-    let was_ahead = state.past.latest != Stamp(0) && month <= state.past.latest.month();
-    let begin = if was_ahead { begin.min(Position::first_of(state.past.since)) } else { begin };
+    let was_set_back = state.past.latest != Stamp(0) && month <= state.past.latest.month();
+    let begin = if was_set_back { begin.min(Position::first_of(state.past.since)) } else { begin };
     Some((begin, end))
 }
 

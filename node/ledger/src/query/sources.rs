@@ -98,7 +98,7 @@ fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution
     }
 
     // A plan depends on the area of an institution, and not on its code.
-    let any = Institution::new("H00000000000").expect("a well-formed code");
+    let any = Institution::new("H00000000000").expect("the literal is a well-formed institution code");
     Ok(Bill {
         beneficiary: pay::require_spender(state, id)?,
         payee: Payee::Institution(any, MedType::OUTPATIENT),

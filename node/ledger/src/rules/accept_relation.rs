@@ -22,7 +22,7 @@ impl Verb for AcceptRelation {
         matches!(caller, Caller::Person(_))
     }
 
-    fn also_permits(&self, caller: &Caller) -> bool {
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
 

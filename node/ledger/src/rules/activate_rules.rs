@@ -6,7 +6,6 @@
 use super::{RuleResult, Verb, done};
 use crate::command::Caller;
 use crate::decision::Event;
-use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 

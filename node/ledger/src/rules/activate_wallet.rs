@@ -19,7 +19,7 @@ impl Verb for ActivateWallet {
         *caller == Caller::Person(self.person)
     }
 
-    fn also_permits(&self, caller: &Caller) -> bool {
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
 

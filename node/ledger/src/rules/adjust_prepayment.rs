@@ -33,7 +33,7 @@ impl Verb for AdjustPrepayment {
         let fund = state.funds.get_or_default(province);
         let returned = min_of(fund.balance, fund.total().saturating_sub(Sum::from(size)));
         fund.size = size;
-        fund.balance = fund.balance.checked_sub(returned).expect("within the balance");
+        fund.balance = fund.balance.checked_sub(returned).expect("no more leaves a fund than its balance");
         fund.returned = fund.returned.plus(returned);
         done(Event::PrepaymentAdjusted { province, size, returned })
     }

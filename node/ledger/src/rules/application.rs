@@ -3,6 +3,9 @@
 //!
 //! An application ends exactly once: it is funded, it is declined, or it lapses. The province relies on that,
 //! because the final event tells it whether the money stays frozen in its book.
+//!
+//! This file has no verb. `SetQuota` creates an application. `FundApplication` and `DeclineApplication`
+//! answer it. It lapses in a `Tick`, or when `release` ends its relation.
 
 use super::{RuleResult, ensure, keeps_donor_account};
 use crate::command::{Caller, Expiry};
@@ -46,7 +49,11 @@ pub(super) fn create(
     let id = ApplicationId(state.position);
     let made = state.now;
     let area = state.account_area(donor);
-    let keeping = state.provinces.get(area.province()).expect("it keeps the account").keeping_at(made);
+    let keeping = state
+        .provinces
+        .get(area.province())
+        .expect("the province that keeps an account is registered")
+        .keeping_at(made);
     let lapses = made.plus_ms(u64::from(keeping.application_seconds) * 1_000);
     let agency = caller.agency();
     let record =

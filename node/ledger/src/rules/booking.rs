@@ -1,5 +1,8 @@
 //! Books the entries of an account that are recorded one by one: debits, fundings, and credits with a
 //! reference (rule `account-reference`).
+//!
+//! This file has no verb. `BookCredit`, `CreditAccount`, `DebitAccount`, `FundApplication` and `FundQuota`
+//! share it. `EnrolPerson` and `SendTransfer` use it to leave money with a province.
 
 use crate::command::DebitReason;
 use crate::decision::{Event, Refusal};
@@ -82,7 +85,10 @@ pub(super) fn store(
 /// Credits money that the province has frozen. The caller must freeze it in the same transaction.
 pub(super) fn fund(state: &mut State, donor: PersonNo, amount: Fen, reference: Reference) {
     let account = state.persons[donor].account_mut();
-    account.credited = account.credited.checked_add(amount).expect("checked to be fundable");
+    account.credited = account
+        .credited
+        .checked_add(amount)
+        .expect("`why_not_fundable` has checked that the credit does not overflow");
     account.restore(amount);
     store(state, donor, Booked::Funding, amount, Some(reference));
 }

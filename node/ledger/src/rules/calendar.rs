@@ -1,5 +1,7 @@
 //! Working days: Monday to Friday, except for the holidays and extra working days that the nation
 //! publishes.
+//!
+//! This file has no verb. Only `AcceptTransfer` uses it. The verb that publishes the days is `SetCalendar`.
 
 use crate::limits::WORKING_DAY_SEARCH_DAYS;
 use crate::stamp::Day;

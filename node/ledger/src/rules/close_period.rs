@@ -95,7 +95,7 @@ fn post_obligations(state: &mut State, month: Month, period: &mut PeriodRecord) 
     let mut pairs = Vec::<NetDebt>::new();
 
     for key @ (_, payer, payee) in state.obligations_by_pair.range(of_month) {
-        let debts = state.obligations.get(key).expect("the index names obligations");
+        let debts = state.obligations.get(key).expect("every key in the index has an obligation");
         let mut pair = NetDebt { payer, payee, net: 0, obligations: 0, digest: Digest::default() };
         for (usage, record) in Use::ALL.into_iter().zip(debts) {
             if *record != ObligationRecord::default() {
@@ -162,11 +162,12 @@ fn total_and_advance_lines(
         if state.funds.get(payer_province).is_none_or(|fund| fund.balance.is_zero()) {
             continue;
         }
-        let part = state.funds.get_mut(payer_province).expect("found just now").advance(amount);
+        let part =
+            state.funds.get_mut(payer_province).expect("the payer's fund was found above").advance(amount);
         state.lines.get_or_default((month, payer, payee)).advanced = Sum::from(part);
         match advances.last_mut() {
             Some((last, sum)) if *last == payer_province => {
-                *sum = sum.checked_add(part).expect("no more than the fund held");
+                *sum = sum.checked_add(part).expect("advances never exceed the fund's balance");
             }
             Some(_) | None => advances.push((payer_province, part)),
         }

@@ -51,7 +51,11 @@ impl Verb for ConfirmRecall {
         let outstanding = record.outstanding();
         record.refilled = record.refilled.saturating_sub(advanced_again);
         if advanced_again != Sum::ZERO {
-            state.funds.get_mut(payer.province()).expect("it has advanced the line").advance(advanced_again);
+            state
+                .funds
+                .get_mut(payer.province())
+                .expect("a province that has advanced a line has a fund")
+                .advance(advanced_again);
         }
         done(Event::ClearingRecalled { month, payer, payee, amount, outstanding, file })
     }

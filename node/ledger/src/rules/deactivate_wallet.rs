@@ -22,7 +22,7 @@ impl Verb for DeactivateWallet {
         *caller == Caller::Person(self.person)
     }
 
-    fn also_permits(&self, caller: &Caller) -> bool {
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
 

@@ -1,5 +1,8 @@
 //! Delayed returns. In some areas, the unused quota of an ended relation returns to the donor at the end of
 //! the next month (rule `quota-late-return`). It stays frozen until then, and belongs to no quota.
+//!
+//! This file has no verb. `release` delays a return, and `Tick` carries it out. `MoveWithinProvince`
+//! returns the money early.
 
 use crate::decision::{Event, Events};
 use crate::money::Fen;
@@ -10,7 +13,7 @@ use crate::state::{PersonNo, RecordNo, State};
 pub(super) fn delay_return(state: &mut State, donor: PersonNo, amount: Fen) -> Stamp {
     let returns = end_of_next_month(state.month);
     let waiting = state.returns.get_or_default((returns, donor));
-    *waiting = waiting.checked_add(amount).expect("no more than was credited");
+    *waiting = waiting.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
     returns
 }
 

@@ -30,7 +30,7 @@ impl Verb for EnrolPerson {
         insures(caller, self.area)
     }
 
-    fn also_permits(&self, caller: &Caller) -> bool {
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }
 

@@ -32,7 +32,7 @@ impl Verb for FundPrepayment {
 
         // From here on the payment must succeed.
         let fund = state.funds.get_or_default(province);
-        fund.balance = fund.balance.checked_add(amount).expect("within the size");
+        fund.balance = fund.balance.checked_add(amount).expect("a fund's balance never exceeds its size");
         fund.funded = fund.funded.plus(amount);
         let balance = fund.balance;
         done(Event::PrepaymentFunded { province, amount, balance })

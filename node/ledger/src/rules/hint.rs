@@ -1,5 +1,7 @@
 //! Computes the hint that comes with a refusal: the nearest request that would have been accepted, or the
 //! records that prevent this one.
+//!
+//! This file has no verb. It runs after a verb was refused, and serves all verbs.
 
 use super::{
     AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
@@ -110,8 +112,8 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (Refusal::PayoutExceedsBalance, Call::Payout(Payout { person, reason, .. })) => {
             let available = state.persons[state.find_person(*person)?].account?.available;
             // An estate is paid out as a whole.
-            let is_whole = *reason == PayoutReason::Estate && !available.is_zero();
-            Some(if is_whole { Hint::Exactly(available) } else { Hint::AtMost(available) })
+            let must_be_paid_in_full = *reason == PayoutReason::Estate && !available.is_zero();
+            Some(if must_be_paid_in_full { Hint::Exactly(available) } else { Hint::AtMost(available) })
         }
         (Refusal::LineDiffers, Call::ConfirmClearing(ConfirmClearing { month, payer, payee, .. })) => {
             Some(Hint::Exactly(state.lines.get((*month, *payer, *payee))?.amount.to_fen()?))

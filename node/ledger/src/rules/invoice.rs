@@ -1,5 +1,8 @@
 //! Finds payments and holds by the references and bill numbers of their institutions, so that a bill is paid
 //! once (rules `payment-bill-once` and `payment-reference`).
+//!
+//! This file has no verb. `AuthoriseSpend`, `ConfirmSpend` and `TrackCancellation` share it, as do the
+//! steps `pay` and `undo_refund`.
 
 use super::{RuleResult, ensure};
 use crate::command::{Invoice, Spend};

@@ -2,6 +2,9 @@
 //! and `pilot-offer-limits`). The money is frozen in the donor's account from the beginning.
 //!
 //! Offers are deprecated. Only the policy of the pilot of 2024 has them.
+//!
+//! This file has no verb. `SetQuota` creates an offer. `AcceptOffer` and `DeclineOffer` answer it. It
+//! returns in a `Tick`, or when `release` ends its relation.
 
 use super::{RuleResult, ensure};
 use crate::command::{Caller, Expiry};
@@ -50,7 +53,8 @@ pub(super) fn create(state: &mut State, relation: RelationNo, amount: Fen, expir
     quota.offers.push(offer);
     let donor = quota.donor;
     let account = state.persons[donor].account_mut();
-    account.offers = account.offers.checked_add(1).expect("there is room for it");
+    account.offers =
+        account.offers.checked_add(1).expect("`ensure_capacity` has checked the number of offers");
     let available = account.available;
     state.offers_by_return.add((returns, offer));
     state.offers_by_donor.add((donor, returns, offer));
@@ -74,7 +78,7 @@ pub(super) fn close(state: &mut State, offer: OfferNo, final_state: OfferState) 
     quota.offers.retain(|open| *open != offer);
     let donor = quota.donor;
     let account = state.persons[donor].account_mut();
-    account.offers = account.offers.checked_sub(1).expect("offers counts the open ones");
+    account.offers = account.offers.checked_sub(1).expect("the account counts every open offer");
     state.offers_by_return.remove((returns, offer));
     state.offers_by_donor.remove((donor, returns, offer));
     donor

@@ -7,6 +7,9 @@
 //! 2. [`plan`] finds the money, and returns a [`Plan`]. Each donor's part of it is a leg.
 //! 3. [`pay`] takes the money from the account and the quotas.
 //! 4. [`book`] posts the obligations between areas, updates the statistics, and stores the payment.
+//!
+//! This file has no verb. `Settle` and `PayPremium` pay with it at once. `AuthoriseSpend` and
+//! `ConfirmSpend` take the steps in two requests.
 
 use super::{RuleResult, ensure, invoice, post, tally};
 use crate::command::{InstitutionKind, InsuranceStatus, Invoice, Spend};
@@ -361,7 +364,7 @@ fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen)
 /// Takes as much of the remaining amount as is spendable, and returns that part.
 pub(super) fn take(remaining: &mut Fen, spendable: Fen) -> Fen {
     let part = spendable.min(*remaining);
-    *remaining = remaining.checked_sub(part).expect("a part is within the rest");
+    *remaining = remaining.checked_sub(part).expect("a part never exceeds the remaining amount");
     part
 }
 

@@ -45,7 +45,11 @@ impl Verb for PayClearing {
         record.refilled = record.refilled.plus(refilled);
         let outstanding = record.outstanding();
         if !refilled.is_zero() {
-            state.funds.get_mut(payer.province()).expect("it has advanced the line").refill(refilled);
+            state
+                .funds
+                .get_mut(payer.province())
+                .expect("a province that has advanced a line has a fund")
+                .refill(refilled);
         }
         done(Event::ClearingPaid { month, payer, payee, amount, refilled, outstanding })
     }

@@ -3,6 +3,8 @@
 //! A missing record gives the same answer as a record of somebody else, so that callers cannot find out which
 //! records exist. The exception is an id that the log has not reached. It reveals nothing, so it passes these
 //! checks, and the rule answers that it is unknown.
+//!
+//! This file has no verb. The verbs call these checks from `permits` and `belongs_to`.
 
 use crate::command::Caller;
 use crate::id::{Area, HoldId, PaymentId, Person, Position, RelationId};

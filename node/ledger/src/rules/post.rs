@@ -1,23 +1,33 @@
 //! Posts debts between pooling areas, by month and use. Also keeps the sum that each province would
 //! owe if the month closed now.
+//!
+//! This file has no verb. Verbs reach it through the steps `pay`, `refunding`, `undo_refund` and
+//! `transfer`.
 
 use crate::id::{Area, Province};
 use crate::money::{Fen, Sum};
 use crate::stamp::Month;
 use crate::state::{ObligationRecord, State, Use};
 
+/// Whether a posting raises a debt or lowers it.
+#[derive(Clone, Copy)]
+enum Posting {
+    Charge,
+    Refund,
+}
+
 /// Posts a payment: the payer's area owes the payee's area in this month. Nothing is posted within
 /// one area.
 pub(super) fn charge(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen) {
-    post(state, payer, payee, usage, amount, false);
+    post(state, payer, payee, usage, amount, Posting::Charge);
 }
 
 /// Posts a refund. It counts in the month of the refund, not in that of the payment (rule `refund-month`).
 pub(super) fn refund(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen) {
-    post(state, payer, payee, usage, amount, true);
+    post(state, payer, payee, usage, amount, Posting::Refund);
 }
 
-fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is_refund: bool) {
+fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, posting: Posting) {
     // Old payments name areas that may have been merged since (rule `area-merger`).
     let payer = state.effective_area(payer);
     let payee = state.effective_area(payee);
@@ -32,7 +42,10 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is
         state.obligations.add(key, Default::default())
     });
     let record = &mut state.obligations[debts][usage.index()];
-    let sum = if is_refund { &mut record.refunded } else { &mut record.charged };
+    let sum = match posting {
+        Posting::Charge => &mut record.charged,
+        Posting::Refund => &mut record.refunded,
+    };
     *sum = sum.plus(amount);
 
     // Only debts between provinces use a prepayment fund.
@@ -41,7 +54,10 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is
     }
     let change = i128::from(amount.get());
     let after = net_of(&state.obligations[debts]);
-    let before = if is_refund { after + change } else { after - change };
+    let before = match posting {
+        Posting::Charge => after - change,
+        Posting::Refund => after + change,
+    };
     update_fund_usage(state, payer.province(), before, after);
     update_fund_usage(state, payee.province(), -before, -after);
 }

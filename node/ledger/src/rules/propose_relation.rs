@@ -36,7 +36,7 @@ impl Verb for ProposeRelation {
         *caller == Caller::Person(self.donor) || *caller == Caller::Person(self.beneficiary)
     }
 
-    fn also_permits(&self, caller: &Caller) -> bool {
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
 

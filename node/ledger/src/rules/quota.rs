@@ -1,4 +1,7 @@
 //! The quota (共济额度): the part of a donor's account that is frozen for one relation.
+//!
+//! This file has no verb. `SetQuota`, `AcceptOffer` and `ImportQuota` raise quotas with it. `Tick` and the
+//! step `undo_refund` let them expire.
 
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Events};
@@ -31,8 +34,10 @@ pub(super) fn raise(
 ) -> Raised {
     let record = &mut state.relations[relation];
     let previous_expiry = record.expires;
-    record.limit = record.limit.checked_add(amount).expect("checked before");
-    record.unused = record.unused.checked_add(amount).expect("no more than was credited");
+    record.limit =
+        record.limit.checked_add(amount).expect("the caller has checked that the limit does not overflow");
+    record.unused =
+        record.unused.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
     record.raised = Some(state.now);
     record.swept = false;
     record.expires = match expiry {

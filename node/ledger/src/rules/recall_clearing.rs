@@ -51,7 +51,8 @@ impl Verb for RecallClearing {
 
 /// The largest amount of a line that can be recalled: what has reached the payee, and what has refilled the
 /// fund and is still there.
-pub(super) fn max_recall(state: &State, key @ (_, payer, _): (Month, Area, Area)) -> Fen {
+pub(super) fn max_recall(state: &State, key: (Month, Area, Area)) -> Fen {
+    let (_month, payer, _payee) = key;
     let record = state.lines.get(key).unwrap_or_default();
     let balance = state.funds.get(payer.province()).map_or(Fen::ZERO, |fund| fund.balance);
     let paid_to_payee = record.paid.saturating_sub(record.refilled);

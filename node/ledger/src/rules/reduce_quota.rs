@@ -23,7 +23,7 @@ impl Verb for ReduceQuota {
         matches!(caller, Caller::Person(_))
     }
 
-    fn also_permits(&self, caller: &Caller) -> bool {
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
 

@@ -3,6 +3,9 @@
 //!
 //! Cash is refunded first, and then the part that was deducted last (rule `refund-order`). So a smaller payment
 //! remains, with the same order of deduction.
+//!
+//! This file has no verb. `Refund`, `Reverse`, `ReversePayment`, `Recover` and `TrackCancellation` share
+//! it.
 
 use super::{RuleResult, ensure, post, tally, transfer};
 use crate::decision::{Event, LegRefunded, Refusal};
@@ -101,11 +104,13 @@ pub(super) fn refund_payment(
 /// Adds a refund to the refunded amounts of its payment. Returns a copy of the changed payment.
 fn mark_refunded(state: &mut State, payment: PaymentNo, split: &Split) -> PaymentRecord {
     let record = &mut state.payments[payment];
-    record.cash_refunded = record.cash_refunded.checked_add(split.cash).expect("within the cash paid");
-    record.own.refunded = record.own.refunded.checked_add(split.own).expect("within the own part");
+    record.cash_refunded =
+        record.cash_refunded.checked_add(split.cash).expect("refunds never exceed the cash that was paid");
+    record.own.refunded =
+        record.own.refunded.checked_add(split.own).expect("refunds never exceed what the own account paid");
     for &LegShare { index, amount } in &split.legs {
         let leg = &mut record.legs[index];
-        leg.refunded = leg.refunded.checked_add(amount).expect("within the leg");
+        leg.refunded = leg.refunded.checked_add(amount).expect("refunds never exceed what the leg paid");
     }
     record.clone()
 }
@@ -147,7 +152,7 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
     let mut remaining = amount;
     let mut take_from = |paid: Fen, refunded: Fen| {
         let part = remaining.min(paid.checked_sub(refunded).expect("no more given back than was paid"));
-        remaining = remaining.checked_sub(part).expect("a part is within the rest");
+        remaining = remaining.checked_sub(part).expect("a part never exceeds the remaining amount");
         part
     };
 

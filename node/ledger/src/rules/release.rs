@@ -1,5 +1,9 @@
 //! Ends relations: one at the request of a party, or all of a person when the insurance ends, moves or
 //! changes. A person may have many relations, so they end in batches, and ticks continue with the rest.
+//!
+//! This file has no verb. `ReleaseRelation` ends one relation with it. `ApplyTransfer`, `EnrolPerson`,
+//! `RegisterDeath`, `ReplaceId` and `TerminateInsurance` end all of a person's, and `Tick` continues their
+//! work. The verbs of proposals use it to find and close them.
 
 use super::delayed_return::{delay_return, return_all_delayed};
 use super::{application, offer};
@@ -65,7 +69,8 @@ pub(super) fn end_relation(
     let mut returned = if is_delayed { Fen::ZERO } else { record.unused };
     for offer in record.offers.clone() {
         let amount = offer::return_to_donor(state, offer, OfferState::Released);
-        returned = returned.checked_add(amount).expect("no more than was credited");
+        returned =
+            returned.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
     }
     let record = &mut state.relations[relation];
     record.state = RelationState::Released { cause };

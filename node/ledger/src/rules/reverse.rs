@@ -41,12 +41,12 @@ impl Verb for Reverse {
         let mut undone: Events = match first.outcome() {
             Outcome::Done(events) => match reversible(&events).ok_or(Refusal::NotReversible)? {
                 Reversible::Paid(payment) => {
-                    let payment = state.payments.find(payment).expect("payments are kept");
+                    let payment = state.payments.find(payment).expect("payments are never deleted");
                     reverse_payment(state, payment, RefundWindow::Ignored)?.into_iter().collect()
                 }
                 Reversible::Held(hold) => reverse_hold(state, hold)?.into_iter().collect(),
                 Reversible::Refunded(refund) => {
-                    let refund = state.refunds.find(refund).expect("refunds are kept");
+                    let refund = state.refunds.find(refund).expect("refunds are never deleted");
                     let undone = if state.payments[state.refunds[refund].payment].is_cancelled() {
                         Events::new()
                     } else {
@@ -111,7 +111,7 @@ pub(super) fn reverse_payment(
 /// Releases held money. Returns none if the money has returned already, or will with the next tick.
 /// A hold that became a payment cannot be reversed, but the request that confirmed it can.
 fn reverse_hold(state: &mut State, hold: HoldId) -> RuleResult<Option<Event>> {
-    let hold = state.holds.find(hold).expect("holds are kept");
+    let hold = state.holds.find(hold).expect("holds are never deleted");
     let record = &state.holds[hold];
     match record.state {
         HoldState::Held if record.is_open(state.now) => {

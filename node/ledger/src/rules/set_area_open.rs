@@ -35,7 +35,7 @@ impl Verb for SetAreaOpen {
         ensure(record.openings.len() < MAX_OPENINGS, Refusal::OpeningsFull)?;
 
         // From here on the setting must succeed.
-        let openings = &mut state.areas.get_mut(area).expect("found just now").openings;
+        let openings = &mut state.areas.get_mut(area).expect("the area is registered").openings;
         add_version(openings, from, until);
         done(Event::AreaOpeningSet { area, from, until })
     }

@@ -26,7 +26,7 @@ impl Verb for SetPriority {
         *caller == Caller::Person(self.beneficiary)
     }
 
-    fn also_permits(&self, caller: &Caller) -> bool {
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
 

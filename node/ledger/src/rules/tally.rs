@@ -3,6 +3,8 @@
 //!
 //! The money of a leg counts in the scope of that leg and in its donor's province. The count (人次)
 //! of a whole payment is in one record.
+//!
+//! This file has no verb. Verbs reach it through the steps `pay`, `refunding` and `undo_refund`.
 
 use crate::id::Province;
 use crate::money::{Fen, Sum};

@@ -135,7 +135,7 @@ fn continue_releases(state: &mut State, events: &mut Events) {
         if released >= RELEASES_PER_STEP {
             break;
         }
-        let person = state.persons.find(person).expect("the index names persons");
+        let person = state.persons.find(person).expect("every person in the index has a record");
         released += release::continue_ending(state, person, events);
     }
 }

@@ -103,7 +103,7 @@ impl TrackCancellation {
             confirmed: false,
             reversed: false,
         });
-        Ok(all.last_mut().expect("it was added"))
+        Ok(all.last_mut().expect("the list is not empty after a cancellation was added"))
     }
 
     /// Applies the step. Answers may arrive in another order than the platform has decided in, so the copies

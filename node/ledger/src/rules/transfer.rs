@@ -8,6 +8,10 @@
 //!
 //! Until the transfer ends, the account can neither freeze nor spend money. Credits and refunds are
 //! still booked.
+//!
+//! This file has no verb. `AcceptTransfer`, `SendTransfer`, `ReceiveTransfer`, `CompleteTransfer`,
+//! `AbandonTransfer` and `FailTransfer` share it. `RegisterDeath` ends a transfer with it, and `Tick`
+//! reports overdue steps. Credits and refunds use it for an account in transit.
 
 use super::{RuleResult, ensure, insures_now, post};
 use crate::command::{Caller, InsuranceStatus};
@@ -51,7 +55,8 @@ pub(super) fn add_in_transit(
     refunded_leg: Option<(Area, Use)>,
 ) {
     let record = &mut state.cases[case];
-    record.balance = record.balance.checked_add(amount).expect("no more than was credited");
+    record.balance =
+        record.balance.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
 
     let Some((area, usage)) = refunded_leg else { return };
     if amount.is_zero() {
@@ -133,12 +138,12 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
 }
 
 /// Changes a case, and updates its deadlines in the schedule.
-pub(super) fn change(state: &mut State, case: CaseNo, change: impl FnOnce(&mut CaseRecord)) {
+pub(super) fn change(state: &mut State, case: CaseNo, edit: impl FnOnce(&mut CaseRecord)) {
     let deadlines =
         |record: &CaseRecord| -> BTreeSet<Stamp> { record.pending_deadlines().map(|(at, _)| at).collect() };
     let record = &mut state.cases[case];
     let before = deadlines(record);
-    change(record);
+    edit(record);
     let after = deadlines(record);
     for at in before.difference(&after) {
         state.transfers_by_deadline.remove((*at, case));

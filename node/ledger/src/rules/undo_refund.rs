@@ -1,5 +1,7 @@
 //! Undoes a refund (rule `reversal-of-refund`). The money is taken back from the quotas and accounts to which it went,
 //! if all of it is still there.
+//!
+//! This file has no verb. `Reverse` and `TrackCancellation` share it.
 
 use super::refunding::{leg_refunded, link_next_refund};
 use super::{RuleResult, ensure, invoice, is_payee_blocked, pay, post, quota, tally, transfer};
@@ -99,8 +101,7 @@ fn is_paid_again(state: &State, record: &PaymentRecord) -> bool {
 /// Subtracts a refund from the refunded amounts of its payment, which claims its premium or its bill again.
 /// Returns a copy of the changed payment.
 fn reinstate(state: &mut State, refund: &RefundRecord) -> PaymentRecord {
-    let less =
-        |refunded: Fen, amount| refunded.checked_sub(amount).expect("it was refunded, and undone once");
+    let less = |refunded: Fen, amount| refunded.checked_sub(amount).expect("a refund is undone at most once");
     let record = &mut state.payments[refund.payment];
     record.cash_refunded = less(record.cash_refunded, refund.cash);
     for part in &refund.legs {

@@ -30,8 +30,9 @@ impl State {
     }
 
     /// True if two ids are the same, or lead to the same person.
-    pub fn is_same_person(&self, one: Person, other: Person) -> bool {
-        one == other || self.find_person(one).is_some_and(|person| self.find_person(other) == Some(person))
+    pub fn is_same_person(&self, first: Person, second: Person) -> bool {
+        first == second
+            || self.find_person(first).is_some_and(|person| self.find_person(second) == Some(person))
     }
 
     /// The surviving record of a person: this one, or the one to which it was joined.

@@ -191,7 +191,7 @@ impl PrepaymentRecord {
     /// Advances a debt, as far as the balance allows. Returns the amount.
     pub(crate) fn advance(&mut self, owed: Sum) -> Fen {
         let amount = min_of(self.balance, owed);
-        self.balance = self.balance.checked_sub(amount).expect("within the balance");
+        self.balance = self.balance.checked_sub(amount).expect("no more leaves a fund than its balance");
         self.drawn = self.drawn.plus(amount);
         amount
     }

@@ -8,6 +8,13 @@ use crate::stamp::At;
 use alloc::vec::Vec;
 use tables::ChangeHasher;
 
+/// Whether the tables keep what they need to roll an entry back.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum UndoLog {
+    Keep,
+    Skip,
+}
+
 impl State {
     /// Finishes the loading of parts. Sets the time and the policy to those of the last entry.
     pub fn finish_loading(&mut self) {
@@ -15,17 +22,18 @@ impl State {
         self.stamp = self.now;
         self.month = self.now.month();
         self.policy = policy_at(&self.policies, self.now);
-        self.begin_changes(false);
+        self.begin_changes(UndoLog::Skip);
     }
 
     /// Begins an entry: sets its time and the policy in force.
     pub(crate) fn begin_entry(&mut self, at: At) {
-        self.begin_changes(false);
+        self.begin_changes(UndoLog::Skip);
         self.set_entry_time(at);
     }
 
     /// Starts to track the changes of all tables. With an undo log, they can be rolled back.
-    fn begin_changes(&mut self, keep_undo_log: bool) {
+    fn begin_changes(&mut self, undo_log: UndoLog) {
+        let keep_undo_log = undo_log == UndoLog::Keep;
         self.for_each_collection(|_, table| table.begin_entry(keep_undo_log));
     }
 
@@ -94,7 +102,7 @@ impl State {
         let policies = self.policies.clone();
         let position = self.position;
 
-        self.begin_changes(true);
+        self.begin_changes(UndoLog::Keep);
         self.set_entry_time(at);
         let result = decide(self);
 

@@ -94,6 +94,6 @@ impl SortableKey for Area {
     }
 
     fn read(from: &mut KeyBuffer) -> Area {
-        Area::try_from(u32::from_be_bytes(from.take())).expect("it was stored like this")
+        Area::try_from(u32::from_be_bytes(from.take())).expect("a stored key holds a valid area code")
     }
 }

@@ -269,7 +269,7 @@ pub struct RefundRecord {
     pub amount: Fen,
     /// The part in cash.
     pub cash: Fen,
-    /// The part to the own account. Its `place` is 0.
+    /// The part to the own account. It belongs to no leg, so its `place` is 0 and has no meaning.
     pub own: Option<RefundPart>,
     /// The parts to donors. The one that was deducted last comes first.
     pub legs: Vec<RefundPart>,

@@ -27,7 +27,8 @@ impl State {
     /// The part with the ledger's own record.
     fn ledger_part(&self) -> Part {
         let record = (&self.ledger, &self.past, &self.policies, self.position, self.digest);
-        Part::record(LEDGER_TABLE, (), Some(record), true)
+        let has_changed = true;
+        Part::record(LEDGER_TABLE, (), Some(record), has_changed)
     }
 
     /// Begins an image of the current state. It has the parts that have changed since the last image. With

@@ -140,7 +140,7 @@ impl PersonRecord {
 
     /// Counts the end of a hold.
     pub(crate) fn hold_resolved(&mut self) {
-        self.holds = self.holds.checked_sub(1).expect("counted when it was authorised");
+        self.holds = self.holds.checked_sub(1).expect("every open hold was counted when it was authorised");
     }
 
     /// The optional details of the person. They are empty for most persons.
@@ -225,18 +225,21 @@ impl Account {
 
     /// Spends available money.
     pub(crate) fn spend(&mut self, amount: Fen) {
-        self.available = self.available.checked_sub(amount).expect("checked to be available");
+        self.available =
+            self.available.checked_sub(amount).expect("the rule has checked that the amount is available");
     }
 
     /// Returns money that was spent.
     pub(crate) fn restore(&mut self, amount: Fen) {
-        self.available = self.available.checked_add(amount).expect("no more than was credited");
+        self.available =
+            self.available.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
     }
 
     /// Freezes money for a relation.
     pub(crate) fn freeze(&mut self, amount: Fen) {
         self.spend(amount);
-        self.reserved = self.reserved.checked_add(amount).expect("no more than was credited");
+        self.reserved =
+            self.reserved.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
     }
 
     /// Releases frozen money.
@@ -253,25 +256,27 @@ impl Account {
     /// Pays out available money.
     pub(crate) fn pay_out(&mut self, amount: Fen) {
         self.spend(amount);
-        self.paid_out = self.paid_out.checked_add(amount).expect("no more than was credited");
+        self.paid_out =
+            self.paid_out.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
     }
 
     /// Takes available money out of the ledger.
     pub(crate) fn debit(&mut self, amount: Fen) {
         self.spend(amount);
         let debited = self.debited.unwrap_or_default().checked_add(amount);
-        self.debited = Some(debited.expect("no more than was credited"));
+        self.debited = Some(debited.expect("no part of an account exceeds the sum of its credits"));
     }
 
     /// Takes back money that was paid out.
     pub(crate) fn return_payout(&mut self, amount: Fen) {
-        self.paid_out = self.paid_out.checked_sub(amount).expect("checked to be paid out");
+        self.paid_out =
+            self.paid_out.checked_sub(amount).expect("the rule has checked that the amount was paid out");
         self.restore(amount);
     }
 
     /// Adds the totals of a joined account that has no money. The credits of both must fit into one amount.
     pub(crate) fn merge_totals(&mut self, joined: &Account) {
-        let sum = |one: Fen, other| one.checked_add(other).expect("no more than both were credited");
+        let sum = |total: Fen, amount| total.checked_add(amount).expect("no more than both were credited");
         self.credited = sum(self.credited, joined.credited);
         self.paid_out = sum(self.paid_out, joined.paid_out);
         if let Some(debited) = joined.debited {
@@ -292,7 +297,8 @@ impl Account {
     /// Holds available money for authorised spending.
     pub(crate) fn hold(&mut self, amount: Fen) {
         self.spend(amount);
-        self.held = self.held.checked_add(amount).expect("no more than was credited");
+        self.held =
+            self.held.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
     }
 
     /// Spends held money.
@@ -324,6 +330,7 @@ impl Account {
 
     /// Returns money to a quota that had spent it.
     pub(crate) fn restore_frozen(&mut self, amount: Fen) {
-        self.reserved = self.reserved.checked_add(amount).expect("no more than was credited");
+        self.reserved =
+            self.reserved.checked_add(amount).expect("no part of an account exceeds the sum of its credits");
     }
 }

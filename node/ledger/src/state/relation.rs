@@ -223,7 +223,10 @@ impl RelationRecord {
     pub(crate) fn draw_direct(&mut self, amount: Fen, month: Month) {
         if self.direct.is_some() {
             self.count_direct_use(amount, month);
-            self.limit = self.limit.checked_add(amount).expect("within the reach");
+            self.limit = self
+                .limit
+                .checked_add(amount)
+                .expect("a plan never takes more than a direct relation can pay");
             self.unused = amount;
         }
     }
@@ -261,7 +264,7 @@ impl RelationRecord {
     }
 
     fn used_or_held(&self) -> Fen {
-        self.used.checked_add(self.held).expect("within the limit")
+        self.used.checked_add(self.held).expect("the parts of a quota never exceed its limit")
     }
 
     /// The unused part that came from the first wallet. It pays first.
@@ -272,7 +275,8 @@ impl RelationRecord {
     /// Adds quota of the first wallet, which is unused already.
     pub(crate) fn import(&mut self, amount: Fen) {
         self.imported = Some(amount);
-        self.historic_until = self.used_or_held().checked_add(amount).expect("within the limit");
+        self.historic_until =
+            self.used_or_held().checked_add(amount).expect("the parts of a quota never exceed its limit");
     }
 
     /// Removes unused quota of the first wallet. If none is left, the relation can import again.
@@ -283,19 +287,21 @@ impl RelationRecord {
     }
 
     fn take_unused(&mut self, amount: Fen) {
-        self.unused = self.unused.checked_sub(amount).expect("checked to be unused");
+        self.unused =
+            self.unused.checked_sub(amount).expect("the rule has checked that the amount is unused");
     }
 
     /// Puts quota back that was used or held.
     fn add_unused(&mut self, amount: Fen) {
-        self.unused = self.unused.checked_add(amount).expect("within the limit");
+        self.unused = self.unused.checked_add(amount).expect("the parts of a quota never exceed its limit");
         self.clamp_historic();
     }
 
     /// Keeps the unused quota of the first wallet within all unused quota, and within what was imported.
     fn clamp_historic(&mut self) {
         let left_of = self.unused.min(self.imported.unwrap_or(Fen::ZERO));
-        let until = self.used_or_held().checked_add(left_of).expect("within the limit");
+        let until =
+            self.used_or_held().checked_add(left_of).expect("the parts of a quota never exceed its limit");
         self.historic_until = self.historic_until.min(until);
     }
 
@@ -314,7 +320,7 @@ impl RelationRecord {
 
     /// Spends unused quota.
     pub(crate) fn spend(&mut self, amount: Fen) {
-        self.used = self.used.checked_add(amount).expect("within the limit");
+        self.used = self.used.checked_add(amount).expect("the parts of a quota never exceed its limit");
         self.take_unused(amount);
     }
 

@@ -84,7 +84,7 @@ impl RequestRecord {
             Some(&codec::EXTENDED_VERSION) => codec::decode(&self.outcome),
             _ => codec::from_bytes(&self.outcome),
         };
-        outcome.expect("it was encoded here")
+        outcome.expect("a remembered outcome decodes as it was encoded")
     }
 
     /// The decision on the request, and its reversal if there was one.

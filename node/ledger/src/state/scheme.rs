@@ -26,11 +26,11 @@ pub(super) fn in_force<T: Copy>(versions: &[(Stamp, T)], at: Stamp) -> Option<T>
 impl State {
     /// True if money may move between two areas now. Within a province it always may, and
     /// otherwise both areas must be open (rule `payment-across-provinces`).
-    pub(crate) fn is_open_between(&self, one: Area, other: Area) -> bool {
+    pub(crate) fn is_open_between(&self, first: Area, second: Area) -> bool {
         let is_open = |area| {
             self.areas.get(self.effective_area(area)).is_some_and(|record| record.is_open_at(self.now))
         };
-        one.province() == other.province() || is_open(one) && is_open(other)
+        first.province() == second.province() || is_open(first) && is_open(second)
     }
 
     /// The terms of an area that are in force.

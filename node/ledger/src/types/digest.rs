@@ -24,7 +24,7 @@ impl Digest {
     pub fn from_bytes(bytes: &[u8; 32]) -> Digest {
         let mut lanes = [0; 4];
         for (lane, bytes) in lanes.iter_mut().zip(bytes.chunks_exact(8)) {
-            *lane = u64::from_le_bytes(bytes.try_into().expect("chunks of eight"));
+            *lane = u64::from_le_bytes(bytes.try_into().expect("each chunk has eight bytes"));
         }
         Digest(lanes)
     }
