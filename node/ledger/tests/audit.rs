@@ -273,8 +273,8 @@ fn an_index_that_does_not_fit_its_records_is_found() {
     for (indexes, change) in changes {
         let found = audit_after(change);
         for index in indexes {
-            let place = format!("{index:?}");
-            assert!(found.findings.iter().any(|finding| finding.record == place), "{index}:\n{found}");
+            let index_text = format!("{index:?}");
+            assert!(found.findings.iter().any(|finding| finding.record == index_text), "{index}:\n{found}");
         }
     }
 }

@@ -51,9 +51,9 @@ fn uses_are_summed_and_what_is_below_zero_turns_round() {
     assert_eq!((period.obligations, period.closed, period.reached), (6, Some(APRIL.start()), None));
     let obligations = clearing::obligations(&test.state, MARCH, None, 4);
     let last = obligations[3];
-    let rest = clearing::obligations(&test.state, MARCH, Some((last.payer, last.payee, last.usage)), 4);
-    assert_eq!((obligations.len(), rest.len()), (4, 2));
-    assert_eq!(rest[1].record.net(), -30);
+    let next_page = clearing::obligations(&test.state, MARCH, Some((last.payer, last.payee, last.usage)), 4);
+    assert_eq!((obligations.len(), next_page.len()), (4, 2));
+    assert_eq!(next_page[1].record.net(), -30);
 }
 
 #[test]

@@ -60,8 +60,8 @@ fn total(
     (Group { insurance, clearing, refund }, Total { count, parts })
 }
 
-/// The totals and the positions of all rows, read in pages of `most`.
-fn day(stage: &Stage, who: Reconciler, day: Day, page_size: usize) -> (Totals, Vec<Position>) {
+/// The totals and the positions of all rows, read in pages of `page_size`.
+fn read_day(stage: &Stage, who: Reconciler, day: Day, page_size: usize) -> (Totals, Vec<Position>) {
     let mut rows = Vec::new();
     let totals = reconcile(&stage.state, who, day, page_size, |row| rows.push(row.position));
     (totals, rows)
@@ -85,21 +85,21 @@ fn a_day_has_its_totals_and_its_rows() {
     let deferred = [total(Resident, Deferred, false, 1, [7, 0, 7, 0])];
     let premium = [total(Resident, ResidentPremium, false, 1, [400, 0, 400, 0])];
 
-    let (totals, rows) = day(&stage, hospital(), monday, 100);
+    let (totals, rows) = read_day(&stage, hospital(), monday, 100);
     let expected = [&inpatient[..], &outpatient, &deferred].concat();
     assert_eq!(totals.into_iter().collect::<Vec<_>>(), expected);
     let named = |names: &[&str]| names.iter().map(|name| stage.named[*name]).collect::<Vec<_>>();
     assert_eq!(rows, named(&["P1", "P2", "P4", "F1", "F2", "F3", "F4"]));
 
-    let (totals, rows) = day(&stage, zhengzhou(), monday, 100);
+    let (totals, rows) = read_day(&stage, zhengzhou(), monday, 100);
     let expected = [&inpatient[..], &outpatient, &pharmacy, &deferred, &premium].concat();
     assert_eq!(totals.into_iter().collect::<Vec<_>>(), expected);
     assert_eq!(rows, named(&["P1", "P2", "P3", "P4", "P6", "F1", "F2", "F3", "F4"]));
 
-    let (totals, _) = day(&stage, zhengzhou(), monday.next(), 100);
+    let (totals, _) = read_day(&stage, zhengzhou(), monday.next(), 100);
     let expected = [total(Resident, Pharmacy, true, 1, [-40, 0, -40, 0])];
     assert_eq!(totals.into_iter().collect::<Vec<_>>(), expected);
-    let (totals, rows) = day(&stage, zhengzhou(), monday.next().next(), 100);
+    let (totals, rows) = read_day(&stage, zhengzhou(), monday.next().next(), 100);
     assert!(totals.is_empty() && rows.is_empty(), "a day on which nothing was decided");
 }
 
@@ -107,9 +107,9 @@ fn a_day_has_its_totals_and_its_rows() {
 fn pages_of_any_size_show_the_same() {
     let (stage, monday) = two_days();
     for who in [hospital(), zhengzhou()] {
-        let whole = day(&stage, who, monday, 100);
+        let in_one_page = read_day(&stage, who, monday, 100);
         for page_size in 0..12 {
-            assert_eq!(day(&stage, who, monday, page_size), whole, "{page_size} at a time");
+            assert_eq!(read_day(&stage, who, monday, page_size), in_one_page, "{page_size} at a time");
         }
     }
 }

@@ -58,9 +58,9 @@ fn factor() -> u64 {
 }
 
 /// Divides a whole by percentages. The remainder goes to the first part.
-fn shares(whole: u64, percents: impl Iterator<Item = u64>) -> Vec<u64> {
-    let mut parts: Vec<u64> = percents.map(|percent| whole * percent / 100).collect();
-    parts[0] += whole - parts.iter().sum::<u64>();
+fn shares(total: u64, percents: impl Iterator<Item = u64>) -> Vec<u64> {
+    let mut parts: Vec<u64> = percents.map(|percent| total * percent / 100).collect();
+    parts[0] += total - parts.iter().sum::<u64>();
     parts
 }
 
@@ -251,8 +251,8 @@ fn pay(ledger: &mut Ledger, months: std::ops::RangeInclusive<u8>, calls: Vec<(Ca
         }
         let mut due: Vec<_> = calls.by_ref().take(each).collect();
         while !due.is_empty() {
-            let rest = due.split_off(due.len().min(1_000));
-            ledger.entry(month(number), std::mem::replace(&mut due, rest));
+            let postponed = due.split_off(due.len().min(1_000));
+            ledger.entry(month(number), std::mem::replace(&mut due, postponed));
         }
     }
     assert!(calls.peek().is_none(), "all are paid");

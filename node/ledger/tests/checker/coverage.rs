@@ -125,8 +125,8 @@ impl Coverage {
                         .death
                         .map(|_| "last bill".to_owned()),
                 );
-                self.skipped.extend(skipped.iter().map(|one| one.reason));
-                cases.extend(skipped.iter().map(|one| format!("skipped {}", one.reason.name())));
+                self.skipped.extend(skipped.iter().map(|skip| skip.reason));
+                cases.extend(skipped.iter().map(|skip| format!("skipped {}", skip.reason.name())));
                 cases.extend(own_skipped.map(|_| OWN_SKIPPED.to_owned()));
             }
             Event::PersonEnrolled { .. } if *caller == Caller::National => {
@@ -195,12 +195,14 @@ impl Coverage {
             let given = self.refused.iter().filter(|((of, _), _)| of == verb);
             let mut given: Vec<(u64, &str)> =
                 given.map(|((_, precedence), times)| (*times, Refusal::ALL[*precedence].name())).collect();
-            given.sort_by(|one, other| other.cmp(one));
+            given.sort_by(|left, right| right.cmp(left));
             let given: Vec<String> = given.iter().map(|(times, name)| format!("{name} {times}")).collect();
             println!("{:<20} {:>9}  {}", format!("{verb:?}"), self.done(*verb), given.join(", "));
         }
-        let refusals: Vec<String> =
-            Refusal::ALL.iter().map(|one| format!("{} {}", one.name(), self.refused(*one))).collect();
+        let refusals: Vec<String> = Refusal::ALL
+            .iter()
+            .map(|refusal| format!("{} {}", refusal.name(), self.refused(*refusal)))
+            .collect();
         println!("refusals: {}", refusals.join(", "));
         println!("events: {:?}", self.events);
         println!("repeated: {}", self.repeated);
@@ -212,8 +214,11 @@ impl Coverage {
         );
         let mut rare: Vec<_> = self.pairs.iter().map(|(pair, times)| (*times, *pair)).collect();
         rare.sort();
-        let rare: Vec<String> =
-            rare.iter().take(20).map(|(times, (one, two))| format!("{one:?} {two:?} {times}")).collect();
+        let rare: Vec<String> = rare
+            .iter()
+            .take(20)
+            .map(|(times, (first, second))| format!("{first:?} {second:?} {times}"))
+            .collect();
         println!("rarest: {}", rare.join(", "));
     }
 }

@@ -230,8 +230,8 @@ impl Checker {
             expect_equal("relations given", relations::given(state, person, None).collect(), given.clone())?;
             expect_equal("proposals", relations::proposed(state, person, None).collect(), proposed)?;
             if let Some(second) = given.get(1) {
-                let rest = relations::given(state, person, Some(*second)).collect();
-                expect_equal("relations given from the second on", rest, given[1..].to_vec())?;
+                let later_relations = relations::given(state, person, Some(*second)).collect();
+                expect_equal("relations given from the second on", later_relations, given[1..].to_vec())?;
             }
         }
         Ok(())

@@ -4,9 +4,13 @@ use super::fields::{Result, Source, build, error};
 use serde::Deserialize;
 
 /// The names of all variants of an enum.
+///
+/// Serde reveals them only while it deserialises a value. So this begins to build one, notes the names
+/// from which it is to choose, and aborts with an error. Going on would reach the enums in the variant's
+/// fields, whose names would replace the wanted ones.
 pub fn variant_names<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
-    struct Names(&'static [&'static str]);
-    impl Source for Names {
+    struct NameRecorder(&'static [&'static str]);
+    impl Source for NameRecorder {
         fn number(&mut self, _: &str, _: &str) -> Result<u128> {
             Ok(0)
         }
@@ -15,7 +19,7 @@ pub fn variant_names<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
         }
         fn choice(&mut self, _: &str, variants: &'static [&'static str]) -> Result<usize> {
             self.0 = variants;
-            Err(error("only the names"))
+            Err(error("aborted on purpose, because the names are known"))
         }
         fn length(&mut self, _: &str) -> usize {
             0
@@ -24,8 +28,8 @@ pub fn variant_names<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
             false
         }
     }
-    let mut names = Names(&[]);
-    assert!(build::<T>(&mut names).is_err(), "it is an enum");
+    let mut names = NameRecorder(&[]);
+    assert!(build::<T>(&mut names).is_err(), "only an enum makes the recorder abort");
     names.0
 }
 
@@ -36,11 +40,12 @@ pub fn name_of(value: &impl std::fmt::Debug) -> String {
         fn write_str(&mut self, text: &str) -> std::fmt::Result {
             let end = text.find(|letter: char| !letter.is_alphanumeric());
             self.0 += &text[..end.unwrap_or(text.len())];
-            // Nothing behind the name is written.
+            // The error stops the formatter at the end of the name, so that it skips the fields.
             if end.is_some() { Err(std::fmt::Error) } else { Ok(()) }
         }
     }
     let mut word = Word(String::new());
+    // The only error is the deliberate one above.
     std::fmt::Write::write_fmt(&mut word, format_args!("{value:?}")).ok();
     word.0
 }

@@ -34,7 +34,9 @@ impl Model {
         at: Position,
         caller: &Caller,
         mut reasons: Reasons,
-        (relation, amount, expiry): (RelationId, u64, Expiry),
+        relation: RelationId,
+        amount: u64,
+        expiry: Expiry,
     ) -> RuleResult {
         let waiting = self.applications.values().filter(|application| application.relation == relation);
         let waiting = waiting.filter(|application| self.awaits_answer(application)).count();
@@ -109,7 +111,7 @@ impl Model {
         let (mut reasons, Application { relation, amount, expiry, .. }) = self.open_application(id)?;
         self.check_raise(&mut reasons, relation, amount, expiry);
         reasons.add_if(matches!(expiry, Expiry::At(end) if end <= self.now), Refusal::QuotaExpired);
-        let funded = self.fund(at, reasons, Some(id), (relation, amount, reference))?;
+        let funded = self.fund(at, reasons, Some(id), relation, amount, reference)?;
         self.applications.get_mut(&id).expect("known").state = ApplicationState::Funded;
         Ok(vec![funded, self.freeze(at, relation, amount, expiry)])
     }
@@ -121,7 +123,7 @@ impl Model {
             true => self.check_import(relation, amount)?,
             false => self.check_quota_request(relation, amount, expiry)?,
         };
-        let funded = self.fund(at, reasons, None, (relation, amount, reference))?;
+        let funded = self.fund(at, reasons, None, relation, amount, reference)?;
         let frozen = match imported {
             true => self.freeze_imported(relation, amount),
             false => self.freeze(at, relation, amount, expiry),
@@ -135,7 +137,9 @@ impl Model {
         at: Position,
         mut reasons: Reasons,
         application: Option<ApplicationId>,
-        (relation, amount, reference): (RelationId, u64, Reference),
+        relation: RelationId,
+        amount: u64,
+        reference: Reference,
     ) -> Result<Event, Refusal> {
         let donor = self.relations[&relation].donor;
         reasons.add_if(!self.is_outside(donor), Refusal::AccountInside);

@@ -214,8 +214,8 @@ impl Model {
         reasons.add_if(amount == 0, Refusal::AmountZero);
         reasons.add_if(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
         let fund = self.funds.get(&province).copied().unwrap_or_default();
-        let whole = u128::from(fund.balance.get()) + fund.drawn.get() + u128::from(amount);
-        reasons.add_if(fund.size.is_zero() || whole > u128::from(fund.size.get()), Refusal::FundExceeded);
+        let paid_in = u128::from(fund.balance.get()) + fund.drawn.get() + u128::from(amount);
+        reasons.add_if(fund.size.is_zero() || paid_in > u128::from(fund.size.get()), Refusal::FundExceeded);
         reasons.check()?;
         let fund = self.funds.get_mut(&province).expect("it has a size");
         fund.balance = fen(fund.balance.get() + amount);
@@ -228,8 +228,8 @@ impl Model {
         reasons.add_if(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
         reasons.check()?;
         let fund: &mut PrepaymentRecord = self.funds.entry(province).or_default();
-        let whole = u128::from(fund.balance.get()) + fund.drawn.get();
-        let excess = whole.saturating_sub(u128::from(size)).min(u128::from(fund.balance.get())) as u64;
+        let paid_in = u128::from(fund.balance.get()) + fund.drawn.get();
+        let excess = paid_in.saturating_sub(u128::from(size)).min(u128::from(fund.balance.get())) as u64;
         fund.size = fen(size);
         fund.balance = fen(fund.balance.get() - excess);
         fund.returned = plus(fund.returned, u128::from(excess));

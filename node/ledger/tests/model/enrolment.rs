@@ -61,8 +61,8 @@ impl Model {
         // Money would be left in another area. That is allowed only if the old insurance is
         // terminated and the new one is 390.
         let elsewhere = money && insured.account != Some(area);
-        let may_leave_it = insurance == Insurance::Resident && (ended || !moves);
-        let stranded = elsewhere && !may_leave_it;
+        let may_leave_money = insurance == Insurance::Resident && (ended || !moves);
+        let stranded = elsewhere && !may_leave_money;
         // A province that keeps the account outside keeps the money, too. All of it must be free in this step.
         let money_stays_outside =
             self.is_outside(person) && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP;

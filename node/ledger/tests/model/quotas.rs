@@ -116,7 +116,7 @@ impl Model {
         let mut reasons = self.check_quota_request(id, amount, expiry)?;
         let donor = self.relations[&id].donor;
         if self.is_outside(donor) {
-            return self.apply_for_quota(at, caller, reasons, (id, amount, expiry));
+            return self.apply_for_quota(at, caller, reasons, id, amount, expiry);
         }
         reasons.add_if(amount > self.available(donor), Refusal::BalanceExceeded);
         reasons.add_if(amount > self.above_floor(donor), Refusal::BelowFloor);

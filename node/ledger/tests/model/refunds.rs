@@ -32,7 +32,7 @@ pub(super) fn refundable(payment: &PaymentRecord) -> u64 {
     own + legs + payment.cash.get() - payment.cash_refunded.get()
 }
 
-/// A part of a payment: cash, the own account, or a leg by its place.
+/// A part of a payment: cash, the own account, or a leg by its index.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {
     Cash,
@@ -74,7 +74,7 @@ impl Model {
         let mut order: Vec<Part> = (0..payment.legs.len()).map(Part::Leg).collect();
         order.insert(if payment.own_first { 0 } else { order.len() }, Part::Own);
         order.push(Part::Cash);
-        let mut rest = amount;
+        let mut remaining = amount;
         let mut cash = 0;
         let mut own = None;
         let mut parts = vec![];
@@ -86,8 +86,8 @@ impl Model {
                 Part::Own => (payment.own.amount, payment.own.refunded),
                 Part::Leg(leg_index) => (payment.legs[leg_index].amount, payment.legs[leg_index].refunded),
             };
-            let share = rest.min(paid.get() - refunded.get());
-            rest -= share;
+            let share = remaining.min(paid.get() - refunded.get());
+            remaining -= share;
             if share == 0 {
                 continue;
             }

@@ -102,9 +102,9 @@ impl Model {
     }
 
     /// True if money may move between two areas now.
-    pub fn are_open_between(&self, one: Area, other: Area) -> bool {
+    pub fn are_open_between(&self, first: Area, second: Area) -> bool {
         let open = |area| self.is_open_at(area, self.now);
-        one.province() == other.province() || open(one) && open(other)
+        first.province() == second.province() || open(first) && open(second)
     }
 
     pub(super) fn set_policy(&mut self, effective: Stamp, policy: Policy) -> RuleResult {

@@ -27,8 +27,8 @@ const INVERSE_KINSHIPS: [(Kinship, Kinship); 5] = [
     (Kinship::MaternalGrandparent, Kinship::DaughtersChild),
 ];
 
-fn are_inverse(one: Kinship, other: Kinship) -> bool {
-    INVERSE_KINSHIPS.contains(&(one, other)) || INVERSE_KINSHIPS.contains(&(other, one))
+fn are_inverse(first: Kinship, second: Kinship) -> bool {
+    INVERSE_KINSHIPS.contains(&(first, second)) || INVERSE_KINSHIPS.contains(&(second, first))
 }
 
 /// The ways in which two persons agree to a relation.

@@ -333,7 +333,7 @@ impl Model {
         reasons.add_if(self.premium_paid(person, premium, year).is_some(), Refusal::PremiumPaid);
         let priced =
             self.tariffs.get(&(insured.area, premium, year)).and_then(|prices| in_force(prices, self.now));
-        let is_far = ![0, 1].map(|ahead| self.now.month().year + ahead).contains(&year) && priced.is_none();
+        let is_far = ![0, 1].map(|years| self.now.month().year + years).contains(&year) && priced.is_none();
         reasons.add_if(is_far && self.rule_level >= level::PREMIUM_YEARS, Refusal::PremiumYearNotOpen);
         let area = insured.area;
         let split = self.split(&Demand::premium(params, area));

@@ -232,8 +232,8 @@ impl Model {
         late.sort();
         let mut events = vec![];
         for (_, case, step) in late {
-            let place = if step == CaseStep::Send { 0 } else { 1 };
-            self.change_case(case, |record| record.overdue[place] = true);
+            let step_index = if step == CaseStep::Send { 0 } else { 1 };
+            self.change_case(case, |record| record.overdue[step_index] = true);
             events.push(Event::TransferOverdue { case, step });
         }
         events

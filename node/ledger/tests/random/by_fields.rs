@@ -20,11 +20,11 @@ struct Picks<'a> {
 
 impl Sender {
     pub(super) fn by_fields(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [.., other, by, _] = plan.picks;
-        let others: Vec<usize> =
+        let [.., verb_pick, caller_pick, _] = plan.picks;
+        let plain_verbs: Vec<usize> =
             (0..Call::NAMES.len()).filter(|verb| Verb::numbered(*verb) == Verb::Plain).collect();
         let verb = match plan.verb {
-            Verb::Plain => others[usize::from(other) % others.len()],
+            Verb::Plain => plain_verbs[usize::from(verb_pick) % plain_verbs.len()],
             verb => Call::NAMES.iter().position(|name| *name == format!("{verb:?}")).expect("a verb"),
         };
         let picks = plan.picks.into_iter().cycle();
@@ -33,14 +33,14 @@ impl Sender {
         let others = [
             Caller::National,
             Caller::Node,
-            Caller::Province(province(by)),
-            Caller::Institution(institution(by)),
+            Caller::Province(province(caller_pick)),
+            Caller::Institution(institution(caller_pick)),
         ];
         let mut permitted = picks.parties;
         permitted.extend(others);
         permitted.retain(|caller| model.may_send(caller, &call));
-        let caller = permitted.get(usize::from(by) % permitted.len().max(1)).copied();
-        (caller.unwrap_or(Caller::Agency(area(by))), call)
+        let caller = permitted.get(usize::from(caller_pick) % permitted.len().max(1)).copied();
+        (caller.unwrap_or(Caller::Agency(area(caller_pick))), call)
     }
 }
 

@@ -10,38 +10,43 @@ use ledger::{Area, Call, Caller, Day, Fen, Person};
 
 impl Sender {
     pub(super) fn correction_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, e, f, ..] = plan.picks;
-        let file = file(f);
+        let [subject_pick, _, _, variation, caller_pick, file_pick, ..] = plan.picks;
+        let file = file(file_pick);
         let agency_of = |home_area: Area| {
-            if e < 128 { Caller::Province(home_area.province()) } else { Caller::Agency(home_area) }
+            if caller_pick < 128 { Caller::Province(home_area.province()) } else { Caller::Agency(home_area) }
         };
         let insured = |id| model.persons.get(&model.first_id(id));
         let home = |id| insured(id).map_or(area(0), |insured| insured.area);
         let keeper = |id| insured(id).and_then(|insured| insured.account).unwrap_or(home(id));
         let usually = |condition: &dyn Fn(&Model, Person) -> bool| {
-            self.pick_person_where(model, a, condition)
-                .filter(|_| d < 220)
-                .unwrap_or_else(|| self.pick_person(model, a))
+            self.pick_person_where(model, subject_pick, condition)
+                .filter(|_| variation < 220)
+                .unwrap_or_else(|| self.pick_person(model, subject_pick))
         };
         let is_dead = |model: &Model, id| model.insured(id).status == InsuranceStatus::Deceased;
         match plan.verb {
             Verb::ReplaceId => {
-                let who = self.pick_person(model, a);
-                let idle = self
-                    .pick_person_where(model, c, |model, id| model.first_id(id) == id && model.is_idle(id));
-                let other = match b {
-                    0..70 => Person([0x70 | (c % 16); 16]),
-                    70..170 => idle.map_or(person(c), |id| model.current_id(id)),
+                let [_, other_kind_pick, other_pick, ..] = plan.picks;
+                let who = self.pick_person(model, subject_pick);
+                let idle = self.pick_person_where(model, other_pick, |model, id| {
+                    model.first_id(id) == id && model.is_idle(id)
+                });
+                let other = match other_kind_pick {
+                    0..70 => Person([0x70 | (other_pick % 16); 16]),
+                    70..170 => idle.map_or(person(other_pick), |id| model.current_id(id)),
                     170..190 => who,
-                    190.. => person(c),
+                    190.. => person(other_pick),
                 };
-                let (person, new_id) = if d < 190 { (who, other) } else { (other, model.current_id(who)) };
-                let by = if e.is_multiple_of(3) { agency_of(home(person)) } else { Caller::National };
+                let (person, new_id) =
+                    if variation < 190 { (who, other) } else { (other, model.current_id(who)) };
+                let by =
+                    if caller_pick.is_multiple_of(3) { agency_of(home(person)) } else { Caller::National };
                 (by, ReplaceId { person, new_id, file }.into())
             }
             Verb::DateDeath => {
+                let [_, day_pick, ..] = plan.picks;
                 let person = usually(&is_dead);
-                let day = Day(model.now.day().0 + 1 - [0, 1, 1, 2, 30, 31, 32][usize::from(b) % 7]);
+                let day = Day(model.now.day().0 + 1 - [0, 1, 1, 2, 30, 31, 32][usize::from(day_pick) % 7]);
                 (agency_of(home(person)), DateDeath { person, day, file }.into())
             }
             Verb::RevokeDeath => {
@@ -53,67 +58,86 @@ impl Sender {
                     self.spending_call(model, &RequestPlan { verb: Verb::Refund, ..plan.clone() });
                 let Call::Refund(Refund { payment, amount }) = refund else { panic!("a refund") };
                 let paid = model.payments.get(&payment).map_or(area(0), |record| record.area);
-                let by = agency_of(if f < 200 { model.counts_as(paid) } else { paid });
+                let by = agency_of(if file_pick < 200 { model.counts_as(paid) } else { paid });
                 (by, Recover { payment, amount, file }.into())
             }
             Verb::MoveInstitution => {
-                let institution = institution(a);
+                let [_, area_pick, ..] = plan.picks;
+                let institution = institution(subject_pick);
                 let near = model.institutions.get(&institution).map_or(area(0), |code| code.area);
-                let area = area_in_same_province(near, b);
+                let area = area_in_same_province(near, area_pick);
                 (Caller::Province(area.province()), MoveInstitution { institution, area, file }.into())
             }
             Verb::ReplaceInstitution => {
+                let [_, successor_pick, pair_pick, ..] = plan.picks;
                 // Only the first and the last institution are of one kind and province.
-                let [institution, successor] =
-                    [[0, 6], [0, 6], [6, 0], [a, b]][usize::from(c) % 4].map(institution);
+                let [institution, successor] = [[0, 6], [0, 6], [6, 0], [subject_pick, successor_pick]]
+                    [usize::from(pair_pick) % 4]
+                    .map(institution);
                 let by = Caller::Province(institution.province().expect("a province"));
                 (by, ReplaceInstitution { institution, successor, file }.into())
             }
             Verb::MergeArea => {
-                let pool = if b < 230 { area_in_same_province(area(a), c) } else { area(c) };
-                let area = area(a);
-                let month = if d < 230 { model.now.month().next() } else { model.now.month() };
-                let by = if e < 128 { Caller::National } else { Caller::Province(area.province()) };
+                let [_, pool_kind_pick, pool_pick, ..] = plan.picks;
+                let pool = if pool_kind_pick < 230 {
+                    area_in_same_province(area(subject_pick), pool_pick)
+                } else {
+                    area(pool_pick)
+                };
+                let area = area(subject_pick);
+                let month = if variation < 230 { model.now.month().next() } else { model.now.month() };
+                let by = if caller_pick < 128 { Caller::National } else { Caller::Province(area.province()) };
                 (by, MergeArea { area, pool, month, file }.into())
             }
             Verb::ReturnPayout => {
+                let [_, amount_pick, ..] = plan.picks;
                 let person = usually(&|model, id| model.pocket(Pocket::PaidOut(id)) > 0);
-                let amount = self.pick_part(model.pocket(Pocket::PaidOut(person)), b);
+                let amount = self.pick_part(model.pocket(Pocket::PaidOut(person)), amount_pick);
                 (agency_of(keeper(person)), ReturnPayout { person, amount, file }.into())
             }
             Verb::RecallClearing => {
-                let (month, payer, payee) = self.line(model, a, b, |line| d > 220 || line.paid.get() > 0);
+                let [_, line_kind_pick, amount_pick, ..] = plan.picks;
+                let (month, payer, payee) = self
+                    .line(model, subject_pick, line_kind_pick, |line| variation > 220 || line.paid.get() > 0);
                 let paid = model.lines.get(&(month, payer, payee)).map_or(0, |line| line.paid.get());
-                let amount = self.pick_part(paid.min(Fen::MAX.get().into()) as u64, c);
+                let amount = self.pick_part(paid.min(Fen::MAX.get().into()) as u64, amount_pick);
                 (
                     Caller::Province(payer.province()),
                     RecallClearing { month, payer, payee, amount, file }.into(),
                 )
             }
             Verb::ConfirmRecall => {
-                let (month, payer, payee) = self.line(model, a, b, |line| d > 220 || line.recall.is_some());
+                let [_, line_kind_pick, amount_pick, ..] = plan.picks;
+                let (month, payer, payee) = self.line(model, subject_pick, line_kind_pick, |line| {
+                    variation > 220 || line.recall.is_some()
+                });
                 let recall = model.lines.get(&(month, payer, payee)).and_then(|line| line.recall.as_ref());
-                let amount = self
-                    .pick_part(recall.map_or(0, |recall| recall.amount.get()), if c < 180 { 0 } else { c });
+                let amount = self.pick_part(
+                    recall.map_or(0, |recall| recall.amount.get()),
+                    if amount_pick < 180 { 0 } else { amount_pick },
+                );
                 (Caller::Province(payee.province()), ConfirmRecall { month, payer, payee, amount }.into())
             }
             Verb::RecallPrepayment => {
-                let province = province(if a > 250 { 9 } else { a % 8 });
-                let amount =
-                    self.pick_part(model.funds.get(&province).map_or(0, |fund| fund.balance.get()), b);
+                let [_, amount_pick, ..] = plan.picks;
+                let province = province(if subject_pick > 250 { 9 } else { subject_pick % 8 });
+                let amount = self
+                    .pick_part(model.funds.get(&province).map_or(0, |fund| fund.balance.get()), amount_pick);
                 (Caller::Province(province), RecallPrepayment { province, amount, file }.into())
             }
             Verb::RecallImport => {
+                let [_, partial_pick, amount_pick, ..] = plan.picks;
                 let imported = model
                     .relations
                     .iter()
                     .filter(|(_, relation)| relation.imported.is_some())
                     .map(|(id, _)| *id);
                 let imported: Vec<_> =
-                    imported.filter(|id| d < 200 && model.unused_imported_quota(*id) > 0).collect();
-                let relation = imported.get(usize::from(a) % imported.len().max(1)).copied();
-                let relation = relation.unwrap_or_else(|| self.pick_relation(model, a));
-                let amount = (b > 80).then(|| self.pick_part(model.unused_imported_quota(relation), c));
+                    imported.filter(|id| variation < 200 && model.unused_imported_quota(*id) > 0).collect();
+                let relation = imported.get(usize::from(subject_pick) % imported.len().max(1)).copied();
+                let relation = relation.unwrap_or_else(|| self.pick_relation(model, subject_pick));
+                let amount = (partial_pick > 80)
+                    .then(|| self.pick_part(model.unused_imported_quota(relation), amount_pick));
                 let donor = model.relations.get(&relation).map_or(person(0), |record| record.donor);
                 (agency_of(keeper(donor)), RecallImport { relation, amount, file }.into())
             }

@@ -200,8 +200,10 @@ impl Sender {
         let agency = Caller::Agency(home_area);
         let stopped =
             Call::SetInsuranceStatus(SetInsuranceStatus { person: donor, status: InsuranceStatus::Stopped });
-        let far =
-            (0..8).map(area).find(|one| one.province() != home_area.province()).expect("another province");
+        let far = (0..8)
+            .map(area)
+            .find(|other| other.province() != home_area.province())
+            .expect("another province");
         let mut by = agency;
         let end = match pick / 16 % 8 {
             0 => Call::RegisterDeath(RegisterDeath { person: donor }),

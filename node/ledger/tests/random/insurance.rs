@@ -16,7 +16,7 @@ pub(super) fn area_in_same_province(home_area: Area, pick: u8) -> Area {
 
 impl Sender {
     pub(super) fn insurance_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, ..] = plan.picks;
+        let [person_pick, variation, value_pick, caller_pick, ..] = plan.picks;
         match plan.verb {
             Verb::EnrolPerson => return self.enrol(model, plan),
             Verb::AcceptTransfer => return self.transfer_step(model, plan, CaseState::Applied),
@@ -27,28 +27,28 @@ impl Sender {
             Verb::FailTransfer => return self.transfer_step(model, plan, CaseState::Sent),
             _ => {}
         }
-        let mut person = self.pick_person(model, a);
+        let mut person = self.pick_person(model, person_pick);
         let mut prefer = |pick: u8, condition: &dyn Fn(&Insured) -> bool| {
             if let (0..190, Some(found)) =
-                (pick, self.pick_person_where(model, a, |model, id| condition(model.insured(id))))
+                (pick, self.pick_person_where(model, person_pick, |model, id| condition(model.insured(id))))
             {
                 person = found;
             }
         };
         match plan.verb {
-            Verb::ActivateWallet => prefer(b, &|insured| !insured.wallet_active),
-            Verb::SetInsuranceStatus => prefer(b, &|insured| {
+            Verb::ActivateWallet => prefer(variation, &|insured| !insured.wallet_active),
+            Verb::SetInsuranceStatus => prefer(variation, &|insured| {
                 let waits = [InsuranceStatus::Stopped, InsuranceStatus::Arrears, InsuranceStatus::Frozen];
                 waits.contains(&insured.status) && insured.transfer.is_none()
-                    || b > 100 && insured.is_insured()
+                    || variation > 100 && insured.is_insured()
             }),
-            Verb::ApplyTransfer => prefer(b, &|insured| {
+            Verb::ApplyTransfer => prefer(variation, &|insured| {
                 insured.status == InsuranceStatus::Stopped
                     && insured.insurance == Insurance::Employee
                     && insured.transfer.is_none()
                     && !insured.retired
             }),
-            Verb::Payout => prefer(b, &|insured| {
+            Verb::Payout => prefer(variation, &|insured| {
                 insured.retired
                     || insured.failed_transfer.is_some()
                     || matches!(insured.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
@@ -57,14 +57,14 @@ impl Sender {
         }
         let insured = model.persons.get(&person);
         let home_area = insured.map_or(area(0), |insured| insured.area);
-        let agency = match d {
+        let agency = match caller_pick {
             0..40 => Caller::Province(home_area.province()),
             _ => Caller::Agency(home_area),
         };
         let call = match plan.verb {
             Verb::CreditAccount => Call::CreditAccount(CreditAccount {
                 person,
-                amount: amount(b),
+                amount: amount(variation),
                 period: Stamp(self.stamp).month(),
             }),
             Verb::ActivateWallet => {
@@ -74,7 +74,7 @@ impl Sender {
                 return (Caller::Person(person), Call::DeactivateWallet(DeactivateWallet { person }));
             }
             Verb::SetInsuranceStatus => {
-                let status = match c {
+                let status = match value_pick {
                     0..90 => InsuranceStatus::Normal,
                     90..180 => InsuranceStatus::Stopped,
                     180..210 => InsuranceStatus::Arrears,
@@ -86,12 +86,16 @@ impl Sender {
             }
             Verb::Payout => self.payout(model, person, plan),
             Verb::MoveWithinProvince => {
-                let to = if b < 200 { area_in_same_province(home_area, c) } else { area(c) };
+                let to = if variation < 200 {
+                    area_in_same_province(home_area, value_pick)
+                } else {
+                    area(value_pick)
+                };
                 Call::MoveWithinProvince(MoveWithinProvince { person, to })
             }
             Verb::ApplyTransfer => {
-                let to = if c < 235 { area(c % 8) } else { area(c) };
-                let by = if d < 128 { Caller::Person(person) } else { agency };
+                let to = if value_pick < 235 { area(value_pick % 8) } else { area(value_pick) };
+                let by = if caller_pick < 128 { Caller::Person(person) } else { agency };
                 return (by, Call::ApplyTransfer(ApplyTransfer { person, to }));
             }
             other => panic!("{other:?} is no verb of persons"),
@@ -100,7 +104,7 @@ impl Sender {
     }
 
     fn enrol(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, e, ..] = plan.picks;
+        let [person_pick, insurance_pick, area_pick, person_kind_pick, variation, ..] = plan.picks;
         let strangers: Vec<Person> =
             (0..PERSON_COUNT).map(person).filter(|id| !model.persons.contains_key(id)).collect();
         let may_enrol_again = |model: &Model, id: Person| {
@@ -108,26 +112,28 @@ impl Sender {
             matches!(insured.status, InsuranceStatus::Terminated | InsuranceStatus::Stopped)
                 || insured.insurance == Insurance::Resident
         };
-        let person = match d {
-            0..60 if !strangers.is_empty() => strangers[usize::from(a) % strangers.len()],
-            60..170 => self.pick_person_where(model, a, may_enrol_again).unwrap_or(person(a)),
-            _ => self.pick_person(model, a),
+        let person = match person_kind_pick {
+            0..60 if !strangers.is_empty() => strangers[usize::from(person_pick) % strangers.len()],
+            60..170 => {
+                self.pick_person_where(model, person_pick, may_enrol_again).unwrap_or(person(person_pick))
+            }
+            _ => self.pick_person(model, person_pick),
         };
         let known = model.persons.get(&person);
         let home_area = match known {
-            Some(insured) if c < 140 => insured.area,
-            _ if e < 245 => area(c % 8),
-            _ => area(c),
+            Some(insured) if area_pick < 140 => insured.area,
+            _ if variation < 245 => area(area_pick % 8),
+            _ => area(area_pick),
         };
-        let insurance = if b < 150 { Insurance::Employee } else { Insurance::Resident };
+        let insurance = if insurance_pick < 150 { Insurance::Employee } else { Insurance::Resident };
         // A resident who is employed in the same area may keep the relations, if the policy
         // says so.
         let employed = |model: &Model, id: Person| {
             let insured = model.insured(id);
             insured.insurance == Insurance::Resident && !model.donors(id).is_empty()
         };
-        if d >= 200
-            && let Some(person) = self.pick_person_where(model, a, employed)
+        if person_kind_pick >= 200
+            && let Some(person) = self.pick_person_where(model, person_pick, employed)
         {
             let area = model.insured(person).area;
             let insurance = Insurance::Employee;
@@ -142,13 +148,13 @@ impl Sender {
                 person,
                 insurance,
                 area: home_area,
-                retired: e.is_multiple_of(6),
+                retired: variation.is_multiple_of(6),
             }),
         )
     }
 
     fn payout(&self, model: &Model, person: Person, plan: &RequestPlan) -> Call {
-        let [_, _, c, _, e, f, ..] = plan.picks;
+        let [_, _, reason_pick, _, partial_pick, amount_pick, ..] = plan.picks;
         let status =
             model.persons.get(&person).map(|insured| (insured.status, insured.failed_transfer.is_some()));
         let fitting = match status {
@@ -163,14 +169,14 @@ impl Sender {
             PayoutReason::Resettled,
             PayoutReason::TransferImpossible,
         ];
-        let reason = if c < 190 { fitting } else { any[usize::from(c) % 4] };
-        let amount = (e > 100).then(|| self.pick_part(model.available(person), f));
+        let reason = if reason_pick < 190 { fitting } else { any[usize::from(reason_pick) % 4] };
+        let amount = (partial_pick > 100).then(|| self.pick_part(model.available(person), amount_pick));
         Call::Payout(Payout { person, reason, amount })
     }
 
     /// A step of a transfer, usually of one that is ready for it.
     fn transfer_step(&mut self, model: &Model, plan: &RequestPlan, state: CaseState) -> (Caller, Call) {
-        let [a, b, c, ..] = plan.picks;
+        let [case_kind_pick, case_pick, caller_pick, ..] = plan.picks;
         let states = match plan.verb {
             Verb::AbandonTransfer => [CaseState::Applied, CaseState::Accepted],
             _ => [state, state],
@@ -178,16 +184,16 @@ impl Sender {
         let waiting = model.cases.iter().filter(|(_, case)| states.contains(&case.state));
         let waiting: Vec<CaseId> = waiting.map(|(id, _)| *id).collect();
         let recent: Vec<CaseId> = model.cases.keys().rev().take(6).copied().collect();
-        let case = match a {
-            0..215 if !waiting.is_empty() => waiting[usize::from(b) % waiting.len()],
-            0..248 if !recent.is_empty() => recent[usize::from(b) % recent.len()],
+        let case = match case_kind_pick {
+            0..215 if !waiting.is_empty() => waiting[usize::from(case_pick) % waiting.len()],
+            0..248 if !recent.is_empty() => recent[usize::from(case_pick) % recent.len()],
             0..252 => CaseId(Position { index: u64::MAX, offset: 0 }),
             252.. => CaseId(Position { index: 0, offset: 0 }),
         };
         let known = model.cases.get(&case);
         let (from, to) = known.map_or((area(0), area(4)), |case| (case.from, case.to));
         let who = known.map_or(person(0), |case| case.person);
-        let agency_of = |home_area: Area| match c {
+        let agency_of = |home_area: Area| match caller_pick {
             0..60 => Caller::Province(home_area.province()),
             _ => Caller::Agency(home_area),
         };
@@ -196,13 +202,14 @@ impl Sender {
             Verb::SendTransfer => (agency_of(from), Call::SendTransfer(SendTransfer { case })),
             Verb::ReceiveTransfer => (agency_of(to), Call::ReceiveTransfer(ReceiveTransfer { case })),
             Verb::CompleteTransfer => (agency_of(to), Call::CompleteTransfer(CompleteTransfer { case })),
-            Verb::AbandonTransfer if c > 150 => {
+            Verb::AbandonTransfer if caller_pick > 150 => {
                 (Caller::Person(who), Call::AbandonTransfer(AbandonTransfer { case }))
             }
             Verb::AbandonTransfer => (agency_of(from), Call::AbandonTransfer(AbandonTransfer { case })),
-            Verb::FailTransfer => {
-                (agency_of(if c > 150 { from } else { to }), Call::FailTransfer(FailTransfer { case }))
-            }
+            Verb::FailTransfer => (
+                agency_of(if caller_pick > 150 { from } else { to }),
+                Call::FailTransfer(FailTransfer { case }),
+            ),
             other => panic!("{other:?} is no step of a case"),
         }
     }

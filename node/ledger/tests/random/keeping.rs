@@ -12,37 +12,45 @@ use ledger::{ApplicationId, Call, Caller, Person, Position, Reference, RelationI
 
 impl Sender {
     pub(super) fn keeping_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, e, f, ..] = plan.picks;
-        let reference = reference(model, f);
+        let [subject_pick, _, _, _, caller_pick, reference_pick, ..] = plan.picks;
+        let reference = reference(model, reference_pick);
         let (owner, call) = match plan.verb {
             Verb::SetAccountKeeping => return self.keeping(plan),
             Verb::BookCredit => {
-                let person = self.pick_person(model, a);
-                let kind = self.any(model, c);
-                let period = (d < 128).then(|| model.now.month());
-                (person, BookCredit { person, amount: amount(b), kind, reference, period }.into())
+                let [_, amount_pick, kind_pick, period_pick, ..] = plan.picks;
+                let person = self.pick_person(model, subject_pick);
+                let kind = self.any(model, kind_pick);
+                let period = (period_pick < 128).then(|| model.now.month());
+                (person, BookCredit { person, amount: amount(amount_pick), kind, reference, period }.into())
             }
             Verb::DebitAccount => {
+                let [_, amount_pick, reason_pick, person_kind_pick, ..] = plan.picks;
                 let waits = |model: &Model, id: Person| model.is_outside(id) && model.available(id) > 0;
-                let waiting = self.pick_person_where(model, a, waits).filter(|_| d < 80);
-                let person = waiting.unwrap_or_else(|| self.pick_person(model, a));
-                let amount = (b > 30).then(|| self.pick_part(model.available(person), b));
-                (person, DebitAccount { person, amount, reason: self.any(model, c), reference }.into())
+                let waiting =
+                    self.pick_person_where(model, subject_pick, waits).filter(|_| person_kind_pick < 80);
+                let person = waiting.unwrap_or_else(|| self.pick_person(model, subject_pick));
+                let amount = (amount_pick > 30).then(|| self.pick_part(model.available(person), amount_pick));
+                (
+                    person,
+                    DebitAccount { person, amount, reason: self.any(model, reason_pick), reference }.into(),
+                )
             }
             Verb::FundQuota => {
-                let relation = self.funded_outside(model, a).filter(|_| d < 200);
-                let relation = relation.unwrap_or_else(|| self.pick_relation(model, a));
-                let expiry = self.expiry(c);
-                let imported = d.is_multiple_of(4);
-                let call = FundQuota { relation, amount: amount(b), reference, expiry, imported };
+                let [_, amount_pick, expiry_pick, variation, ..] = plan.picks;
+                let relation = self.funded_outside(model, subject_pick).filter(|_| variation < 200);
+                let relation = relation.unwrap_or_else(|| self.pick_relation(model, subject_pick));
+                let expiry = self.expiry(expiry_pick);
+                let imported = variation.is_multiple_of(4);
+                let call = FundQuota { relation, amount: amount(amount_pick), reference, expiry, imported };
                 (donor(model, relation), call.into())
             }
             Verb::FundApplication | Verb::DeclineApplication => {
-                let application = application(model, a, b);
+                let [_, application_pick, reason_pick, ..] = plan.picks;
+                let application = application(model, subject_pick, application_pick);
                 let known = model.applications.get(&application);
                 let call = match plan.verb {
                     Verb::FundApplication => FundApplication { application, reference }.into(),
-                    _ => DeclineApplication { application, reason: self.any(model, c) }.into(),
+                    _ => DeclineApplication { application, reason: self.any(model, reason_pick) }.into(),
                 };
                 (known.map_or(person(0), |found| donor(model, found.relation)), call)
             }
@@ -61,20 +69,31 @@ impl Sender {
         };
         let home_area =
             model.persons.get(&owner).map_or(area(0), |insured| insured.account.unwrap_or(insured.area));
-        (if e < 100 { Caller::Province(home_area.province()) } else { Caller::Agency(home_area) }, call)
+        (
+            if caller_pick < 100 {
+                Caller::Province(home_area.province())
+            } else {
+                Caller::Agency(home_area)
+            },
+            call,
+        )
     }
 
     /// A province changes over, or back. The third one is left alone, so that every month of a long history has debts.
     fn keeping(&self, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, e, ..] = plan.picks;
-        let number = if a > 245 { 9 } else { [0, 0, 2, 6][usize::from(a) % 4] };
+        let [province_pick, moment_pick, outside_pick, seconds_pick, caller_pick, ..] = plan.picks;
+        let number = if province_pick > 245 { 9 } else { [0, 0, 2, 6][usize::from(province_pick) % 4] };
         let province = province(number);
-        let effective = self.pick_moment(b);
+        let effective = self.pick_moment(moment_pick);
         let seconds =
             [None, None, None, Some(1), Some(3_600), Some(86_400), Some(86_400), Some(86_401), Some(0)];
-        let application_seconds = seconds[usize::from(d) % seconds.len()];
-        let by = if e.is_multiple_of(2) { Caller::National } else { Caller::Province(province) };
-        (by, SetAccountKeeping { province, effective, outside: c < 128, application_seconds }.into())
+        let application_seconds = seconds[usize::from(seconds_pick) % seconds.len()];
+        let by = if caller_pick.is_multiple_of(2) { Caller::National } else { Caller::Province(province) };
+        (
+            by,
+            SetAccountKeeping { province, effective, outside: outside_pick < 128, application_seconds }
+                .into(),
+        )
     }
 
     /// An active relation for quota whose donor's account is kept outside.

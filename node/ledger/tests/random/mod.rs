@@ -162,8 +162,8 @@ pub enum Step {
 #[derive(Clone, Debug)]
 pub struct RequestPlan {
     pub verb: Verb,
-    /// Independent random bytes, which the generators name `a`, `b`, `c` and so on. Each makes one choice, so a test
-    /// such as `a < 200` is true in 200 of 256 cases.
+    /// Independent random bytes. Each generator names them for the choices that they make, and a test such as
+    /// `amount_pick < 200` is true in 200 of 256 cases. A byte named `variation` makes several small choices.
     pub picks: [u8; 8],
     /// The usual caller or its agency if this is below 238, and otherwise anyone.
     pub caller: u8,
@@ -210,12 +210,12 @@ const WAITS_MS: [i64; 32] = [
 
 /// The verb at this offset in a list that repeats each verb as often as its frequency says.
 fn verb_at(verbs: &[(Verb, u16)], offset: u16) -> Verb {
-    let mut rest = offset;
+    let mut remaining = offset;
     for (verb, frequency) in verbs {
-        if rest < *frequency {
+        if remaining < *frequency {
             return *verb;
         }
-        rest -= frequency;
+        remaining -= frequency;
     }
     unreachable!("within the total")
 }

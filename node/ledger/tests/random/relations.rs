@@ -14,25 +14,28 @@ use ledger::{Call, Caller, OfferId, Person, Position, RelationId};
 
 impl Sender {
     pub(super) fn relation_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, e, ..] = plan.picks;
         match plan.verb {
             Verb::ProposeRelation => return self.propose(model, plan),
             Verb::AcceptOffer | Verb::DeclineOffer => return self.offer(model, plan),
             Verb::SetPriority => {
+                let [person_pick, rotation_pick, length_pick, stranger_pick, variation, ..] = plan.picks;
                 let has_several_donors = |model: &Model, id: Person| model.donors(id).len() > 1;
-                let some = self.pick_person_where(model, a, has_several_donors).filter(|_| e < 200);
-                let beneficiary = some.unwrap_or_else(|| self.pick_person(model, a));
+                let preferred = self
+                    .pick_person_where(model, person_pick, has_several_donors)
+                    .filter(|_| variation < 200);
+                let beneficiary = preferred.unwrap_or_else(|| self.pick_person(model, person_pick));
                 let mut order = model.donors(beneficiary);
-                let turns = usize::from(b) % (order.len() + 1);
+                let turns = usize::from(rotation_pick) % (order.len() + 1);
                 order.rotate_left(turns);
-                order.truncate(usize::from(c) % 4);
-                if d > 200 {
-                    order.push(self.pick_relation(model, e));
+                order.truncate(usize::from(length_pick) % 4);
+                if stranger_pick > 200 {
+                    order.push(self.pick_relation(model, variation));
                 }
                 return (Caller::Person(beneficiary), Call::SetPriority(SetPriority { beneficiary, order }));
             }
             _ => {}
         }
+        let [relation_pick, relation_kind_pick, variation, amount_pick, part_pick, ..] = plan.picks;
         let waiting = model
             .relations
             .iter()
@@ -47,12 +50,16 @@ impl Sender {
             .filter(|(_, relation)| relation.phase == RelationPhase::Active && relation.direct.is_some());
         let direct: Vec<RelationId> = direct.map(|(id, _)| *id).collect();
         let relation = match plan.verb {
-            _ if answers && b < 225 && !waiting.is_empty() => waiting[usize::from(b) % waiting.len()],
-            Verb::SetDirectLimits if b < 225 && !direct.is_empty() => direct[usize::from(b) % direct.len()],
-            Verb::SetQuota if b < 60 => {
-                self.funded_outside(model, a).unwrap_or_else(|| self.pick_relation(model, a))
+            _ if answers && relation_kind_pick < 225 && !waiting.is_empty() => {
+                waiting[usize::from(relation_kind_pick) % waiting.len()]
             }
-            _ => self.pick_relation(model, a),
+            Verb::SetDirectLimits if relation_kind_pick < 225 && !direct.is_empty() => {
+                direct[usize::from(relation_kind_pick) % direct.len()]
+            }
+            Verb::SetQuota if relation_kind_pick < 60 => self
+                .funded_outside(model, relation_pick)
+                .unwrap_or_else(|| self.pick_relation(model, relation_pick)),
+            _ => self.pick_relation(model, relation_pick),
         };
         let (donor, beneficiary, by) = match model.relations.get(&relation) {
             Some(record) => (record.donor, record.beneficiary, record.proposer),
@@ -62,35 +69,45 @@ impl Sender {
         let by_donor = Caller::Person(donor);
         match plan.verb {
             Verb::AcceptRelation => (
-                Caller::Person(if c > 248 { by } else { other }),
+                Caller::Person(if variation > 248 { by } else { other }),
                 Call::AcceptRelation(AcceptRelation { relation }),
             ),
             Verb::DeclineRelation => (
-                Caller::Person(if c > 150 { by } else { other }),
+                Caller::Person(if variation > 150 { by } else { other }),
                 Call::DeclineRelation(DeclineRelation { relation }),
             ),
             Verb::SetQuota => {
-                let amount = match d {
-                    0..60 => self.pick_part(model.available(donor), e),
-                    _ => amount(d),
+                let amount = match amount_pick {
+                    0..60 => self.pick_part(model.available(donor), part_pick),
+                    _ => amount(amount_pick),
                 };
-                (by_donor, Call::SetQuota(SetQuota { relation, amount, expiry: self.expiry(c) }))
+                (by_donor, Call::SetQuota(SetQuota { relation, amount, expiry: self.expiry(variation) }))
             }
             Verb::ReduceQuota => {
-                let amount = if d < 128 { self.pick_part(model.unused(relation), e) } else { amount(d) };
+                let amount = if amount_pick < 128 {
+                    self.pick_part(model.unused(relation), part_pick)
+                } else {
+                    amount(amount_pick)
+                };
                 (by_donor, Call::ReduceQuota(ReduceQuota { relation, amount }))
             }
             Verb::ImportQuota => {
                 let keeper = model.persons.get(&donor).map_or(area(0), |insured| insured.area);
-                let amount = if d < 100 { self.pick_part(model.available(donor), e) } else { amount(d) };
-                let by = if c < 60 { Caller::Province(keeper.province()) } else { Caller::Agency(keeper) };
+                let amount = if amount_pick < 100 {
+                    self.pick_part(model.available(donor), part_pick)
+                } else {
+                    amount(amount_pick)
+                };
+                let by =
+                    if variation < 60 { Caller::Province(keeper.province()) } else { Caller::Agency(keeper) };
                 (by, Call::ImportQuota(ImportQuota { relation, amount }))
             }
-            Verb::SetDirectLimits => {
-                (by_donor, Call::SetDirectLimits(SetDirectLimits { relation, limits: limits(c, d) }))
-            }
+            Verb::SetDirectLimits => (
+                by_donor,
+                Call::SetDirectLimits(SetDirectLimits { relation, limits: limits(variation, amount_pick) }),
+            ),
             Verb::ReleaseRelation => (
-                Caller::Person(if c > 150 { beneficiary } else { donor }),
+                Caller::Person(if variation > 150 { beneficiary } else { donor }),
                 Call::ReleaseRelation(ReleaseRelation { relation }),
             ),
             other => panic!("{other:?} is no verb of relations"),
@@ -108,7 +125,8 @@ impl Sender {
     }
 
     pub(super) fn propose(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, e, f, ..] = plan.picks;
+        let [donor_pick, beneficiary_pick, kinship_pick, donor_kind_pick, variation, direct_pick, ..] =
+            plan.picks;
         let gives = |model: &Model, id: Person| {
             let insured = model.insured(id);
             insured.insurance == Insurance::Employee && insured.wallet_active
@@ -119,37 +137,43 @@ impl Sender {
                 |relation: &Relation| relation.phase == RelationPhase::Active && relation.donor == id;
             !model.insured(id).wallet_active && model.relations.values().any(gives_still)
         };
-        let closed = self.pick_person_where(model, a, reopens).filter(|_| d < 90);
-        let donor = closed.unwrap_or_else(|| match d {
-            0..180 => self.pick_person_where(model, a, gives).unwrap_or(person(a)),
-            _ => self.pick_person(model, a),
+        let closed = self.pick_person_where(model, donor_pick, reopens).filter(|_| donor_kind_pick < 90);
+        let donor = closed.unwrap_or_else(|| match donor_kind_pick {
+            0..180 => self.pick_person_where(model, donor_pick, gives).unwrap_or(person(donor_pick)),
+            _ => self.pick_person(model, donor_pick),
         });
-        let beneficiary = if d > 250 { donor } else { self.pick_person(model, b) };
+        let beneficiary =
+            if donor_kind_pick > 250 { donor } else { self.pick_person(model, beneficiary_pick) };
         // Lapsed proposals are often used again.
         let mut lapsed =
             model.relations.values().filter(|relation| relation.phase == RelationPhase::Proposed);
-        let lapsed = lapsed.find(|relation| relation.lapses <= model.now).filter(|_| e < 128);
+        let lapsed = lapsed.find(|relation| relation.lapses <= model.now).filter(|_| variation < 128);
         let (donor, beneficiary) =
             lapsed.map_or((donor, beneficiary), |relation| (relation.donor, relation.beneficiary));
-        let near = [Kinship::Spouse, Kinship::Parent, Kinship::Child];
-        let kinship = if c < 150 { near[usize::from(c) % near.len()] } else { KINSHIPS[usize::from(c) % 8] };
-        let by = if e.is_multiple_of(2) { donor } else { beneficiary };
+        let close_kin = [Kinship::Spouse, Kinship::Parent, Kinship::Child];
+        let kinship = if kinship_pick < 150 {
+            close_kin[usize::from(kinship_pick) % close_kin.len()]
+        } else {
+            KINSHIPS[usize::from(kinship_pick) % 8]
+        };
+        let by = if variation.is_multiple_of(2) { donor } else { beneficiary };
         // Direct aid is possible inside a province only, and elsewhere it is tried rarely.
         let province = |id: Person| model.persons.get(&id).map(|insured| insured.area.province());
-        let near = province(donor) == province(beneficiary);
-        let direct = (f < if near { 130 } else { 12 }).then(|| limits(f, a));
+        let is_one_province = province(donor) == province(beneficiary);
+        let direct =
+            (direct_pick < if is_one_province { 130 } else { 12 }).then(|| limits(direct_pick, donor_pick));
         (Caller::Person(by), Call::ProposeRelation(ProposeRelation { donor, beneficiary, kinship, direct }))
     }
 
     fn offer(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, ..] = plan.picks;
+        let [offer_kind_pick, offer_pick, variation, ..] = plan.picks;
         let open = model.offers.iter().rev().filter(|(_, offer)| offer.state == OfferState::Open);
-        let open = open.filter(|(_, offer)| c < 40 || model.now < offer.returns).take(5);
+        let open = open.filter(|(_, offer)| variation < 40 || model.now < offer.returns).take(5);
         let open: Vec<OfferId> = open.map(|(id, _)| *id).collect();
         let recent: Vec<OfferId> = model.offers.keys().rev().take(8).copied().collect();
-        let offer = match a {
-            0..200 if !open.is_empty() => open[usize::from(b) % open.len()],
-            0..246 if !recent.is_empty() => recent[usize::from(b) % recent.len()],
+        let offer = match offer_kind_pick {
+            0..200 if !open.is_empty() => open[usize::from(offer_pick) % open.len()],
+            0..246 if !recent.is_empty() => recent[usize::from(offer_pick) % recent.len()],
             0..251 => OfferId(Position { index: u64::MAX, offset: 0 }),
             251.. => OfferId(Position { index: 0, offset: 0 }),
         };
@@ -159,7 +183,7 @@ impl Sender {
         match plan.verb {
             Verb::AcceptOffer => (Caller::Person(beneficiary), Call::AcceptOffer(AcceptOffer { offer })),
             _ => (
-                Caller::Person(if c > 150 { beneficiary } else { donor }),
+                Caller::Person(if variation > 150 { beneficiary } else { donor }),
                 Call::DeclineOffer(DeclineOffer { offer }),
             ),
         }

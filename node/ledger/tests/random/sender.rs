@@ -126,18 +126,27 @@ impl Sender {
     }
 
     /// One of the policies with a few changes. Rarely one that is out of range.
-    pub(super) fn policy(&self, pick: [u8; 8]) -> Policy {
-        let [a, b, c, d, e, f, g, flaw] = pick;
+    pub(super) fn policy(&self, picks: [u8; 8]) -> Policy {
+        let [
+            base_pick,
+            window_pick,
+            donors_pick,
+            proposal_pick,
+            order_pick,
+            stopped_pick,
+            release_pick,
+            flaw,
+        ] = picks;
         let windows = [DAY_MS, DAY_MS, 3 * DAY_MS, HOUR_MS, DAY_MS];
         let donors = [256, 256, 3, 2, 1];
         let mut policy = Policy {
-            request_window_ms: windows[usize::from(b) % 5],
-            donors_max: donors[usize::from(c) % 5],
-            proposal_days: [30, 30, 1, 20][usize::from(d) % 4],
-            own_account_first: !e.is_multiple_of(3),
-            stopped_may_offer: f.is_multiple_of(4),
-            change_releases: g.is_multiple_of(2),
-            ..policy(a)
+            request_window_ms: windows[usize::from(window_pick) % 5],
+            donors_max: donors[usize::from(donors_pick) % 5],
+            proposal_days: [30, 30, 1, 20][usize::from(proposal_pick) % 4],
+            own_account_first: !order_pick.is_multiple_of(3),
+            stopped_may_offer: stopped_pick.is_multiple_of(4),
+            change_releases: release_pick.is_multiple_of(2),
+            ..policy(base_pick)
         };
         match flaw {
             0..6 => policy.request_window_ms = 999,
@@ -156,15 +165,15 @@ impl Sender {
     }
 
     /// A part of a sum, or a slightly wrong one.
-    pub(super) fn pick_part(&self, whole: u64, pick: u8) -> Fen {
-        let parts = [whole, whole / 2, whole.saturating_sub(1), whole + 1, 1, 0, whole / 3];
+    pub(super) fn pick_part(&self, total: u64, pick: u8) -> Fen {
+        let parts = [total, total / 2, total.saturating_sub(1), total + 1, 1, 0, total / 3];
         let chosen = parts[usize::from(pick) % parts.len()];
         if pick < 200 { Fen::new(chosen).unwrap_or(Fen::MAX) } else { amount(pick) }
     }
 
     /// An earlier request, usually one that can be reversed.
-    pub(super) fn pick_original(&mut self, model: &Model, pick: [u8; 8]) -> (Caller, RequestId) {
-        let [a, b, c, ..] = pick;
+    pub(super) fn pick_original(&mut self, model: &Model, picks: [u8; 8]) -> (Caller, RequestId) {
+        let [original_kind_pick, original_pick, caller_pick, ..] = picks;
         let undoable = |sent: &&Transaction| {
             use Verb::{AuthoriseSpend, ConfirmSpend, PayPremium, Recover, Refund, Settle};
             let kinds = [Settle, PayPremium, ConfirmSpend, AuthoriseSpend, Refund, Recover];
@@ -172,18 +181,25 @@ impl Sender {
                 && model.remembered.contains_key(&(sent.request, sent.caller))
         };
         let recent = self.sent.iter().rev().take(120);
-        let found: Vec<&Transaction> =
-            if a < 200 { recent.filter(undoable).take(20).collect() } else { recent.take(20).collect() };
-        if a < 244 && !found.is_empty() {
-            let sent = found[usize::from(b) % found.len()];
-            let caller = if c < 245 { sent.caller } else { self.any_caller(c, b) };
+        let found: Vec<&Transaction> = if original_kind_pick < 200 {
+            recent.filter(undoable).take(20).collect()
+        } else {
+            recent.take(20).collect()
+        };
+        if original_kind_pick < 244 && !found.is_empty() {
+            let sent = found[usize::from(original_pick) % found.len()];
+            let caller =
+                if caller_pick < 245 { sent.caller } else { self.any_caller(caller_pick, original_pick) };
             return (caller, sent.request);
         }
-        let age = [0, 0, 0, 25 * HOUR_MS, 100 * DAY_MS][usize::from(b) % 5];
-        let ahead = if b == 77 || b == 78 { 2 * HOUR_MS } else { 0 };
-        let id = self.new_request_id(self.stamp - age + ahead);
-        let caller =
-            if c < 128 { Caller::Institution(institution(c % 6)) } else { Caller::Person(person(c)) };
+        let age_ms = [0, 0, 0, 25 * HOUR_MS, 100 * DAY_MS][usize::from(original_pick) % 5];
+        let future_ms = if original_pick == 77 || original_pick == 78 { 2 * HOUR_MS } else { 0 };
+        let id = self.new_request_id(self.stamp - age_ms + future_ms);
+        let caller = if caller_pick < 128 {
+            Caller::Institution(institution(caller_pick % 6))
+        } else {
+            Caller::Person(person(caller_pick))
+        };
         self.tombstones.push((id, caller));
         (caller, id)
     }

@@ -15,26 +15,30 @@ use ledger::{Call, Caller, Fen, FileNumber};
 
 impl Sender {
     pub(super) fn settings_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, e, ..] = plan.picks;
         let call = match plan.verb {
             Verb::Genesis => Call::Genesis(Genesis { cluster: [7; 16], policy: self.policy(plan.picks) }),
             Verb::RegisterProvince => {
-                let kinship = if b.is_multiple_of(2) { KinshipScope::Wide } else { KinshipScope::Narrow };
-                let effective = (c > 128).then(|| self.pick_moment(d));
-                let number = if e > 250 { 9 } else { a % 9 };
+                let [province_pick, kinship_pick, dated_pick, moment_pick, unknown_pick, ..] = plan.picks;
+                let kinship =
+                    if kinship_pick.is_multiple_of(2) { KinshipScope::Wide } else { KinshipScope::Narrow };
+                let effective = (dated_pick > 128).then(|| self.pick_moment(moment_pick));
+                let number = if unknown_pick > 250 { 9 } else { province_pick % 9 };
                 Call::RegisterProvince(RegisterProvince { province: province(number), kinship, effective })
             }
             Verb::SetAreaOpen => {
-                let from = self.pick_moment(b);
-                let until = match c % 12 {
+                let [area_pick, from_pick, until_pick, empty_pick, ..] = plan.picks;
+                let from = self.pick_moment(from_pick);
+                let until = match until_pick % 12 {
                     0 => Some(from.plus_ms(HOUR_MS)),
-                    1 if d < 60 => Some(from),
+                    1 if empty_pick < 60 => Some(from),
                     _ => None,
                 };
-                Call::SetAreaOpen(SetAreaOpen { area: area(a), from, until })
+                Call::SetAreaOpen(SetAreaOpen { area: area(area_pick), from, until })
             }
             Verb::SetPolicy => {
-                let days = [None, None, None, None, None, Some(0), Some(365), Some(366)][usize::from(c / 32)];
+                let [_, _, days_pick, ..] = plan.picks;
+                let days = [None, None, None, None, None, Some(0), Some(365), Some(366)]
+                    [usize::from(days_pick / 32)];
                 let policy = Policy {
                     last_bill_days: days.filter(|_| model.rule_level >= 5),
                     ..self.policy(plan.picks)
@@ -42,16 +46,17 @@ impl Sender {
                 Call::SetPolicy(SetPolicy { effective: self.pick_moment(plan.picks[6]), policy })
             }
             Verb::RegisterInstitution => {
-                let institution = institution(a);
-                let mut home_area = institution_area(a);
+                let [institution_pick, flaw_pick, area_pick, wallet_pick, ..] = plan.picks;
+                let institution = institution(institution_pick);
+                let mut home_area = institution_area(institution_pick);
                 let mut kind = kind(institution);
-                match b {
+                match flaw_pick {
                     0..200 => {}
-                    200..228 => home_area = area(c),
+                    200..228 => home_area = area(area_pick),
                     228.. if kind == InstitutionKind::Hospital => kind = InstitutionKind::Pharmacy,
                     228.. => kind = InstitutionKind::Hospital,
                 }
-                let wallet_open = d.is_multiple_of(4) || a % 7 != 3;
+                let wallet_open = wallet_pick.is_multiple_of(4) || institution_pick % 7 != 3;
                 let call = Call::RegisterInstitution(RegisterInstitution {
                     institution,
                     kind,
@@ -62,41 +67,48 @@ impl Sender {
             }
             Verb::Suspend | Verb::LiftSuspension => return self.suspension_call(model, plan),
             Verb::SetTariff => {
-                let premium = if b.is_multiple_of(2) { Premium::Resident } else { Premium::Care };
-                let tariff = match c % 4 {
+                let [area_pick, premium_pick, tariff_pick, price_pick, year_pick, ..] = plan.picks;
+                let premium = if premium_pick.is_multiple_of(2) { Premium::Resident } else { Premium::Care };
+                let tariff = match tariff_pick % 4 {
                     0 => Tariff::NotOffered,
-                    1 => Tariff::Exactly(amount(d)),
+                    1 => Tariff::Exactly(amount(price_pick)),
                     _ => Tariff::AnyAmount,
                 };
-                let year = 2026 + u16::from(e % 3);
+                let year = 2026 + u16::from(year_pick % 3);
                 let effective = self.pick_moment(plan.picks[5]);
-                Call::SetTariff(SetTariff { area: area(a), premium, year, effective, tariff })
+                Call::SetTariff(SetTariff { area: area(area_pick), premium, year, effective, tariff })
             }
             Verb::SetCalendar => self.calendar(model, plan),
             Verb::SetAreaTerms => {
-                let area = area(a);
-                let effective = self.pick_moment(b);
+                let [area_pick, moment_pick, floor_pick, flags_pick, variation, ..] = plan.picks;
+                let area = area(area_pick);
+                let effective = self.pick_moment(moment_pick);
                 // Most flags are set, because few quotas can pay otherwise.
                 let terms = AreaTerms {
-                    floor: if c < 128 { Fen::ZERO } else { amount(c % 10) },
-                    pays_here: d % 8 > 0,
-                    pays_elsewhere: d / 8 % 4 > 0,
-                    pays_premiums: d / 32 % 4 > 0,
-                    returns_late: e < 150,
+                    floor: if floor_pick < 128 { Fen::ZERO } else { amount(floor_pick % 10) },
+                    pays_here: flags_pick % 8 > 0,
+                    pays_elsewhere: flags_pick / 8 % 4 > 0,
+                    pays_premiums: flags_pick / 32 % 4 > 0,
+                    returns_late: variation < 150,
                 };
-                let by =
-                    if e.is_multiple_of(2) { Caller::National } else { Caller::Province(area.province()) };
+                let by = if variation.is_multiple_of(2) {
+                    Caller::National
+                } else {
+                    Caller::Province(area.province())
+                };
                 return (by, Call::SetAreaTerms(SetAreaTerms { area, effective, terms }));
             }
             Verb::SetProvinceTerms => {
-                let province = province(if a > 250 { 9 } else { a % 8 });
-                let effective = self.pick_moment(b);
+                let [province_pick, moment_pick, raises_pick, raise_max_pick, variation, ..] = plan.picks;
+                let province = province(if province_pick > 250 { 9 } else { province_pick % 8 });
+                let effective = self.pick_moment(moment_pick);
                 let terms = ProvinceTerms {
-                    raises_per_day: (c < 60).then_some(u16::from(c % 5)),
-                    raise_max: (d < 50).then(|| amount(6 + d % 5)),
-                    direct_aid: e < 215,
+                    raises_per_day: (raises_pick < 60).then_some(u16::from(raises_pick % 5)),
+                    raise_max: (raise_max_pick < 50).then(|| amount(6 + raise_max_pick % 5)),
+                    direct_aid: variation < 215,
                 };
-                let by = if e.is_multiple_of(2) { Caller::National } else { Caller::Province(province) };
+                let by =
+                    if variation.is_multiple_of(2) { Caller::National } else { Caller::Province(province) };
                 return (by, Call::SetProvinceTerms(SetProvinceTerms { province, effective, terms }));
             }
             other => panic!("{other:?} is no verb of the nation"),
@@ -105,19 +117,20 @@ impl Sender {
     }
 
     fn suspension_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, ..] = plan.picks;
+        let [party_pick, party_kind_pick, variation, reason_pick, ..] = plan.picks;
         let lifts = plan.verb == Verb::LiftSuspension;
-        let suspended = self.pick_person_where(model, a, |model, id| model.insured(id).suspended.is_some());
+        let suspended =
+            self.pick_person_where(model, party_pick, |model, id| model.insured(id).suspended.is_some());
         let closed = model
             .institutions
             .iter()
             .find(|(_, institution)| institution.suspended.is_some())
             .map(|(id, _)| *id);
-        let party = match (b, suspended) {
+        let party = match (party_kind_pick, suspended) {
             (0..90, _) if lifts && closed.is_some() => Party::Institution(closed.expect("just seen")),
-            (0..50, _) => Party::Institution(institution(a)),
+            (0..50, _) => Party::Institution(institution(party_pick)),
             (_, Some(person)) if lifts => Party::Person(person),
-            _ => Party::Person(self.pick_person(model, a)),
+            _ => Party::Person(self.pick_person(model, party_pick)),
         };
         let home_area = match party {
             Party::Person(person) => model.persons.get(&person).map(|insured| insured.area),
@@ -126,14 +139,14 @@ impl Sender {
             }
         };
         let by = match home_area {
-            Some(home_area) if c < 100 => Caller::Province(home_area.province()),
+            Some(home_area) if variation < 100 => Caller::Province(home_area.province()),
             _ => Caller::National,
         };
-        let number = if c % 2 == 0 { "2026-17" } else { "郑医保处字〔2026〕第17号" };
+        let number = if variation % 2 == 0 { "2026-17" } else { "郑医保处字〔2026〕第17号" };
         let file = FileNumber::new(number).expect("a number");
         let reasons =
             [SuspensionReason::Impersonation, SuspensionReason::FalseSettlement, SuspensionReason::Other];
-        let reason = reasons[usize::from(d) % 3];
+        let reason = reasons[usize::from(reason_pick) % 3];
         (
             by,
             if lifts {
@@ -146,23 +159,27 @@ impl Sender {
 
     /// Usually the present calendar with one more day, and sometimes a wrong one.
     fn calendar(&mut self, model: &Model, plan: &RequestPlan) -> Call {
-        let [a, b, c, d, ..] = plan.picks;
+        let [day_pick, past_pick, next_year_pick, flaw_pick, ..] = plan.picks;
         let today = model.now.day();
-        let year = today.civil().0 + u16::from(c > 240);
+        let year = today.civil().0 + u16::from(next_year_pick > 240);
         let mut record = model.calendars.get(&year).cloned().unwrap_or_default();
         // The day is usually in the near future, so that deadlines of transfers depend on
         // it.
-        let mut day = Day((today.0 + 1 + u32::from(a) % 30).saturating_sub(if b > 235 { 31 } else { 0 }));
-        if c > 240 {
-            day = Day::new(year, 1 + a % 12, 1 + b % 28).expect("a date");
+        let mut day = Day((today.0 + 1 + u32::from(day_pick) % 30).saturating_sub(if past_pick > 235 {
+            31
+        } else {
+            0
+        }));
+        if next_year_pick > 240 {
+            day = Day::new(year, 1 + day_pick % 12, 1 + past_pick % 28).expect("a date");
         }
         let weekend = matches!(day.0 % 7, 2 | 3);
-        let list = if weekend != (d > 240) { &mut record.workdays } else { &mut record.holidays };
-        match list.iter().position(|one| *one == day) {
-            Some(home_area) => _ = list.remove(home_area),
+        let list = if weekend != (flaw_pick > 240) { &mut record.workdays } else { &mut record.holidays };
+        match list.iter().position(|listed| *listed == day) {
+            Some(index) => _ = list.remove(index),
             None => list.push(day),
         }
-        if d < 225 {
+        if flaw_pick < 225 {
             list.sort();
         }
         Call::SetCalendar(SetCalendar { year, holidays: record.holidays, workdays: record.workdays })

@@ -15,7 +15,6 @@ use ledger::{Call, Caller, Day, Fen, HoldId, PaymentId, Person, Position, Refere
 
 impl Sender {
     pub(super) fn spending_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, ..] = plan.picks;
         match plan.verb {
             Verb::Settle => {
                 let spend = self.pick_spend(model, plan);
@@ -28,38 +27,45 @@ impl Sender {
             Verb::ConfirmSpend | Verb::VoidSpend => self.hold(model, plan),
             Verb::PayPremium => self.premium(model, plan),
             Verb::Refund => {
+                let [payment_kind_pick, payment_pick, amount_kind_pick, amount_pick, ..] = plan.picks;
                 let recent: Vec<PaymentId> = model.payments.keys().rev().take(14).copied().collect();
                 let travelling = self.paid_by_transferring_persons(model);
-                let payment = match a {
-                    0..120 if !travelling.is_empty() => travelling[usize::from(b) % travelling.len()],
-                    0..248 if !recent.is_empty() => recent[usize::from(b) % recent.len()],
+                let payment = match payment_kind_pick {
+                    0..120 if !travelling.is_empty() => {
+                        travelling[usize::from(payment_pick) % travelling.len()]
+                    }
+                    0..248 if !recent.is_empty() => recent[usize::from(payment_pick) % recent.len()],
                     0..252 => PaymentId(Position { index: u64::MAX, offset: 0 }),
                     252.. => PaymentId(Position { index: 0, offset: 0 }),
                 };
                 let record = model.payments.get(&payment);
                 let by = match record.map(|record| record.payee) {
                     Some(Payee::Institution(institution, _)) => {
-                        let successor =
-                            model.institutions[&institution].successor().filter(|_| d.is_multiple_of(2));
+                        let successor = model.institutions[&institution]
+                            .successor()
+                            .filter(|_| amount_pick.is_multiple_of(2));
                         Caller::Institution(successor.unwrap_or(institution))
                     }
                     Some(Payee::Premium(..)) => Caller::Person(record.expect("it has a payee").beneficiary),
-                    None => Caller::Institution(institution(b)),
+                    None => Caller::Institution(institution(payment_pick)),
                 };
-                let amount = (c > 90).then(|| match record {
-                    Some(record) if c < 200 => amount_near_boundary(&refundable_parts(record), d),
-                    _ => self.pick_part(record.map_or(0, |record| record.amount.get()), d),
+                let amount = (amount_kind_pick > 90).then(|| match record {
+                    Some(record) if amount_kind_pick < 200 => {
+                        amount_near_boundary(&refundable_parts(record), amount_pick)
+                    }
+                    _ => self.pick_part(record.map_or(0, |record| record.amount.get()), amount_pick),
                 });
                 (by, Call::Refund(Refund { payment, amount }))
             }
             Verb::ReversePayment => {
+                let [reference_kind_pick, subject_pick, bill_pick, ..] = plan.picks;
                 let is_found = |(institution, name): &(_, _)| {
                     !model.payments_with_reference(*institution, *name).is_empty()
                 };
                 let used: Vec<_> = model.invoiced().into_iter().filter(is_found).collect();
-                let (institution, reference) = match a {
-                    0..235 if !used.is_empty() => used[usize::from(b) % used.len()],
-                    _ => (institution(b), bill_number(c)),
+                let (institution, reference) = match reference_kind_pick {
+                    0..235 if !used.is_empty() => used[usize::from(subject_pick) % used.len()],
+                    _ => (institution(subject_pick), bill_number(bill_pick)),
                 };
                 (Caller::Institution(institution), Call::ReversePayment(ReversePayment { reference }))
             }
@@ -85,62 +91,75 @@ impl Sender {
     }
 
     /// Usually a beneficiary with donors, and often with quotas that have money.
-    fn beneficiary(&self, model: &Model, pick: u8, any: u8) -> Person {
+    fn beneficiary(&self, model: &Model, person_pick: u8, kind_pick: u8) -> Person {
         let active = model.relations.iter().filter(|(_, relation)| relation.phase == RelationPhase::Active);
-        let rich = active.filter(|(id, _)| any > 120 || model.unused(**id) > 0);
+        let rich = active.filter(|(id, _)| kind_pick > 120 || model.unused(**id) > 0);
         let active: Vec<Person> = rich.map(|(_, relation)| relation.beneficiary).collect();
-        match any {
-            0..190 if !active.is_empty() => active[usize::from(pick) % active.len()],
-            _ => self.pick_person(model, pick),
+        match kind_pick {
+            0..190 if !active.is_empty() => active[usize::from(person_pick) % active.len()],
+            _ => self.pick_person(model, person_pick),
         }
     }
 
     fn pick_spend(&self, model: &Model, plan: &RequestPlan) -> Spend {
-        let [a, b, c, d, e, f, g, h] = plan.picks;
+        let [
+            person_pick,
+            institution_pick,
+            amount_pick,
+            flags_pick,
+            person_kind_pick,
+            credential_pick,
+            variation,
+            invoice_pick,
+        ] = plan.picks;
         let dead = self
-            .pick_person_where(model, a, |model, id| model.insured(id).life.death.is_some())
-            .filter(|_| e > 225);
-        let beneficiary = dead.unwrap_or_else(|| self.beneficiary(model, a, e));
-        let mut invoice = self.invoice(model, h);
+            .pick_person_where(model, person_pick, |model, id| model.insured(id).life.death.is_some())
+            .filter(|_| person_kind_pick > 225);
+        let beneficiary = dead.unwrap_or_else(|| self.beneficiary(model, person_pick, person_kind_pick));
+        let mut invoice = self.invoice(model, invoice_pick);
         if let Some(invoice) =
-            invoice.as_mut().filter(|_| model.rule_level >= 5 && (dead.is_some() || f < 40))
+            invoice.as_mut().filter(|_| model.rule_level >= 5 && (dead.is_some() || credential_pick < 40))
         {
             invoice.treated_on =
-                Some(Day(model.now.day().0 + 1 - [0, 1, 1, 2, 9, 40, 40][usize::from(f) % 7]));
-            invoice.booked_as = g.is_multiple_of(2).then(|| bill_number(g / 2));
-            invoice.booked_on = g.is_multiple_of(3).then(|| model.now.day());
+                Some(Day(model.now.day().0 + 1 - [0, 1, 1, 2, 9, 40, 40][usize::from(credential_pick) % 7]));
+            invoice.booked_as = variation.is_multiple_of(2).then(|| bill_number(variation / 2));
+            invoice.booked_on = variation.is_multiple_of(3).then(|| model.now.day());
         }
-        let holder = if f > 248 { person(f) } else { beneficiary };
+        let holder = if credential_pick > 248 { person(credential_pick) } else { beneficiary };
         let kinds = [
             CredentialKind::ElectronicCode,
             CredentialKind::IdentityCard,
             CredentialKind::SocialSecurityCard,
         ];
         let institution =
-            institution(if g > 245 || model.institutions.contains_key(&institution(6)) { b } else { b % 6 });
+            institution(if variation > 245 || model.institutions.contains_key(&institution(6)) {
+                institution_pick
+            } else {
+                institution_pick % 6
+            });
         let usual = if institution.as_str().starts_with('P') { 1 } else { 0 };
         Spend {
             beneficiary,
-            credential: Credential { kind: kinds[usize::from(f) % 3], holder },
+            credential: Credential { kind: kinds[usize::from(credential_pick) % 3], holder },
             institution,
-            med_type: med_type(if g < 180 { usual } else { g }),
-            amount: amount(c),
-            use_own_account: !d.is_multiple_of(3),
-            all_or_nothing: d.is_multiple_of(5),
-            quota_first: h.is_multiple_of(5),
+            med_type: med_type(if variation < 180 { usual } else { variation }),
+            amount: amount(amount_pick),
+            use_own_account: !flags_pick.is_multiple_of(3),
+            all_or_nothing: flags_pick.is_multiple_of(5),
+            quota_first: invoice_pick.is_multiple_of(5),
             invoice,
         }
     }
 
     fn hold(&self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, ..] = plan.picks;
+        let [hold_kind_pick, hold_pick, amount_kind_pick, amount_pick, ..] = plan.picks;
         let held = model.holds.iter().rev().filter(|(_, hold)| hold.state == HoldState::Held);
-        let held = held.filter(|(_, hold)| a < 60 || model.now < hold.expires).take(6);
+        let held = held.filter(|(_, hold)| hold_kind_pick < 60 || model.now < hold.expires).take(6);
         let held: Vec<HoldId> = held.map(|(id, _)| *id).collect();
         let recent: Vec<HoldId> = model.holds.keys().rev().take(6).copied().collect();
-        let hold = match a {
-            0..220 if !held.is_empty() => held[usize::from(b) % held.len()],
-            0..248 if !recent.is_empty() => recent[usize::from(b) % recent.len()],
+        let hold = match hold_kind_pick {
+            0..220 if !held.is_empty() => held[usize::from(hold_pick) % held.len()],
+            0..248 if !recent.is_empty() => recent[usize::from(hold_pick) % recent.len()],
             0..252 => HoldId(Position { index: u64::MAX, offset: 0 }),
             // Uses the id of a payment as that of a hold.
             252.. => {
@@ -150,13 +169,14 @@ impl Sender {
         let record = model.holds.get(&hold);
         let paid = model.payments.get(&PaymentId(hold.0)).map(|payment| match payment.payee {
             Payee::Institution(institution, _) => institution,
-            Payee::Premium(..) => institution(b),
+            Payee::Premium(..) => institution(hold_pick),
         });
-        let by =
-            Caller::Institution(record.map(|record| record.institution).or(paid).unwrap_or(institution(b)));
-        let amount = (c > 110).then(|| match record {
-            Some(record) if c < 200 => amount_near_boundary(&held_parts(record), d),
-            _ => self.pick_part(record.map_or(0, |record| record.amount.get()), d),
+        let by = Caller::Institution(
+            record.map(|record| record.institution).or(paid).unwrap_or(institution(hold_pick)),
+        );
+        let amount = (amount_kind_pick > 110).then(|| match record {
+            Some(record) if amount_kind_pick < 200 => amount_near_boundary(&held_parts(record), amount_pick),
+            _ => self.pick_part(record.map_or(0, |record| record.amount.get()), amount_pick),
         });
         match plan.verb {
             Verb::ConfirmSpend => (by, Call::ConfirmSpend(ConfirmSpend { hold, amount })),
@@ -165,19 +185,23 @@ impl Sender {
     }
 
     fn premium(&self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [a, b, c, d, e, ..] = plan.picks;
-        let beneficiary = self.beneficiary(model, a, e);
+        let [person_pick, premium_pick, terms_pick, amount_pick, variation, ..] = plan.picks;
+        let beneficiary = self.beneficiary(model, person_pick, variation);
         let resident =
             model.persons.get(&beneficiary).is_some_and(|insured| insured.insurance == Insurance::Resident);
-        let premium = if resident && b < 160 || b > 235 { Premium::Resident } else { Premium::Care };
-        let year = 2026 + [0, 0, 1, 1, 1, 2, 3, 4][usize::from(c) % 8];
+        let premium = if resident && premium_pick < 160 || premium_pick > 235 {
+            Premium::Resident
+        } else {
+            Premium::Care
+        };
+        let year = 2026 + [0, 0, 1, 1, 1, 2, 3, 4][usize::from(terms_pick) % 8];
         let tariff = model.persons.get(&beneficiary).map(|insured| model.tariff(insured.area, premium, year));
         let amount = match tariff {
-            Some(Tariff::Exactly(price)) if d < 220 => price,
-            _ => amount(d),
+            Some(Tariff::Exactly(price)) if amount_pick < 220 => price,
+            _ => amount(amount_pick),
         };
-        let use_own_account = !c.is_multiple_of(3);
-        let all_or_nothing = c.is_multiple_of(7);
+        let use_own_account = !terms_pick.is_multiple_of(3);
+        let all_or_nothing = terms_pick.is_multiple_of(7);
         let call = Call::PayPremium(PayPremium {
             beneficiary,
             premium,
@@ -185,8 +209,8 @@ impl Sender {
             amount,
             use_own_account,
             all_or_nothing,
-            quota_first: e.is_multiple_of(5),
-            invoice: self.invoice(model, e),
+            quota_first: variation.is_multiple_of(5),
+            invoice: self.invoice(model, variation),
         });
         (Caller::Person(beneficiary), call)
     }
@@ -208,24 +232,26 @@ impl Sender {
 /// A step of a cancellation, usually for a payment that has one already.
 fn cancellation(model: &Model, plan: &RequestPlan) -> (Caller, Call) {
     use CancellationStep::{Confirmed, Failed, Reversed, Sent, Withdrawn};
-    let [a, b, c, d, e, ..] = plan.picks;
+    let [payment_kind_pick, payment_pick, reference_pick, step_pick, number_pick, ..] = plan.picks;
     let newest = || model.payments.iter().rev();
-    let begun = newest().find(|(_, payment)| !payment.cancellations.is_empty()).filter(|_| a < 170);
+    let begun =
+        newest().find(|(_, payment)| !payment.cancellations.is_empty()).filter(|_| payment_kind_pick < 170);
     // Without this preference, a cancellation whose money has been spent again would seldom be withdrawn.
-    let stuck = newest().find(|(_, payment)| a.is_multiple_of(2) && model.stays_cancelled(payment));
-    let found = stuck.or(begun).or_else(|| newest().nth(usize::from(b) % 6));
+    let stuck =
+        newest().find(|(_, payment)| payment_kind_pick.is_multiple_of(2) && model.stays_cancelled(payment));
+    let found = stuck.or(begun).or_else(|| newest().nth(usize::from(payment_pick) % 6));
     let steps = [Sent, Sent, Failed, Confirmed, Confirmed, Withdrawn, Reversed];
     let payment = found.map_or(PaymentId(Position { index: u64::MAX, offset: 0 }), |(id, _)| *id);
     let by = match found.map(|(_, record)| record.payee) {
         Some(Payee::Institution(institution, _)) => institution,
-        _ => institution(b),
+        _ => institution(payment_pick),
     };
     let call = TrackCancellation {
         payment,
-        reference: bill_number(u8::from(c > 200)),
-        step: if stuck.is_some() { Withdrawn } else { steps[usize::from(d) % 7] },
-        number: (e < 220).then(|| bill_number(e % 3)),
-        booked_on: e.is_multiple_of(2).then(|| model.now.day()),
+        reference: bill_number(u8::from(reference_pick > 200)),
+        step: if stuck.is_some() { Withdrawn } else { steps[usize::from(step_pick) % 7] },
+        number: (number_pick < 220).then(|| bill_number(number_pick % 3)),
+        booked_on: number_pick.is_multiple_of(2).then(|| model.now.day()),
     };
     (Caller::Institution(by), call.into())
 }

@@ -140,7 +140,7 @@ pub fn policy(number: u8) -> Policy {
 }
 
 /// Transactions that prepare a ledger in which most calls are possible. They are one entry, so its
-/// index and their places in it are the ids of relations.
+/// index and their offsets in it are the ids of relations.
 pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> {
     let national = Caller::National;
     let mut calls =

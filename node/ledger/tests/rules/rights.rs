@@ -108,9 +108,9 @@ const CLEARING_LINE: &str = "month=2026-03 payer=suzhou payee=zhengzhou";
 /// The commands to send, each with the roles of its permitted callers. A verb needs a command here only if
 /// [`default_command`] cannot build one, or if [`default_roles`] gives it the wrong roles.
 fn commands() -> Vec<(String, Roles)> {
-    let line = |verb: &str, rest: &str| format!("{verb} {CLEARING_LINE} {rest}");
+    let line = |verb: &str, arguments: &str| format!("{verb} {CLEARING_LINE} {arguments}");
     let case = |verb: &str| format!("{verb} case=C");
-    let of = |verb: &str, rest: &str| format!("{verb} person=son {rest}");
+    let of = |verb: &str, arguments: &str| format!("{verb} person=son {arguments}");
     vec![
         ("register-province province=12 kinship=wide".into(), &[]),
         ("set-area-open area=jinan from=now".into(), &[]),

@@ -36,8 +36,8 @@ pub fn date(day: Day) -> String {
 /// A moment in minutes, or in milliseconds if it is not a whole minute.
 pub fn date_time(stamp: Stamp) -> String {
     let past = stamp.0 % 60_000;
-    let rest = if past == 0 { String::new() } else { format!(" and {past} ms") };
-    format!("{} {:02}:{:02}{rest}", date(stamp.day()), stamp.minute() / 60, stamp.minute() % 60)
+    let extra_ms = if past == 0 { String::new() } else { format!(" and {past} ms") };
+    format!("{} {:02}:{:02}{extra_ms}", date(stamp.day()), stamp.minute() / 60, stamp.minute() % 60)
 }
 
 pub fn month_name(month: Month) -> String {
