@@ -382,7 +382,8 @@ fn every_message_of_a_node_can_be_shown_in_chinese() {
     for text in sources_without("node/src/service", &["tests", "rest", "peer"]) {
         let given =
             text.split("status::status(").skip(1).filter_map(|call| call_values(call).first().copied());
-        let arguments = given.chain(text.split("let text = ").skip(1));
+        let arguments =
+            given.chain(text.split("let message = ").skip(1)).chain(text.split("let text = ").skip(1));
         let arguments = arguments.map(|rest| rest.trim_start_matches('&').trim_start_matches("format!("));
         messages.extend(
             arguments
