@@ -27,6 +27,18 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, watch};
 
+/// The digest index with which a request asks for the digest of the last applied entry.
+pub(crate) const NEWEST_DIGEST: u64 = 0;
+
+/// How much of its status another node is asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StatusDetail {
+    /// What the node has in memory, such as its digest, its fitness and its promises.
+    Short,
+    /// Also the status for operators, for which the node surveys its disk.
+    Full,
+}
+
 /// A running node, as its services and tasks see it. Nearly every `async fn` holds it, so its parts are [`Opaque`].
 pub(crate) struct Shared(Opaque<NodeParts>);
 

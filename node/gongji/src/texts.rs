@@ -393,7 +393,8 @@ fn every_message_of_a_node_can_be_shown_in_chinese() {
         );
     }
     assert!(messages.len() > 15, "{messages:?}");
-    messages.retain(|text| language::in_chinese(|| STATUS.within(text)).is_none());
+    messages
+        .retain(|text| language::in_chinese(|| STATUS.within(text).or_else(|| FIELD.within(text))).is_none());
     assert!(messages.is_empty(), "the part [message] of language/src/zh.toml lacks these: {messages:#?}");
 }
 

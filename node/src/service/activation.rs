@@ -6,8 +6,7 @@
 //! nodes.
 
 use crate::raft::NodeId;
-use crate::service::node_status::{NEWEST_DIGEST, StatusDetail};
-use crate::shared::Shared;
+use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
 use ::ledger::rules::ActivateRules;
 use ::ledger::{Answer, Call, Outcome, Position, Transaction};
 use proto::v1::Reason;

@@ -5,7 +5,7 @@ use crate::health::last_survey::Survey;
 use crate::raft::clocks::describe_duration;
 use crate::raft::transport::TrafficClass;
 use crate::raft::{Member, NodeId};
-use crate::shared::Shared;
+use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
 use crate::tasks::survey;
 use crate::trust::identity::province_code;
 use platform::clock;
@@ -15,18 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
-
-/// The digest index with which a request asks for the digest of the last applied entry.
-pub(crate) const NEWEST_DIGEST: u64 = 0;
-
-/// How much of its status another node is asked for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum StatusDetail {
-    /// What the node has in memory, such as its digest, its fitness and its promises.
-    Short,
-    /// Also the status for operators, for which the node surveys its disk.
-    Full,
-}
 
 /// A lag of up to this many entries is not reported.
 const NEGLIGIBLE_LAG_ENTRIES: u64 = 20;

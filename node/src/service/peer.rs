@@ -18,11 +18,10 @@ pub(crate) mod fetch_parts;
 mod receive_snapshot;
 mod serve_snapshot;
 
-use super::node_status::NEWEST_DIGEST;
 use super::{Reply, fault_status, task_status};
 use crate::propose::ProposeError;
 use crate::raft::{NodeId, VoteKind};
-use crate::shared::{Shared, until_stop};
+use crate::shared::{NEWEST_DIGEST, Shared, until_stop};
 use crate::tasks::{promise_check, survey};
 use crate::trust::identity::Identity;
 use bytes::Bytes;

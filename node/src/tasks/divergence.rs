@@ -4,8 +4,7 @@
 //! others for their digest at an index that it has applied. If a majority of the answers has
 //! another digest, this node is wrong.
 
-use crate::service::node_status::StatusDetail;
-use crate::shared::Shared;
+use crate::shared::{Shared, StatusDetail};
 use ledger::Stamp;
 use platform::fault::Fault;
 use std::collections::BTreeMap;

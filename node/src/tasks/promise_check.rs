@@ -7,8 +7,7 @@
 //! This file also marks the data directory when the node was removed, and when a copy has caught up.
 
 use crate::offline::data_dir::{DataDir, replacement_hint};
-use crate::service::node_status::{NEWEST_DIGEST, StatusDetail};
-use crate::shared::Shared;
+use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
 use platform::cause;
 use platform::fault::Fault;
 use proto::status;

@@ -6,8 +6,7 @@
 use crate::health::fitness;
 use crate::health::scrub_status::ScrubTarget;
 use crate::raft::save_members;
-use crate::service::node_status::{NEWEST_DIGEST, StatusDetail};
-use crate::shared::{Shared, until_stop};
+use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail, until_stop};
 use platform::clock;
 use platform::fault::Fault;
 use state::{RepairRequest, ScrubStep, StateScrub};

@@ -65,7 +65,7 @@ pub fn calls(api: &DescriptorPool) -> String {
     format!(
         "use super::*;
         #[cfg(test)]
-        use crate::tests::values::{{RandomSource, Random}};
+        use crate::tests::values::{{Random, RandomSource}};
 
         /// Reads the verb of a transaction.
         pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {{
@@ -104,7 +104,7 @@ pub fn events(api: &DescriptorPool) -> String {
     format!(
         "use super::{{Event, Kind, Write, pb, settled}};
         #[cfg(test)]
-        use crate::tests::values::{{RandomSource, Random}};
+        use crate::tests::values::{{Random, RandomSource}};
 
         /// Writes an event.
         pub fn kind(event: &Event) -> Kind {{

@@ -339,7 +339,7 @@ fn all_books_agree_at_the_end_of_a_day() {
                 )
             } else {
                 format!(
-                    "[institution.{institution}]\nsignature = 'none'\naid_separate_aid_account = {}\n",
+                    "[institution.{institution}]\nsignature = 'none'\naid_beside_account = {}\n",
                     adds_aid(institution)
                 )
             };

@@ -118,7 +118,7 @@ fn each_external_crate_is_used_in_one_place() {
     assert_eq!(sources_naming("sled::"), ["node/state/src/store.rs"]);
     assert_eq!(naming("node", "bincode::"), ["node/tables/src/codec.rs"]);
     assert_eq!(sources_naming("rcgen::"), ["node/src/trust/issue.rs"]);
-    assert_eq!(sources_naming("rustls::"), ["node/src/listener/mod.rs"]);
+    assert_eq!(sources_naming("rustls::"), ["node/src/listener/connection.rs", "node/src/listener/tls.rs"]);
     for path in sources_naming("openraft::") {
         assert!(path.starts_with("node/src/raft/"), "openraft in {path}");
     }

@@ -8,7 +8,7 @@ use crate::listener::Origin;
 use crate::raft::clocks::describe_skew;
 use crate::raft::{Member, NodeId, RaftStatus};
 use crate::service::node_status::STATUS_TIMEOUT;
-use crate::service::node_status::{NEWEST_DIGEST, StatusDetail};
+use crate::shared::{NEWEST_DIGEST, StatusDetail};
 use crate::trust::identity::{Identity, NODES_PER_PROVINCE, province_code};
 use ledger::Province;
 use proto::status;
