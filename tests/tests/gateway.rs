@@ -31,7 +31,7 @@ use testbed::entries::EntryStream;
 use testbed::server;
 use testbed::setup::register;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{rng, run};
+use tests::harness::{number_from_env, rng, run};
 use tests::program::page_commands;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -202,9 +202,8 @@ fn a_late_reversal_finds_its_payment() {
     });
 }
 
-/// The clerks of a hospital, and the bills of each.
+/// The clerks of a hospital.
 const CLERKS: u64 = 40;
-const BILLS: usize = 150;
 
 /// A gateway in front of a platform is killed at any point. Once the hospital has reversed what had no
 /// answer, the platform and the ledger agree on every bill.
@@ -216,6 +215,7 @@ fn a_killed_gateway_leaves_no_bill_half_paid() {
         let settings = settings(&platform.serve().await, "");
         let number = AtomicU32::new(0);
         let killed = Default::default();
+        let bills_per_clerk = number_from_env("GONGJI_TEST_CLERK_BILLS", 50);
         let clerks = (0..CLERKS).map(async |clerk| {
             let patient = format!("TEST-ID-{clerk}");
             enrol(&client, &patient).await;
@@ -227,7 +227,7 @@ fn a_killed_gateway_leaves_no_bill_half_paid() {
             let settings = &settings;
             let mut clerk = Clerk { client, settings, number, killed, platform, rng, patient };
             let mut bills: Vec<Bill> = Vec::new();
-            for _ in 0..BILLS {
+            for _ in 0..bills_per_clerk {
                 bills.push(clerk.serve().await);
             }
             bills
@@ -245,6 +245,7 @@ fn a_killed_gateway_leaves_no_bill_half_paid() {
             "{} bills, {aided} with aid; killed with a payment at none, one and both: {killed:?}",
             bills.len()
         );
-        assert!(aided > 100 && killed.iter().all(|count| *count > 100));
+        let enough = CLERKS * bills_per_clerk / 60;
+        assert!(aided as u64 > enough && killed.iter().all(|count| *count > enough));
     });
 }

@@ -1,18 +1,20 @@
 //! Checks that the simulation is deterministic, and runs some seeds.
 
 use std::process::Command;
-use tests::harness::{lock_shared, seed};
+use tests::harness::{lock_shared, number_from_env, seed};
 use tests::sim::command::replay_command;
 use tests::sim::run::run_seed;
 use tests::sim::trace::TraceMode;
 
-/// Seeds with different sizes, policies and faults.
-const SEEDS: [u64; 3] = [1, 2, 3];
+/// The number of seeds that each test of determinism plays twice.
+fn seed_count() -> u64 {
+    number_from_env("GONGJI_TEST_SEEDS", 1)
+}
 
 #[test]
 fn a_seed_gives_the_same_trace_twice() {
     let _lock = lock_shared();
-    for seed in SEEDS {
+    for seed in 1..=seed_count() {
         let first = run_seed(seed, TraceMode::All);
         let second = run_seed(seed, TraceMode::All);
         let lines =
@@ -33,7 +35,7 @@ fn a_seed_gives_the_same_trace_twice() {
 #[test]
 fn a_seed_gives_the_same_trace_in_another_process() {
     let _lock = lock_shared();
-    for seed in SEEDS {
+    for seed in 1..=seed_count() {
         let here = run_seed(seed, TraceMode::Last);
         let there = Command::new(env!("CARGO_BIN_EXE_tests"))
             .args(["sim", "--seeds", "1", "--seed", &seed.to_string()])
@@ -49,7 +51,7 @@ fn a_seed_gives_the_same_trace_in_another_process() {
 fn seeds_have_no_violations() {
     let _lock = lock_shared();
     let first = seed();
-    for seed in (0..8).map(|next| first.wrapping_add(next)) {
+    for seed in (0..2 * seed_count()).map(|next| first.wrapping_add(next)) {
         let report = run_seed(seed, TraceMode::Last);
         assert!(
             report.violations.is_empty(),

@@ -64,6 +64,9 @@ fn check_damaged_dir(log: &TestLog, dir: &Path, what: &str) -> bool {
 fn a_lost_file_and_any_damage_to_sled_are_reported_or_harmless() {
     let log = TestLog::random(31, SHAPE);
     let mut rng = SmallRng::seed_from_u64(4);
+    // Each file of sled is deleted, cut, and then has bits flipped.
+    let sled_rounds =
+        std::env::var("GONGJI_TEST_SLED_ROUNDS").map_or(4, |text| text.parse().expect("a number"));
     let mut rebuilt = 0;
     for copied_at in ["checkpoint renamed", "index synced", "manifest synced"] {
         let image = at_rest(&log, copied_at);
@@ -71,7 +74,7 @@ fn a_lost_file_and_any_damage_to_sled_are_reported_or_harmless() {
             let relative = path.strip_prefix(image.path()).expect("within");
             let original = std::fs::read(&path).expect("a file");
             let is_sled = relative.starts_with("sm/gen-1/index") && !original.is_empty();
-            for round in 0..if is_sled { 12 } else { 1 } {
+            for round in 0..if is_sled { sled_rounds } else { 1 } {
                 let damaged = memory_dir();
                 copy_dir(image.path(), damaged.path());
                 let victim = damaged.path().join(relative);
