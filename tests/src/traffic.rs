@@ -28,7 +28,7 @@ pub struct LoadConfig {
     /// The shortest time between two calls of one caller.
     pub interval: Duration,
     /// The timeout of every second client. A short one lets callers miss some answers. The other
-    /// clients wait at least [`LONG_TIMEOUT`].
+    /// clients wait at least `LONG_TIMEOUT`.
     pub timeout: Duration,
 }
 

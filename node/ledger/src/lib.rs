@@ -1,6 +1,6 @@
 //! The rules of the ledger: who may spend whose medical-insurance account, and how much of it.
 //!
-//! The crate is one pure function, [`apply`]. It takes the [`State`], the position and time of a
+//! The crate is one pure function, [`apply()`]. It takes the [`State`], the position and time of a
 //! log entry, and the entry's transactions. It changes the state and returns one [`Answer`] for
 //! each transaction. The same log therefore leads to the same state on every node.
 //!

@@ -14,7 +14,7 @@
 //!    nothing is closed after five seconds.
 //! 2. `TlsIdentity` does the TLS handshake, in which both ends check each other's certificate. At the port
 //!    for nodes, only certificates of nodes are accepted. The result is an
-//!    [`Identity`](crate::trust::identity::Identity), which every request carries from now on. Browsers may
+//!    [`Identity`], which every request carries from now on. Browsers may
 //!    come without a certificate, and sign in later. The certificate is checked again while the connection is
 //!    open, because it may expire or be revoked.
 //! 3. `LimitedRoutes` checks for each call if the client may make it. It also limits the open calls, and

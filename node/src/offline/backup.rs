@@ -22,7 +22,7 @@
 //!
 //! # From surviving nodes
 //!
-//! [`recover`] reads the snapshots and the logs of stopped nodes, and changes nothing there.
+//! [`recover()`] reads the snapshots and the logs of stopped nodes, and changes nothing there.
 //!
 //! # The new cluster
 //!

@@ -165,7 +165,7 @@ fn excess(amount: Fen, other: Fen) -> Fen {
 }
 
 impl RelationRecord {
-    /// True for an active relation. [`RelationRecord::is_usable`] also looks at its parties.
+    /// True for an active relation. `RelationRecord::is_usable` also looks at its parties.
     pub fn is_active(&self) -> bool {
         self.state == RelationState::Active
     }
