@@ -21,7 +21,7 @@ use crate::raft::transport::{ConnectionPool, Transport};
 use crate::raft::{Consensus, Member, NodeId, SnapshotProgress};
 use crate::read::Reads;
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
-use crate::shared::{Addresses, NodeParts, Shared, until_stop};
+use crate::shared::{Addresses, Shared, until_stop};
 use crate::tasks::{divergence, heads, progress, promise_check, scrub, tick};
 use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
@@ -230,7 +230,7 @@ impl Node {
         let (stop, stopping) = watch::channel(false);
         let fatal = FatalSignal::default();
         let (promises_sender, promises_checked) = watch::channel(false);
-        let shared = Shared::new(NodeParts {
+        let shared = Arc::new(Shared {
             proposer: Proposer::start(consensus.clone(), pool.clone(), &fatal),
             reads: Reads::start(consensus.clone(), pool.clone(), applied.clone(), &fatal),
             consensus,

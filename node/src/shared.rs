@@ -16,12 +16,10 @@ use crate::raft::{Consensus, NodeId, SnapshotProgress};
 use crate::read::Reads;
 use crate::trust::seal::SealCheck;
 use parking_lot::Mutex;
-use platform::Opaque;
 use platform::clock::Clock;
 use platform::fatal::FatalSignal;
 use state::{Decisions, State};
 use std::net::SocketAddr;
-use std::ops::Deref;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -39,19 +37,8 @@ pub(crate) enum StatusDetail {
     Full,
 }
 
-/// A running node, as its services and tasks see it. Nearly every `async fn` holds it, so its parts are [`Opaque`].
-pub(crate) struct Shared(Opaque<NodeParts>);
-
-impl Deref for Shared {
-    type Target = NodeParts;
-
-    fn deref(&self) -> &NodeParts {
-        &self.0
-    }
-}
-
-/// The parts of a running node.
-pub(crate) struct NodeParts {
+/// A running node, as its services and tasks see it.
+pub(crate) struct Shared {
     pub consensus: Consensus,
     pub state: State,
     pub proposer: Proposer,
@@ -117,10 +104,6 @@ pub(crate) struct NodeParts {
 }
 
 impl Shared {
-    pub fn new(parts: NodeParts) -> Arc<Shared> {
-        Arc::new(Shared(Opaque::new(parts)))
-    }
-
     /// True until a node whose data directory is a copy has caught up.
     pub fn is_copy(&self) -> bool {
         self.data_dir.lock().as_ref().is_some_and(DataDir::is_copy)

@@ -10959,7 +10959,7 @@ pub mod query_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPerson"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A person's balances: the account, the quotas given, and the quotas received.
         pub async fn get_balances(
@@ -10984,7 +10984,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetBalances"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The money that would pay a person's bill now, from each source, and the obstacles of the sources
         /// that would pay nothing. The rule that pays bills gives the answer.
@@ -11010,7 +11010,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetSpendable"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The credits with a reference, the fundings and the debits of a person's account, the newest first.
         pub async fn list_bookings(
@@ -11035,7 +11035,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListBookings"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The applications for quota (共济申请) of a donor, the newest first.
         pub async fn list_applications(
@@ -11060,7 +11060,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListApplications"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The accounts that an area or a province keeps, as of one log index, in the order in which their
         /// owners were enrolled. The first message has the index, and the last one the totals. A stream
@@ -11113,7 +11113,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetBooking"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A relation with its quota.
         pub async fn get_relation(
@@ -11138,7 +11138,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetRelation"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The relations of a person, as donor or as beneficiary.
         pub async fn list_relations(
@@ -11163,7 +11163,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListRelations"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A settlement with its payments and refunds.
         pub async fn get_payment(
@@ -11188,7 +11188,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetPayment"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The payments of an institution with a reference, the newest first, and the last payment of the
         /// bill with this number. At most 17 are found. The list is empty if there are none, or if the caller
@@ -11215,7 +11215,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "FindPayment"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others
         /// with a donor's money.
@@ -11241,7 +11241,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListPayments"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The money that a donor added to quotas, the newest first (共济记录).
         pub async fn list_grants(
@@ -11266,7 +11266,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListGrants"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The obligations between areas for a month.
         pub async fn list_obligations(
@@ -11291,7 +11291,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListObligations"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The movements behind the obligations of a month (清算明细). Each row is a part of a transaction
         /// that increased or reduced an obligation. Movements of a closed month never change.
@@ -11317,7 +11317,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListMovements"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A designated institution.
         pub async fn get_institution(
@@ -11342,7 +11342,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetInstitution"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The policy: current, past and future versions.
         pub async fn get_policy(
@@ -11366,7 +11366,7 @@ pub mod query_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPolicy"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A province with its in-province kinship scope and its terms for donors.
         pub async fn get_province(
@@ -11391,7 +11391,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetProvince"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A pooling area with the dates from which it is open, and its terms for quotas.
         pub async fn get_area(
@@ -11413,7 +11413,7 @@ pub mod query_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetArea");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetArea"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// An area's tariff for a premium of a year.
         pub async fn get_tariff(
@@ -11437,7 +11437,7 @@ pub mod query_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetTariff"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The holidays and extra working days of a year.
         pub async fn get_calendar(
@@ -11462,7 +11462,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetCalendar"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// An offer of a quota.
         ///
@@ -11487,7 +11487,7 @@ pub mod query_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetOffer");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetOffer"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// An application for quota (共济申请), with the answer of the donor's province.
         pub async fn get_application(
@@ -11512,7 +11512,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetApplication"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A spending hold.
         pub async fn get_hold(
@@ -11534,7 +11534,7 @@ pub mod query_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetHold");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetHold"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A refund, or the reversal of one.
         pub async fn get_refund(
@@ -11558,7 +11558,7 @@ pub mod query_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetRefund"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A transfer of insurance to another province (转移接续).
         pub async fn get_case(
@@ -11580,7 +11580,7 @@ pub mod query_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetCase");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetCase"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A month that is closed or being closed.
         pub async fn get_period(
@@ -11604,7 +11604,7 @@ pub mod query_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPeriod"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The clearing lines of a closed month, which must be paid.
         pub async fn list_clearing(
@@ -11629,7 +11629,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListClearing"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The clearing lines between provinces for a month, added up by pair of provinces. The amounts of
         /// an open month are preliminary.
@@ -11655,7 +11655,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListProvinceClearing"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The payables and receivables of all provinces for a month. The amounts of an open month are
         /// preliminary.
@@ -11681,7 +11681,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListPositions"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// A province's prepayment fund (预付金), with the part that a month uses.
         pub async fn get_fund(
@@ -11703,7 +11703,7 @@ pub mod query_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetFund");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetFund"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The official statistical report: person-times and amounts from January to a month.
         pub async fn get_statistics(
@@ -11728,7 +11728,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetStatistics"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// The payments and refunds of a day (对账), in the order of the log. The last message has the
         /// totals. A stream without totals is incomplete.
@@ -11779,7 +11779,7 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetActivity"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Returns the result that a transaction would have now (预结算), without changing anything. The
         /// result may be another one when the transaction is submitted.
@@ -11802,7 +11802,7 @@ pub mod query_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/Forecast");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "Forecast"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
     }
 }
@@ -12294,9 +12294,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetPersonSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12305,9 +12303,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12341,9 +12337,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetBalancesSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12352,9 +12346,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12390,9 +12382,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetSpendableSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12401,9 +12391,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12439,9 +12427,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListBookingsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12450,9 +12436,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12488,9 +12472,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListApplicationsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12499,9 +12481,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12581,9 +12561,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetBookingSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12592,9 +12570,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12628,9 +12604,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetRelationSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12639,9 +12613,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12677,9 +12649,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListRelationsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12688,9 +12658,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12724,9 +12692,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetPaymentSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12735,9 +12701,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12771,9 +12735,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = FindPaymentSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12782,9 +12744,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12820,9 +12780,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListPaymentsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12831,9 +12789,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12867,9 +12823,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListGrantsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12878,9 +12832,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12916,9 +12868,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListObligationsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12927,9 +12877,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -12965,9 +12913,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListMovementsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -12976,9 +12922,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13014,9 +12958,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetInstitutionSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13025,9 +12967,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13061,9 +13001,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetPolicySvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13072,9 +13010,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13108,9 +13044,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetProvinceSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13119,9 +13053,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13155,9 +13087,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetAreaSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13166,9 +13096,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13202,9 +13130,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetTariffSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13213,9 +13139,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13249,9 +13173,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetCalendarSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13260,9 +13182,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13296,9 +13216,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetOfferSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13307,9 +13225,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13345,9 +13261,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetApplicationSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13356,9 +13270,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13392,9 +13304,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetHoldSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13403,9 +13313,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13439,9 +13347,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetRefundSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13450,9 +13356,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13486,9 +13390,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetCaseSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13497,9 +13399,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13533,9 +13433,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetPeriodSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13544,9 +13442,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13582,9 +13478,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListClearingSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13593,9 +13487,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13631,9 +13523,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListProvinceClearingSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13642,9 +13532,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13680,9 +13568,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ListPositionsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13691,9 +13577,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13727,9 +13611,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetFundSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13738,9 +13620,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13776,9 +13656,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetStatisticsSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13787,9 +13665,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13869,9 +13745,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = GetActivitySvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13880,9 +13754,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -13916,9 +13788,7 @@ pub mod query_server {
                     let fut = async move {
                         let method = ForecastSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -13927,9 +13797,7 @@ pub mod query_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -16792,7 +16660,7 @@ pub mod cluster_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Init");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Init"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Returns the status of all nodes, or only of the node that is asked.
         pub async fn status(
@@ -16811,7 +16679,7 @@ pub mod cluster_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Status");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Status"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Adds a learner: a node that has the whole ledger but does not vote. It must be running and
         /// answer at both addresses. Ids of removed nodes are refused for ever.
@@ -16837,7 +16705,7 @@ pub mod cluster_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "AddLearner"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Changes the addresses of a member. It must already answer there, with the data directory in the
         /// membership.
@@ -16857,7 +16725,7 @@ pub mod cluster_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Move");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Move"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Turns a learner that has caught up into a voter.
         pub async fn promote(
@@ -16881,7 +16749,7 @@ pub mod cluster_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Promote"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Turns a voter into a learner, which still has the whole ledger. Refused with QUORUM_AT_RISK if
         /// the remaining voters could not decide. If the voter leads, it hands over first.
@@ -16901,7 +16769,7 @@ pub mod cluster_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Demote");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Demote"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Removes a learner from the cluster for good. Its id is never used again.
         pub async fn remove(
@@ -16920,7 +16788,7 @@ pub mod cluster_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Remove");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Remove"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Hands leadership over to another voter, so that no election is needed.
         pub async fn hand_over(
@@ -16945,7 +16813,7 @@ pub mod cluster_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "HandOver"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Writes a snapshot on the node that is asked.
         pub async fn snapshot(
@@ -16970,7 +16838,7 @@ pub mod cluster_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "Snapshot"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Checks all sums and the digest of the node's state.
         ///
@@ -17095,7 +16963,7 @@ pub mod cluster_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "Diagnose"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Creates a link to the node's console. The browser that opens it may see what the caller's
         /// certificate allows, for at most eight hours.
@@ -17121,7 +16989,7 @@ pub mod cluster_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "OpenConsole"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Describes the node and its program. This works before a cluster is formed, too.
         pub async fn server_info(
@@ -17146,7 +17014,7 @@ pub mod cluster_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "ServerInfo"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
     }
 }
@@ -17406,9 +17274,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = InitSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17417,9 +17283,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -17453,9 +17317,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = StatusSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17464,9 +17326,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -17502,9 +17362,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = AddLearnerSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17513,9 +17371,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -17549,9 +17405,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = MoveSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17560,9 +17414,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -17596,9 +17448,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = PromoteSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17607,9 +17457,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -17643,9 +17491,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = DemoteSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17654,9 +17500,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -17690,9 +17534,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = RemoveSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17701,9 +17543,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -17737,9 +17577,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = HandOverSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17748,9 +17586,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -17784,9 +17620,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = SnapshotSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -17795,9 +17629,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -18015,9 +17847,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = DiagnoseSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -18026,9 +17856,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -18064,9 +17892,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = OpenConsoleSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -18075,9 +17901,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -18113,9 +17937,7 @@ pub mod cluster_server {
                     let fut = async move {
                         let method = ServerInfoSvc(inner);
                         let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -18124,9 +17946,7 @@ pub mod cluster_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -19146,7 +18966,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Append");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "Append"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Raft: appends entries without waiting for each response.
         pub async fn append_stream(
@@ -19192,7 +19012,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Vote");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "Vote"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Raft: asks if the node would vote for the sender, without changing anything.
         pub async fn pre_vote(
@@ -19214,7 +19034,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/PreVote");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "PreVote"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Raft: hands over leadership.
         pub async fn transfer_leader(
@@ -19239,7 +19059,7 @@ pub mod peer_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Peer", "TransferLeader"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Returns the part of a snapshot that has already arrived.
         pub async fn snapshot_offset(
@@ -19264,7 +19084,7 @@ pub mod peer_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Peer", "SnapshotOffset"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Sends a snapshot in pieces, beginning at the offset from SnapshotOffset.
         pub async fn install_snapshot(
@@ -19313,7 +19133,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/ListParts");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "ListParts"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Returns the parts with these names and digests, as far as the node has them.
         pub async fn get_parts(
@@ -19335,7 +19155,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetParts");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetParts"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Returns the list of a snapshot's pages in pieces, for a node whose state or log is damaged.
         pub async fn get_snapshot(
@@ -19384,7 +19204,7 @@ pub mod peer_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetRecords"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Forwards transactions to the leader.
         pub async fn propose(
@@ -19406,7 +19226,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Propose");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "Propose"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Asks the leader for the log index that a linearizable read must have applied.
         pub async fn read_index(
@@ -19428,7 +19248,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/ReadIndex");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "ReadIndex"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Returns the node's status, and its digest at an index.
         pub async fn node_status(
@@ -19452,7 +19272,7 @@ pub mod peer_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "NodeStatus"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Returns the revocation lists that are in force on the node.
         pub async fn revocation_lists(
@@ -19477,7 +19297,7 @@ pub mod peer_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Peer", "RevocationLists"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Signs the root of the tree over all log entries.
         pub async fn sign_head(
@@ -19499,7 +19319,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/SignHead");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "SignHead"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
         /// Returns the hashes with which a node that lacks old entries continues the tree.
         pub async fn get_tree(
@@ -19521,7 +19341,7 @@ pub mod peer_client {
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetTree");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetTree"));
-            crate::erased::call(&mut self.inner, req, path, codec).await
+            self.inner.unary(req, path, codec).await
         }
     }
 }
@@ -19779,9 +19599,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = AppendSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -19790,9 +19608,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -19874,9 +19690,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = VoteSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -19885,9 +19699,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -19921,9 +19733,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = PreVoteSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -19932,9 +19742,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -19970,9 +19778,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = TransferLeaderSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -19981,9 +19787,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20019,9 +19823,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = SnapshotOffsetSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20030,9 +19832,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20114,9 +19914,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = ListPartsSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20125,9 +19923,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20161,9 +19957,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = GetPartsSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20172,9 +19966,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20254,9 +20046,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = GetRecordsSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20265,9 +20055,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20301,9 +20089,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = ProposeSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20312,9 +20098,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20348,9 +20132,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = ReadIndexSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20359,9 +20141,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20395,9 +20175,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = NodeStatusSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20406,9 +20184,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20444,9 +20220,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = RevocationListsSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20455,9 +20229,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20491,9 +20263,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = SignHeadSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20502,9 +20272,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -20538,9 +20306,7 @@ pub mod peer_server {
                     let fut = async move {
                         let method = GetTreeSvc(inner);
                         let codec = crate::checked::Checked::default();
-                        let mut grpc = tonic::server::Grpc::new(
-                                crate::erased::codec(&codec),
-                            )
+                        let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
                                 accept_compression_encodings,
                                 send_compression_encodings,
@@ -20549,9 +20315,7 @@ pub mod peer_server {
                                 max_decoding_message_size,
                                 max_encoding_message_size,
                             );
-                        let res = grpc
-                            .unary(crate::erased::method(codec, method), req)
-                            .await;
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

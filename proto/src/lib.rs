@@ -11,7 +11,6 @@ pub mod checked;
 pub mod counted;
 pub mod defaults;
 pub mod encoded;
-mod erased;
 pub mod status;
 
 use std::fmt;

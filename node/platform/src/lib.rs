@@ -15,7 +15,6 @@ pub mod clock;
 mod disk;
 pub mod fatal;
 pub mod fault;
-mod opaque;
 mod task;
 mod thread;
 
@@ -23,7 +22,6 @@ pub use disk::{
     KvChange, KvStore, KvVisitor, SyncCallback, file_id, is_same_file, open_kv_store, sync_all, sync_data,
     sync_log,
 };
-pub use opaque::Opaque;
 pub use task::{Task, TaskError, blocking, spawn};
 pub use thread::{Worker, lower_priority, start_thread};
 

@@ -41,7 +41,6 @@ use openraft::errors::{ClientWriteError, Fatal};
 use openraft::impls::OneshotResponder;
 use openraft::{ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
-use platform::Opaque;
 use platform::clock::Clock;
 use platform::fault::Fault;
 use prometheus_client::metrics::histogram::Histogram;
@@ -158,7 +157,7 @@ pub struct RaftStatus {
 #[derive(Clone)]
 pub struct Consensus {
     node: NodeId,
-    raft: Opaque<Raft>,
+    raft: Raft,
     log: LogStore,
     pool: Arc<ConnectionPool>,
     state: State,
@@ -205,7 +204,7 @@ impl Consensus {
 
         Ok(Consensus {
             node,
-            raft: Opaque::new(raft),
+            raft,
             log,
             pool,
             state,

@@ -73,9 +73,9 @@ use inner::{CheckpointState, EntryDigest, Inner, Memory};
 use journal::Journal;
 use ledger::Stamp;
 use parking_lot::{Mutex, RwLock};
+use platform::Worker;
 use platform::clock::duration_histogram;
 use platform::fault::Fault;
-use platform::{Opaque, Worker};
 use poison::{Poison, Progress};
 use prometheus_client::metrics::histogram::Histogram;
 use recovery::Generation;
@@ -149,7 +149,7 @@ pub struct Sizes {
 /// Most of its methods are in the modules of their jobs: see the map of this crate.
 #[derive(Clone)]
 pub struct State {
-    inner: Opaque<Arc<Inner>>,
+    inner: Arc<Inner>,
 }
 
 impl State {
@@ -214,7 +214,7 @@ impl State {
             decisions: Mutex::default(),
             apply_times: duration_histogram(),
         });
-        Ok(State { inner: Opaque::new(inner) })
+        Ok(State { inner })
     }
 
     /// Sets the cluster of this state. Later calls have no effect.

@@ -44,37 +44,16 @@ impl ServiceGenerator for Services {
         };
         let counted = || tonic_prost_build::configure().codec_path("crate::counted::Counted");
         *code += &match service.proto_name.as_str() {
-            // This is the hot path of payments, so their messages are not boxed.
             "Ledger" => {
                 fs::write(&self.encoded, generate_with(counted().build_client(false)))
                     .expect("the folder exists");
                 generate_with(counted())
             }
-            "Peer" => {
-                erased(&generate_with(tonic_prost_build::configure().codec_path("crate::checked::Checked")))
-            }
+            "Peer" => generate_with(tonic_prost_build::configure().codec_path("crate::checked::Checked")),
             // Servers of tests answer a few queries only. The node has an answer for each method in
             // `queries`.
-            "Query" => erased(&generate_with(counted().generate_default_stubs(true))),
-            _ => erased(&generate_with(counted())),
+            "Query" => generate_with(counted().generate_default_stubs(true)),
+            _ => generate_with(counted()),
         };
     }
-}
-
-/// Routes the unary methods of a service through `proto::erased`.
-fn erased(service: &str) -> String {
-    let replace = |code: &str, old: &str, new: &str| {
-        assert!(code.contains(old), "tonic no longer writes `{old}`");
-        code.replace(old, new)
-    };
-    let service = replace(service, "self.inner.unary(", "crate::erased::call(&mut self.inner, ");
-    let service = replace(&service, "grpc.unary(method,", "grpc.unary(crate::erased::method(codec, method),");
-    let method = |code: &str| {
-        if code.contains("grpc.unary(") {
-            replace(code, "server::Grpc::new(codec)", "server::Grpc::new(crate::erased::codec(&codec))")
-        } else {
-            code.to_owned()
-        }
-    };
-    service.split_inclusive("let codec = ").map(method).collect()
 }
