@@ -3,7 +3,7 @@
 //! The same error may end a command, or be logged and retried. It therefore keeps its texts in both languages, and
 //! becomes a [`CliError`] only when it is shown.
 
-use language::{Message, in_english};
+use language::{Message, in_english, message};
 use program::CliError;
 use program::mask::replace_secrets;
 use std::fmt;
@@ -89,6 +89,12 @@ impl fmt::Display for BridgeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.for_user().fmt(f)
     }
+}
+
+/// The error for something that only a later version writes.
+pub fn unreadable(what: Message) -> BridgeError {
+    BridgeError::new(Exit::WrongState, message!("this version cannot read {what}", what))
+        .next(message!("upgrade gongji-bridge"))
 }
 
 /// Hides everything that looks like a person's id or an identity number, because databases quote values in their errors.

@@ -6,7 +6,7 @@ use client::trust::{Name, Purpose};
 use client::v1::cluster_client::ClusterClient;
 use client::v1::{AccountKeepingVersion, FeedEvent, ServerInfoRequest};
 use client::{Caller, Client, Error, Keyring};
-use language::message;
+use language::{message, tr};
 use program::describe_client_error;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
@@ -225,5 +225,39 @@ impl Ledger {
             );
         }
         Ok(low)
+    }
+}
+
+/// Asks each node and the cluster, and prints a line for each answer.
+pub async fn check_ledger(
+    settings: &Settings,
+    ledger: &Ledger,
+    print: &impl Fn(String),
+) -> Result<LedgerStatus> {
+    let status = ledger.status().await?;
+    for node in &settings.ledger.nodes {
+        print(check_node(settings, node, &status.cluster).await?);
+    }
+    print(if status.is_outside() {
+        tr!("ledger: at index {}, the accounts are outside", status.index)
+    } else {
+        tr!("ledger: at index {}, the accounts are inside", status.index)
+    });
+    Ok(status)
+}
+
+/// Asks one node, and returns the line about it. A node that does not answer is no error, because the others may.
+async fn check_node(settings: &Settings, node: &str, cluster: &str) -> Result<String> {
+    let mut single_node = settings.clone();
+    single_node.ledger.nodes = vec![node.to_owned()];
+    match Ledger::open(&single_node)?.identify().await {
+        Ok(info) if info.cluster == cluster => {
+            Ok(tr!("node {node}: accepts province/{}", node, settings.province))
+        }
+        Ok(_) => {
+            let what = message!("{node} belongs to another cluster than the other nodes", node);
+            Err(BridgeError::new(Exit::WrongState, what).next(message!("correct ledger.nodes")))
+        }
+        Err(error) => Ok(tr!("node {node}: DOES NOT ANSWER: {}", node, error.for_user().summary())),
     }
 }

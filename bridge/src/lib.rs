@@ -3,23 +3,18 @@
 //! The bridge keeps one promise (rule `outside-changeover`): the ledger never holds more of a person's money than the
 //! book has frozen. So it freezes first and funds second, and it debits first and unfreezes second.
 //!
-//! * [`follow`] reads the feed. For each batch of events, [`plan`] decides what the book must do, and [`store`] does it
-//!   in one transaction, with the rows and the cursor. Only the feed changes the book. An answer of the ledger never
-//!   does, so it does not matter if one is lost.
-//! * [`outbox`] sends what a committed transaction asks of the ledger. Sending it twice does no harm.
-//! * [`changeover`] takes the accounts over and hands them back, and [`inspect`] has the commands that change nothing.
-//!   [`arguments`] lists all commands.
-//! * [`database`] and [`ledger`] are the two connections. [`monitor`] serves the metrics and the health checks.
+//! * [`procedures`] reaches the book through stored procedures.
+//! * [`call`] has the four calls of a book, and [`request`] the requests to the ledger.
+//! * [`ledger`] is the connection to the nodes. [`monitor`] serves the metrics and the health checks.
+//! * [`arguments`] lists all commands.
 
 pub mod arguments;
-pub mod changeover;
-pub mod database;
+pub mod call;
 pub mod error;
-pub mod follow;
-pub mod inspect;
+pub mod keeping;
 pub mod ledger;
 pub mod monitor;
-pub mod outbox;
-pub mod plan;
+pub mod procedures;
+pub mod request;
+pub mod service;
 pub mod settings;
-pub mod store;

@@ -1,8 +1,8 @@
 //! Metrics and the health checks. They name no person, and show no money.
 
+use crate::call::Action;
 use crate::error::BridgeError;
-use crate::ledger::LedgerStatus;
-use crate::plan::Action;
+use crate::ledger::{Ledger, LedgerStatus};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
@@ -19,6 +19,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::net::TcpListener;
+use tokio::time::sleep;
 
 /// The age of the ledger's last status up to which the ledger counts as reachable.
 const MAX_STATUS_AGE: Duration = Duration::from_secs(10);
@@ -215,5 +216,24 @@ impl Monitor {
             .route("/healthz", readiness);
         // The server tries again after every error.
         _ = axum::serve(listener, routes).await;
+    }
+}
+
+/// Reads the ledger's status once a tick.
+pub async fn poll_ledger(ledger: Ledger, monitor: Arc<Monitor>, tick: Duration) {
+    loop {
+        match ledger.status().await {
+            Ok(status) => {
+                monitor.record_recovery("ledger");
+                let mut state = monitor.state.lock();
+                if state.target.is_none_or(|target| target.index < state.progress.next_index) {
+                    state.target = Some(SeenIndex { index: status.index, seen_at: status.at });
+                }
+                state.ledger_status = Some(status);
+            }
+            Err(error) if error.is_transient() => monitor.record_error("ledger", &error.for_log().summary()),
+            Err(error) => monitor.state.lock().fatal = Some(error),
+        }
+        sleep(tick).await;
     }
 }

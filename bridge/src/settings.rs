@@ -1,5 +1,9 @@
 //! The settings of the bridge: a TOML file.
 
+mod database;
+
+pub use database::{DatabaseSettings, Dialect};
+
 use crate::error::{BridgeError, Exit, Result};
 use language::{Message, message, tr};
 use program::CliError;
@@ -9,7 +13,6 @@ use serde::Deserialize;
 use std::fs;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -18,8 +21,6 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 const TIMEOUT_RANGE: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(3_600);
 const DEFAULT_MAX_LAG: Duration = Duration::from_secs(30);
 const MAX_LAG_RANGE: RangeInclusive<Duration> = Duration::from_secs(10)..=Duration::from_secs(86_400);
-/// The bits of a file's mode that give rights to all users.
-const OTHERS_MODE: u32 = 0o007;
 /// The crates whose events are logged. Libraries stay silent, because the drivers would log the parameters of statements.
 const LOGGED_CRATES: [&str; 3] = ["bridge", "gongji_bridge", "program"];
 
@@ -43,38 +44,6 @@ pub struct LedgerSettings {
     pub nodes: Vec<String>,
     /// The folder with the province's certificate. Only nodes without certificates need none.
     pub certs: Option<PathBuf>,
-}
-
-/// The protocol and the SQL of a database.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Dialect {
-    Postgresql,
-    #[serde(alias = "mariadb")]
-    Mysql,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct DatabaseSettings {
-    pub kind: Dialect,
-    /// The name or address that the server's certificate must have.
-    pub host: String,
-    /// The default is the usual port of the kind.
-    pub port: Option<u16>,
-    pub name: String,
-    pub user: String,
-    pub password_file: Option<PathBuf>,
-    /// The authorities that may have signed the server's certificate, as PEM.
-    pub ca_file: Option<PathBuf>,
-    /// True for a connection without TLS.
-    #[serde(default)]
-    pub plain: bool,
-    /// The timeout of a connection attempt and of a statement.
-    #[serde(default, deserialize_with = "value::deserialize_duration")]
-    pub timeout: Option<Duration>,
-    /// The older spelling of `timeout`.
-    pub timeout_seconds: Option<u64>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -176,32 +145,5 @@ impl Settings {
             }
         }
         filter
-    }
-}
-
-impl DatabaseSettings {
-    pub fn port(&self) -> u16 {
-        self.port.unwrap_or(match self.kind {
-            Dialect::Postgresql => 5432,
-            Dialect::Mysql => 3306,
-        })
-    }
-
-    pub fn timeout(&self) -> Duration {
-        self.timeout.or(self.timeout_seconds.map(Duration::from_secs)).unwrap_or(DEFAULT_TIMEOUT)
-    }
-
-    /// Reads the password. Each connection does, so a new password needs no restart.
-    pub fn password(&self) -> Result<Option<String>> {
-        let Some(path) = &self.password_file else { return Ok(None) };
-        let text = read_text(path)?;
-        if fs::metadata(path).is_ok_and(|file| file.permissions().mode() & OTHERS_MODE != 0) {
-            let error = BridgeError::new(Exit::Usage, message!("everybody may read {}", path.display()));
-            return Err(error.next(format!("chmod o= {}", path.display())));
-        }
-        match text.trim_end_matches(['\r', '\n']) {
-            "" => Err(invalid_setting(message!("{} is empty", path.display()))),
-            password => Ok(Some(password.to_owned())),
-        }
     }
 }

@@ -136,7 +136,7 @@ impl Story<'_> {
         // This funding stands for one whose freeze the database has lost.
         let application = everybody.apply(rich, 2_000).await;
         let fund =
-            v1::FundApplication { reference: bridge::plan::funding_reference(&application), application };
+            v1::FundApplication { reference: bridge::call::funding_reference(&application), application };
         everybody.done((agency, Call::FundApplication(fund))).await;
         let _bridge = province.run().await;
         province.await_idle(&everybody.client).await;

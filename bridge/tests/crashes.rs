@@ -5,7 +5,7 @@
 use crate::nation::{Everybody, Nation, refund};
 use crate::province::{Province, Running, accounts, book, in_fen};
 use crate::{run, until};
-use bridge::database::{Connection, Parameter};
+use bridge::procedures::database::{Connection, Parameter};
 use bridge::settings::DatabaseSettings;
 use client::Caller;
 use client::v1::transaction::Call;

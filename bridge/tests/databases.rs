@@ -2,7 +2,7 @@
 //! takes its port while it is down. Started by root, they run as `nobody`.
 
 use crate::WAIT_TIMEOUT;
-use bridge::database::Connection;
+use bridge::procedures::database::Connection;
 use bridge::settings::{DatabaseSettings, Dialect};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use rustix::process::Signal;

@@ -3,11 +3,12 @@
 use crate::databases::Database;
 use crate::run;
 use bridge::arguments::Arguments;
+use bridge::call::{self, Action};
 use bridge::error::Exit;
 use bridge::monitor::Monitor;
-use bridge::plan::{self, Action, Phase, Stage};
+use bridge::procedures::plan::{Phase, Stage};
+use bridge::procedures::store;
 use bridge::settings::{Dialect, Settings};
-use bridge::store;
 use clap::{CommandFactory, ValueEnum};
 use client::v1::DeclineReason;
 use std::time::Duration;
@@ -78,8 +79,8 @@ fn tables_and_procedures_are_published() {
             Action::ALL.iter().map(|action| format!("value gongji_waiting.action {}", action.word())),
         );
         let reasons = (1..100).filter_map(|number| DeclineReason::try_from(number).ok());
-        names.extend(reasons.map(|reason| format!("answer {}", store::reason_word(Some(reason)))));
-        names.push(format!("reference {}", plan::funding_reference("APPLICATION")));
+        names.extend(reasons.map(|reason| format!("answer {}", call::reason_word(Some(reason)))));
+        names.push(format!("reference {}", call::funding_reference("APPLICATION")));
         published::check("bridge-database", names);
     });
 }

@@ -1,7 +1,8 @@
 //! Orders of events that real processes seldom produce.
 
-use bridge::plan::Action::{Freeze, GiveBack, Spend, Unfreeze};
-use bridge::plan::{Account, Action, Application, Call, Context, Phase, Plan, Stage};
+use bridge::call::Action;
+use bridge::call::Action::{Freeze, GiveBack, Spend, Unfreeze};
+use bridge::procedures::plan::{Account, Application, Call, Context, Phase, Plan, Stage};
 use client::v1::event::Kind;
 use client::v1::{self, DeclineReason, FeedEvent, Posting, PostingKind};
 use std::time::{Duration, SystemTime};

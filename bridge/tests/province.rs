@@ -3,9 +3,9 @@
 use crate::databases::Database;
 use crate::nation::Nation;
 use crate::{WAIT_TIMEOUT, until};
-use bridge::database::{Column, Connection, Parameter, Table};
+use bridge::call::fen;
 use bridge::error::Result;
-use bridge::plan::fen;
+use bridge::procedures::database::{Column, Connection, Parameter, Table};
 use bridge::settings::Dialect;
 use client::v1::AccountRow;
 use client::{Client, Keeper};

@@ -14,7 +14,7 @@ use crate::readiness::{PROBE_TIMEOUT, Probe};
 use crate::refusal::Refusal;
 use crate::sandbox::{Fault, Reply, Sandbox};
 use crate::settings::{Member, Settings};
-use crate::tls::{self, Certificate};
+use crate::tls::{Certificate, authorities};
 use crate::upstream::Upstream;
 use axum::body::to_bytes;
 use axum::http::request::Parts;
@@ -52,7 +52,7 @@ impl Credentials {
         Ok(Credentials {
             members: Members::read(settings)?,
             certificate: pair.map(|(chain, key)| Certificate::read(chain, key)).transpose()?,
-            authorities: settings.upstream_ca_file.as_deref().map(tls::authorities).transpose()?,
+            authorities: settings.upstream_ca_file.as_deref().map(authorities).transpose()?,
         })
     }
 }

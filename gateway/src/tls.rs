@@ -1,45 +1,15 @@
 //! TLS towards hospitals and towards the platform.
 
 use crate::settings::{invalid, read_file};
-use axum::http::Uri;
-use futures::future::BoxFuture;
-use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
-use hyper_util::rt::TokioIo;
 use language::tr;
-use parking_lot::RwLock;
 use program::CliError;
-use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
-use std::task::{Context, Poll};
-use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tls::provider;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
-use tonic::codegen::Service;
-
-/// The timeout of a connection attempt to the platform.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The cryptography of `ring`, with all its curves, because the other ends are not ours.
-#[expect(deprecated, reason = "it has no key exchange that withstands quantum computers")]
-fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
-}
-
-/// A connection with or without TLS.
-pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
-
-impl Connection for Box<dyn Stream> {
-    fn connected(&self) -> Connected {
-        Connected::new()
-    }
-}
 
 /// The certificate that the gateway shows to hospitals.
 #[derive(Clone)]
@@ -88,47 +58,4 @@ fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, CliError> {
 
 fn no_certificate(file: &Path) -> CliError {
     invalid(tr!("{} has no certificate in PEM", file.display()))
-}
-
-/// Connects to the platform: with TLS if it has authorities.
-#[derive(Clone)]
-pub struct Connector(Arc<RwLock<Option<TlsConnector>>>);
-
-impl Connector {
-    pub fn new(authorities: Option<TlsConnector>) -> Connector {
-        Connector(Arc::new(RwLock::new(authorities)))
-    }
-
-    /// Replaces the authorities for later connections.
-    pub fn trust(&self, authorities: TlsConnector) {
-        *self.0.write() = Some(authorities);
-    }
-}
-
-async fn connect(address: Uri, tls: Option<TlsConnector>) -> io::Result<Box<dyn Stream>> {
-    let mut tcp = HttpConnector::new();
-    tcp.enforce_http(false);
-    tcp.set_nodelay(true);
-    // This divides the time among the addresses of a name.
-    tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
-    let host = address.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
-    let stream = tcp.call(address).await.map_err(io::Error::other)?.into_inner();
-    let Some(tls) = tls else { return Ok(Box::new(stream)) };
-    let name = ServerName::try_from(host).map_err(io::Error::other)?;
-    Ok(Box::new(tls.connect(name, stream).await?))
-}
-
-impl Service<Uri> for Connector {
-    type Response = TokioIo<Box<dyn Stream>>;
-    type Error = io::Error;
-    type Future = BoxFuture<'static, io::Result<Self::Response>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, address: Uri) -> Self::Future {
-        let connected = tokio::time::timeout(CONNECT_TIMEOUT, connect(address, self.0.read().clone()));
-        Box::pin(async move { connected.await?.map(TokioIo::new) })
-    }
 }

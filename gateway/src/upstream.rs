@@ -4,7 +4,6 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::message::Charset;
 use crate::monitor::Monitor;
-use crate::tls::Connector;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, Request, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -16,6 +15,7 @@ use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tls::Connector;
 use tokio_rustls::TlsConnector;
 
 /// The timeout of the platform's answer. Most programs of hospitals wait for a minute.

@@ -3,14 +3,16 @@
 //! Each transaction books the events that have arrived. Once a tick, it also reads what still waits in the tables: the
 //! requests of a bridge that has died, and calls that the book has refused.
 
-use crate::database::{Connection, Parameter};
+use super::database::{Connection, Parameter};
+use super::outbox::{EmptyAccount, MAX_PENDING_REQUESTS, Outbox};
+use super::plan::{self, Context, Stage, take_over_reference};
+use super::store::{self, AccountChange, Batch, Cursor};
+use crate::call::reason_of;
 use crate::error::{BridgeError, Exit, Result};
 use crate::ledger::{self, Ledger, LedgerStatus, time_of};
-use crate::monitor::{Monitor, Progress, SeenIndex};
-use crate::outbox::{EmptyAccount, LedgerRequest, MAX_PENDING_REQUESTS, Outbox};
-use crate::plan::{self, Context, Stage, take_over_reference};
-use crate::settings::Settings;
-use crate::store::{self, AccountChange, Batch, Cursor};
+use crate::monitor::{Monitor, Progress, poll_ledger};
+use crate::request::LedgerRequest;
+use crate::settings::{DatabaseSettings, Settings};
 use client::v1::{DeclineReason, FeedEvent};
 use client::{Client, FeedPage};
 use language::message;
@@ -34,19 +36,20 @@ const MAX_BACKOFF: Duration = Duration::from_secs(1);
 /// The settings, with the connection to the ledger.
 pub struct Bridge {
     pub settings: Settings,
+    pub server: DatabaseSettings,
     pub ledger: Ledger,
     pub monitor: Arc<Monitor>,
 }
 
 impl Bridge {
-    pub fn new(settings: Settings) -> Result<Bridge> {
+    pub fn new(settings: Settings, server: DatabaseSettings) -> Result<Bridge> {
         let ledger = Ledger::open(&settings)?;
         let monitor = Arc::new(Monitor::new(&ledger.province, settings.monitor.max_lag()));
-        Ok(Bridge { settings, ledger, monitor })
+        Ok(Bridge { settings, server, ledger, monitor })
     }
 
     pub async fn database(&self) -> Result<Connection> {
-        Connection::open(&self.settings.database).await
+        Connection::open(&self.server).await
     }
 
     /// Follows the feed until `is_done` says so. Fails only if the operator must act.
@@ -80,25 +83,6 @@ impl Bridge {
             sleep(MIN_BACKOFF.saturating_mul(2_u32.saturating_pow(follower.failures)).min(MAX_BACKOFF)).await;
             follower.failures = follower.failures.saturating_add(1);
         }
-    }
-}
-
-/// Reads the ledger's status once a tick.
-async fn poll_ledger(ledger: Ledger, monitor: Arc<Monitor>, tick: Duration) {
-    loop {
-        match ledger.status().await {
-            Ok(status) => {
-                monitor.record_recovery("ledger");
-                let mut state = monitor.state.lock();
-                if state.target.is_none_or(|target| target.index < state.progress.next_index) {
-                    state.target = Some(SeenIndex { index: status.index, seen_at: status.at });
-                }
-                state.ledger_status = Some(status);
-            }
-            Err(error) if error.is_transient() => monitor.record_error("ledger", &error.for_log().summary()),
-            Err(error) => monitor.state.lock().fatal = Some(error),
-        }
-        sleep(tick).await;
     }
 }
 
@@ -285,7 +269,7 @@ impl Follower<'_> {
             self.retried_at = Instant::now();
             self.progress.has_tried_all |= self.retry_after.is_none();
         }
-        if has_worked && started.elapsed() < self.bridge.settings.database.timeout() / 4 {
+        if has_worked && started.elapsed() < self.bridge.server.timeout() / 4 {
             self.batch_size = (2 * self.batch_size).min(MAX_BATCH_EVENTS);
         }
         self.progress.next_index = next;
@@ -320,7 +304,7 @@ impl Follower<'_> {
             open.extend(request_for_application(
                 &row.text(0),
                 Stage::of(&row.text(1))?,
-                store::reason_of(&row.text(2)),
+                reason_of(&row.text(2)),
             ));
         }
         self.progress.applications = open.len();

@@ -1,20 +1,12 @@
 //! Decides what the book must do for events of the feed. Nothing is read or written here.
 
-use crate::error::{BridgeError, Exit, Result};
-use client::Yuan;
+use crate::call::{Action, DEBIT_PREFIX, fen, funding_reference};
+use crate::error::{BridgeError, Exit, Result, unreadable};
 use client::v1::event::Kind;
 use client::v1::{DeclineReason, FeedEvent, Posting, PostingKind};
-use language::{Message, message};
+use language::message;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
-
-/// The beginning of the references of the bridge's debits.
-pub const DEBIT_PREFIX: &str = "gongji:D:";
-
-/// The reference of the freeze for an application, in the book and in the ledger.
-pub fn funding_reference(application: &str) -> String {
-    format!("gongji:A:{application}")
-}
 
 /// The reference of a freeze for money that the ledger held at an index.
 pub fn take_over_reference(index: i64) -> String {
@@ -43,16 +35,6 @@ macro_rules! words {
             }
         }
     };
-}
-
-words! {
-    /// A procedure of the province.
-    Action {
-        Freeze = "freeze",
-        Spend = "spend",
-        GiveBack = "give_back",
-        Unfreeze = "unfreeze",
-    }
 }
 
 words! {
@@ -90,21 +72,10 @@ words! {
     }
 }
 
-/// The error for something that only a later version writes.
-pub fn unreadable(what: Message) -> BridgeError {
-    BridgeError::new(Exit::WrongState, message!("this version cannot read {what}", what))
-        .next(message!("upgrade gongji-bridge"))
-}
-
 /// The error for accounts that are outside again, although they were never handed back.
 pub fn missed_hand_back() -> BridgeError {
     BridgeError::new(Exit::WrongState, message!("the accounts were inside for a while, without a hand-back"))
         .next(message!("see \"Recover\" in docs/bridge.md, then gongji-bridge take-over --again"))
-}
-
-/// Reads an amount of the API.
-pub fn fen(yuan: &str) -> Result<i64> {
-    yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unreadable(message!("an amount")))
 }
 
 /// A call that the book must do, because the ledger has done its part already.

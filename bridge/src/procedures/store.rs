@@ -3,12 +3,11 @@
 //! Every transaction that writes begins with [`Cursor::lock`] and ends with [`Cursor::commit`]. The lock serializes the
 //! transactions of all bridges, so each sees what the previous one has done.
 
-use crate::database::Column::{Json, Number, Time, Word};
-use crate::database::{Connection, Parameter, Table, no_tables};
-use crate::error::{BridgeError, Exit, Result};
-use crate::plan::{
-    Account, Action, Application, Call, Phase, Plan, Stage, fen, funding_reference, unreadable,
-};
+use super::database::Column::{Json, Number, Time, Word};
+use super::database::{Connection, Parameter, Table, no_tables};
+use super::plan::{Account, Application, Call, Phase, Plan, Stage};
+use crate::call::{Action, fen, funding_reference, reason_of, reason_word};
+use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::settings::Dialect;
 use client::v1::{DeclineReason, FeedEvent};
 use language::message;
@@ -88,11 +87,12 @@ const WAITING: Table = Table {
 /// Creates the tables that are missing, and the example book if it is wanted.
 pub async fn create(database: &mut Connection, province: &str, example_book: bool) -> Result<()> {
     let (tables, book) = match database.dialect() {
-        Dialect::Postgresql => {
-            (include_str!("../sql/postgresql/tables.sql"), include_str!("../sql/postgresql/example-book.sql"))
-        }
+        Dialect::Postgresql => (
+            include_str!("../../sql/postgresql/tables.sql"),
+            include_str!("../../sql/postgresql/example-book.sql"),
+        ),
         Dialect::Mysql => {
-            (include_str!("../sql/mysql/tables.sql"), include_str!("../sql/mysql/example-book.sql"))
+            (include_str!("../../sql/mysql/tables.sql"), include_str!("../../sql/mysql/example-book.sql"))
         }
     };
     database.script(tables).await?;
@@ -219,16 +219,6 @@ pub fn partly_booked() -> BridgeError {
     .next(message!(
         "remove COMMIT and DDL from the procedures, then see \"A procedure has committed\" in docs/bridge.md"
     ))
-}
-
-/// A reason as procedures and tables write it: `BELOW_FLOOR`.
-pub fn reason_word(reason: Option<DeclineReason>) -> &'static str {
-    reason.map_or("", |reason| reason.as_str_name().trim_start_matches("DECLINE_REASON_"))
-}
-
-pub fn reason_of(word: &str) -> Option<DeclineReason> {
-    DeclineReason::from_str_name(&format!("DECLINE_REASON_{word}"))
-        .filter(|reason| *reason != DeclineReason::Unspecified)
 }
 
 /// An event as `gongji_events` stores it.

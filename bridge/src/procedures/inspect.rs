@@ -1,28 +1,26 @@
 //! The commands that change nothing: `check` and `balances`.
 
-use crate::database::{Connection, Parameter};
+use super::database::{Connection, Parameter};
+use super::follow::{Bridge, check_cursor};
+use super::plan::Phase;
+use super::store::{self, Answer, Cursor};
+use crate::call::{Action, UNKNOWN_PERSON};
 use crate::error::{BridgeError, Exit, Result};
-use crate::follow::{Bridge, check_cursor};
-use crate::ledger::{Ledger, ledger_error};
-use crate::plan::{Action, Phase};
-use crate::settings::{Dialect, Settings};
-use crate::store::{self, Answer, Cursor};
+use crate::ledger::{check_ledger, ledger_error};
+use crate::settings::{DatabaseSettings, Dialect, Settings};
 use language::{message, tr};
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-/// The id of a person who has no account.
-const UNKNOWN_PERSON: &str = "00000000-0000-0000-0000-000000000000";
-
 /// Tries everything that the bridge needs, and prints a line for each thing that works.
-pub async fn check(settings: Settings, print: impl Fn(String)) -> Result<()> {
+pub async fn check(settings: Settings, server: DatabaseSettings, print: impl Fn(String)) -> Result<()> {
     print(tr!("settings: province {}", settings.province));
-    let bridge = Bridge::new(settings)?;
+    let bridge = Bridge::new(settings, server)?;
 
     let mut database = bridge.database().await?;
-    let server = &bridge.settings.database;
+    let server = &bridge.server;
     print(if server.plain {
         tr!("database: {host}:{port}, WITHOUT TLS", server.host, server.port())
     } else {
@@ -34,16 +32,7 @@ pub async fn check(settings: Settings, print: impl Fn(String)) -> Result<()> {
     check_procedures(&mut database).await?;
     print(tr!("procedures: gongji_freeze, gongji_spend, gongji_give_back, gongji_unfreeze"));
 
-    let status = bridge.ledger.status().await?;
-    for node in &bridge.settings.ledger.nodes {
-        print(check_node(&bridge.settings, node, &status.cluster).await?);
-    }
-    print(if status.is_outside() {
-        tr!("ledger: at index {}, the accounts are outside", status.index)
-    } else {
-        tr!("ledger: at index {}, the accounts are inside", status.index)
-    });
-
+    let status = check_ledger(&bridge.settings, &bridge.ledger, &print).await?;
     let client = &bridge.ledger.client;
     if matches!(cursor.phase, Phase::New | Phase::HandedBack) {
         client.feed(None).next().await.map_err(ledger_error)?;
@@ -74,22 +63,6 @@ async fn check_procedures(database: &mut Connection) -> Result<()> {
     Ok(())
 }
 
-/// Asks one node, and returns the line about it. A node that does not answer is no error, because the others may.
-async fn check_node(settings: &Settings, node: &str, cluster: &str) -> Result<String> {
-    let mut single_node = settings.clone();
-    single_node.ledger.nodes = vec![node.to_owned()];
-    match Ledger::open(&single_node)?.identify().await {
-        Ok(info) if info.cluster == cluster => {
-            Ok(tr!("node {node}: accepts province/{}", node, settings.province))
-        }
-        Ok(_) => {
-            let what = message!("{node} belongs to another cluster than the other nodes", node);
-            Err(BridgeError::new(Exit::WrongState, what).next(message!("correct ledger.nodes")))
-        }
-        Err(error) => Ok(tr!("node {node}: DOES NOT ANSWER: {}", node, error.for_user().summary())),
-    }
-}
-
 /// Fails if the database may forget a freeze that it has confirmed.
 async fn check_durability(database: &mut Connection) -> Result<()> {
     let (sql, wanted, setting) = match database.dialect() {
@@ -106,7 +79,7 @@ async fn check_durability(database: &mut Connection) -> Result<()> {
 }
 
 /// Writes the rows of a view as csv, from one snapshot. Returns their index. The file appears only when it is complete.
-pub async fn balances(settings: &Settings, view: &str, out: &Path) -> Result<i64> {
+pub async fn balances(settings: &Settings, server: &DatabaseSettings, view: &str, out: &Path) -> Result<i64> {
     // The name of a view cannot be a bound parameter, so it must not be able to change the statement.
     let is_name = |part: &str| {
         !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
@@ -118,7 +91,7 @@ pub async fn balances(settings: &Settings, view: &str, out: &Path) -> Result<i64
         ));
     }
 
-    let mut database = Connection::open(&settings.database).await?;
+    let mut database = Connection::open(server).await?;
     match database.dialect() {
         Dialect::Postgresql => {
             database.script("START TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY").await?

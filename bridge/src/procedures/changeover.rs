@@ -1,29 +1,24 @@
 //! Takes the accounts over from the ledger, and hands them back. Each command may be killed, and run again.
 
-use crate::database::{Connection, Parameter};
-use crate::error::{BridgeError, Exit, Result, mask};
-use crate::follow::{Bridge, check_cursor};
+use super::database::{Connection, Parameter};
+use super::follow::{Bridge, check_cursor};
+use super::plan::{Phase, missed_hand_back};
+use super::store::{self, Batch, Cursor};
+use crate::call::fen;
+use crate::error::{BridgeError, Exit, Result};
+use crate::keeping::{AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, release, wait_for_keeping};
 use crate::ledger::{LedgerStatus, ledger_error};
 use crate::monitor::Progress;
-use crate::outbox::DEBIT_WINDOW;
-use crate::plan::{Phase, fen, missed_hand_back};
-use crate::store::{self, Batch, Cursor};
-use client::v1::{Relation, RelationState};
-use client::{Keeper, Outcome, Reason, Side};
+use crate::request::DEBIT_WINDOW;
+use client::Keeper;
 use futures::{StreamExt, TryStreamExt, stream};
 use language::{message, tr};
 use std::pin::pin;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// The tick interval of a command. It is shorter than that of the service, because somebody waits.
-const TICK_INTERVAL: Duration = Duration::from_millis(100);
-/// The longest sleep while waiting for the date of a changeover, which may be moved meanwhile.
-const MAX_CHANGEOVER_SLEEP: Duration = Duration::from_secs(10);
 /// The interval of keep-alive statements to the database while the ledger works.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
-/// The limit of persons whose relations are ended at the same time.
-const MAX_CONCURRENT_RELEASES: usize = 64;
 /// A page of the persons of whom the ledger holds money.
 const HOLDERS_QUERY: &str =
     "SELECT person FROM gongji_accounts WHERE person > ? AND amount > 0 ORDER BY person LIMIT 1000";
@@ -37,47 +32,6 @@ pub enum StartingPoint {
     After(u64),
     /// The index at which the accounts are listed. This repeats a take-over, although the tables are in use.
     Again,
-}
-
-/// Where the accounts of the province are kept.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum AccountKeeping {
-    /// In the ledger.
-    Inside,
-    /// In the province's own book.
-    Outside,
-}
-
-/// Waits until the accounts are kept as wanted. Fails if no such change is scheduled.
-async fn wait_for_keeping(bridge: &Bridge, keeping: AccountKeeping) -> Result<LedgerStatus> {
-    let outside = keeping == AccountKeeping::Outside;
-    let wanted = if outside { "outside" } else { "inside" };
-    let mut has_logged = false;
-    loop {
-        let status = bridge.ledger.status().await?;
-        if status.is_outside() == outside {
-            return Ok(status);
-        }
-        let Some(until) = status.until() else {
-            let province = &bridge.ledger.province;
-            let what = if outside {
-                message!("the accounts of province {} are not outside the ledger", province)
-            } else {
-                message!("the accounts of province {} are not inside the ledger", province)
-            };
-            let next = message!(
-                "send set_account_keeping with outside = {outside}, as docs/bridge.md shows",
-                outside
-            );
-            return Err(BridgeError::new(Exit::WrongState, what).next(next));
-        };
-        let remaining = until.duration_since(status.time).unwrap_or_default();
-        if !has_logged {
-            has_logged = true;
-            tracing::info!("the accounts will be {wanted} in {} s; waiting", remaining.as_secs() + 1);
-        }
-        sleep(remaining.clamp(TICK_INTERVAL, MAX_CHANGEOVER_SLEEP)).await;
-    }
 }
 
 /// Waits for the ledger, and keeps the database from ending an idle transaction meanwhile.
@@ -130,7 +84,7 @@ async fn catch_up(bridge: &Bridge, index: i64, condition: impl Fn(&Progress) -> 
 /// Freezes the quotas in force in the book, and debits what is available in the ledger.
 pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> {
     Cursor::read(&mut bridge.database().await?, &bridge.ledger.province).await?;
-    let status = wait_for_keeping(bridge, AccountKeeping::Outside).await?;
+    let status = wait_for_keeping(&bridge.ledger, AccountKeeping::Outside).await?;
     let mut database = bridge.database().await?;
     let mut cursor = Cursor::lock(&mut database, &bridge.ledger.province).await?;
     if start == StartingPoint::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
@@ -237,10 +191,10 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     }
 
     // A debit that was sent before the changeover may still arrive during its window.
-    let mut status = wait_for_keeping(bridge, AccountKeeping::Inside).await?;
+    let mut status = wait_for_keeping(&bridge.ledger, AccountKeeping::Inside).await?;
     while status.time <= status.since() + DEBIT_WINDOW {
         sleep(5 * TICK_INTERVAL).await;
-        status = wait_for_keeping(bridge, AccountKeeping::Inside).await?;
+        status = wait_for_keeping(&bridge.ledger, AccountKeeping::Inside).await?;
     }
     let is_done = |progress: &Progress| {
         progress.next_index > status.index && progress.applications == 0 && progress.has_tried_all
@@ -297,7 +251,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
         let Some(last) = persons.last() else { break };
         after.clone_from(last);
         let releases = stream::iter(&persons)
-            .map(|person| release(bridge, person))
+            .map(|person| release(ledger, person))
             .buffer_unordered(MAX_CONCURRENT_RELEASES);
         released +=
             with_keep_alive(&mut database, releases.try_collect::<Vec<usize>>()).await?.iter().sum::<usize>();
@@ -321,26 +275,4 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
         "keep the bridge running until open holds and delayed returns have ended, then run this again"
     );
     Err(BridgeError::new(Exit::Differs, what).next(next))
-}
-
-/// Ends the relations in which a person gives quota. Returns their number.
-async fn release(bridge: &Bridge, donor: &str) -> Result<usize> {
-    let client = &bridge.ledger.client;
-    let mut released = 0;
-    let relations = client.relations(donor, Side::Donor).all().await.map_err(ledger_error)?;
-    let has_quota =
-        |relation: &&Relation| relation.state() == RelationState::Active && relation.direct.is_none();
-    for relation in relations.iter().filter(has_quota) {
-        match client.release_relation(&relation.relation).send().await.map_err(ledger_error)? {
-            Outcome::Done(_) => released += 1,
-            Outcome::Refused(refused) if refused.reason == Reason::RelationNotActive => {}
-            // Its money stays in the tables, so the command says that it has not finished.
-            other => tracing::warn!(
-                relation = relation.relation,
-                "not ended: {:?}",
-                other.done().err().map(|error| mask(&error))
-            ),
-        }
-    }
-    Ok(released)
 }

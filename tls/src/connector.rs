@@ -1,0 +1,72 @@
+//! Connections of an HTTP client, with or without TLS.
+
+use futures::future::BoxFuture;
+use hyper::Uri;
+use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
+use hyper_util::rt::TokioIo;
+use parking_lot::RwLock;
+use rustls::pki_types::ServerName;
+use std::io;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio_rustls::TlsConnector;
+use tonic::codegen::Service;
+
+/// The timeout of a connection attempt.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A connection with or without TLS.
+pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+
+impl Connection for Box<dyn Stream> {
+    fn connected(&self) -> Connected {
+        Connected::new()
+    }
+}
+
+/// Connects to a server: with TLS if it has authorities.
+#[derive(Clone)]
+pub struct Connector(Arc<RwLock<Option<TlsConnector>>>);
+
+impl Connector {
+    pub fn new(authorities: Option<TlsConnector>) -> Connector {
+        Connector(Arc::new(RwLock::new(authorities)))
+    }
+
+    /// Replaces the authorities for later connections.
+    pub fn trust(&self, authorities: TlsConnector) {
+        *self.0.write() = Some(authorities);
+    }
+}
+
+async fn connect(address: Uri, tls: Option<TlsConnector>) -> io::Result<Box<dyn Stream>> {
+    let mut tcp = HttpConnector::new();
+    tcp.enforce_http(false);
+    tcp.set_nodelay(true);
+    // This divides the time among the addresses of a name.
+    tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
+    let host = address.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
+    let stream = tcp.call(address).await.map_err(io::Error::other)?.into_inner();
+    let Some(tls) = tls else { return Ok(Box::new(stream)) };
+    let name = ServerName::try_from(host).map_err(io::Error::other)?;
+    Ok(Box::new(tls.connect(name, stream).await?))
+}
+
+impl Service<Uri> for Connector {
+    type Response = TokioIo<Box<dyn Stream>>;
+    type Error = io::Error;
+    type Future = BoxFuture<'static, io::Result<Self::Response>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, address: Uri) -> Self::Future {
+        let connected = tokio::time::timeout(CONNECT_TIMEOUT, connect(address, self.0.read().clone()));
+        Box::pin(async move { connected.await?.map(TokioIo::new) })
+    }
+}

@@ -1,0 +1,15 @@
+//! TLS towards servers that are not ours: a province's platform, its book and its database. The links between clients and
+//! nodes have their own, in `client::trust`.
+
+mod connector;
+
+pub use connector::{Connector, Stream};
+
+use rustls::crypto::CryptoProvider;
+use std::sync::Arc;
+
+/// The cryptography of `ring`, with all its curves, because the other ends are not ours.
+#[expect(deprecated, reason = "it has no key exchange that withstands quantum computers")]
+pub fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
