@@ -1,9 +1,14 @@
 //! TLS towards servers that are not ours: a province's platform, its book and its database. The links between clients and
 //! nodes have their own, in `client::trust`.
 
+mod config;
 mod connector;
+mod explain;
+mod verifier;
 
+pub use config::{Identity, client_config};
 pub use connector::{Connector, Stream};
+pub use explain::{explain, no_tls};
 
 use rustls::crypto::CryptoProvider;
 use std::sync::Arc;
