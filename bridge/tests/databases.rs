@@ -1,5 +1,5 @@
-//! Starts PostgreSQL and MariaDB in temporary folders, with TLS. Each has a loopback address of its own, so nobody
-//! takes its port while it is down. Started by root, they run as `nobody`.
+//! Starts PostgreSQL, MariaDB and MySQL 8 in temporary folders, with TLS. Each has a loopback address of its own, so nobody
+//! takes its port while it is down. Started by root, the first two run as `nobody`.
 
 use crate::WAIT_TIMEOUT;
 use bridge::procedures::database::Connection;
@@ -19,6 +19,9 @@ use testbed::server::send_signal;
 
 pub const PASSWORD: &str = "made-up-password";
 const NOBODY: u32 = 65_534;
+/// The flags of a small MySQL 8 that starts quickly. It stays root, because `nobody` may have no way to its programs.
+const MYSQL8_FLAGS: &str = "--no-defaults --user=root --datadir=HERE/data --character-set-server=utf8mb4 --skip-log-bin --performance-schema=OFF \
+     --innodb-redo-log-capacity=32M --innodb-doublewrite=OFF --innodb-flush-method=nosync";
 
 /// Finds a program where Debian installs it, or in the path.
 pub fn program(name: &str) -> Option<PathBuf> {
@@ -34,6 +37,23 @@ pub fn program(name: &str) -> Option<PathBuf> {
 pub fn missing() -> Option<&'static str> {
     let needed = ["postgres", "initdb", "psql", "mariadbd", "mariadb-install-db", "mariadb"];
     needed.into_iter().find(|name| program(name).is_none())
+}
+
+/// The folder with the programs of MySQL 8. Debian has none, so `.ci/run` installs them into `target/mysql`.
+fn mysql8_folder() -> PathBuf {
+    let installed = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/mysql/bin");
+    std::env::var_os("GONGJI_TEST_MYSQL").map_or_else(installed, PathBuf::from)
+}
+
+pub fn has_mysql8() -> bool {
+    ["mysqld", "mysql", "mysqldump"].iter().all(|name| mysql8_folder().join(name).exists())
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Product {
+    Postgresql,
+    Mariadb,
+    Mysql8,
 }
 
 /// A new authority, and the certificate and key of a server that it has signed, as PEM.
@@ -65,6 +85,7 @@ pub struct Database {
     pub settings: DatabaseSettings,
     /// More arguments for the next start of the server.
     pub flags: Vec<&'static str>,
+    product: Product,
     server: Option<Child>,
     folder: TempDir,
 }
@@ -76,8 +97,21 @@ fn chown_to_nobody(path: &Path) {
 }
 
 impl Database {
-    /// Creates an empty database, and waits until it answers.
+    /// Creates an empty database in PostgreSQL or MariaDB, and waits until it answers.
     pub async fn start(kind: Dialect) -> Database {
+        match kind {
+            Dialect::Postgresql => Database::create(Product::Postgresql).await,
+            Dialect::Mysql => Database::create(Product::Mariadb).await,
+        }
+    }
+
+    /// The same in MySQL 8. Ask [`has_mysql8`] first.
+    pub async fn start_mysql8() -> Database {
+        Database::create(Product::Mysql8).await
+    }
+
+    async fn create(product: Product) -> Database {
+        let kind = if product == Product::Postgresql { Dialect::Postgresql } else { Dialect::Mysql };
         static STARTED: AtomicU8 = AtomicU8::new(1);
         let process = std::process::id().to_le_bytes();
         let host = format!(
@@ -122,12 +156,13 @@ impl Database {
             timeout: Some(Duration::from_secs(60)),
             timeout_seconds: None,
         };
-        let mut database = Database { settings, flags: Vec::new(), server: None, folder };
-        let mut install = match kind {
-            Dialect::Postgresql => {
+        let mut database = Database { settings, flags: Vec::new(), product, server: None, folder };
+        let mut install = match product {
+            Product::Postgresql => {
                 database.command("initdb", "-D data -U bridge --pwfile password -A scram-sha-256 -E UTF8 --no-locale --no-sync")
             }
-            Dialect::Mysql => database.command(
+            Product::Mysql8 => database.command("mysqld", &format!("{MYSQL8_FLAGS} --initialize-insecure")),
+            Product::Mariadb => database.command(
                 "mariadb-install-db",
                 "--no-defaults --datadir=HERE/data --skip-test-db --skip-name-resolve --innodb-log-file-size=32M \
                  --innodb-flush-log-at-trx-commit=0",
@@ -141,7 +176,10 @@ impl Database {
 
     /// A program that works in the folder. `HERE` in its arguments stands for the folder.
     fn command(&self, name: &str, arguments: &str) -> Command {
-        let mut command = Command::new(program(name).expect("it is installed"));
+        let mut command = Command::new(match self.product {
+            Product::Mysql8 => mysql8_folder().join(name),
+            Product::Postgresql | Product::Mariadb => program(name).expect("it is installed"),
+        });
         let folder = self.folder.path();
         command
             .args(arguments.split(' ').map(|argument| argument.replace("HERE", &folder.to_string_lossy())));
@@ -152,7 +190,7 @@ impl Database {
             .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
             .env("TMPDIR", folder);
         command.stdin(Stdio::null()).stdout(log()).stderr(log());
-        if rustix::process::geteuid().is_root() {
+        if rustix::process::geteuid().is_root() && self.product != Product::Mysql8 {
             command.uid(NOBODY).gid(NOBODY);
         }
         command
@@ -167,15 +205,22 @@ impl Database {
         let host = self.settings.host.clone();
         let port = self.settings.port();
         let started = Instant::now();
-        let (name, arguments) = match self.settings.kind {
-            Dialect::Postgresql => (
+        let (name, arguments) = match self.product {
+            Product::Postgresql => (
                 "postgres",
                 format!(
                     "-D data -h {host} -p {port} -k HERE --ssl=on --ssl_cert_file=HERE/server.crt \
                      --ssl_key_file=HERE/server.key --dynamic_shared_memory_type=mmap"
                 ),
             ),
-            Dialect::Mysql => (
+            Product::Mysql8 => (
+                "mysqld",
+                format!(
+                    "{MYSQL8_FLAGS} --socket=HERE/socket --bind-address={host} --port={port} --mysqlx=OFF \
+                     --skip-name-resolve --init-file=HERE/grants.sql --ssl-cert=HERE/server.crt --ssl-key=HERE/server.key"
+                ),
+            ),
+            Product::Mariadb => (
                 "mariadbd",
                 format!(
                     "--no-defaults --datadir=HERE/data --socket=HERE/socket --bind-address={host} --port={port} \
@@ -202,6 +247,17 @@ impl Database {
         Connection::open(&self.settings).await.unwrap_or_else(|error| panic!("{error}\n{}", self.log()))
     }
 
+    /// The address for Debian's JDBC drivers, with user and password, without TLS. MariaDB's driver serves MySQL 8, too.
+    pub fn jdbc_url(&self) -> String {
+        let DatabaseSettings { host, name, user, .. } = &self.settings;
+        let address = format!("//{host}:{}/{name}?user={user}&password={PASSWORD}", self.settings.port());
+        match self.product {
+            Product::Postgresql => format!("jdbc:postgresql:{address}&sslmode=disable"),
+            Product::Mariadb => format!("jdbc:mariadb:{address}"),
+            Product::Mysql8 => format!("jdbc:mariadb:{address}&allowPublicKeyRetrieval=true"),
+        }
+    }
+
     /// One of the database's own client programs, with the arguments by which it connects.
     fn client(&self, name: &str) -> Command {
         let DatabaseSettings { host, name: database, .. } = &self.settings;
@@ -217,11 +273,19 @@ impl Database {
 
     /// Writes all tables, views and procedures into a file of SQL.
     pub fn dump(&self, file: &Path) {
-        let (name, flags) = match self.settings.kind {
-            Dialect::Postgresql => ("pg_dump", ["--no-owner", "--no-privileges"]),
-            Dialect::Mysql => ("mariadb-dump", ["--routines", "--skip-comments"]),
+        let (name, flags) = match self.product {
+            Product::Postgresql => ("pg_dump", "--no-owner --no-privileges"),
+            Product::Mariadb => ("mariadb-dump", "--routines --skip-comments"),
+            Product::Mysql8 => {
+                ("mysqldump", "--routines --skip-comments --no-tablespaces --set-gtid-purged=OFF")
+            }
         };
-        let dumped = self.client(name).args(flags).stdout(Stdio::piped()).output().expect("it is installed");
+        let dumped = self
+            .client(name)
+            .args(flags.split(' '))
+            .stdout(Stdio::piped())
+            .output()
+            .expect("it is installed");
         assert!(dumped.status.success(), "{}", self.log());
         // Older clients do not know these commands, and stop at them.
         let newer_commands = ["\\restrict", "\\unrestrict", "/*M!999999"];
@@ -234,9 +298,10 @@ impl Database {
 
     /// Runs a file that [`Database::dump`] has written.
     pub fn restore(&self, file: &Path) {
-        let (name, flag) = match self.settings.kind {
-            Dialect::Postgresql => ("psql", "--set=ON_ERROR_STOP=1"),
-            Dialect::Mysql => ("mariadb", "--batch"),
+        let (name, flag) = match self.product {
+            Product::Postgresql => ("psql", "--set=ON_ERROR_STOP=1"),
+            Product::Mariadb => ("mariadb", "--batch"),
+            Product::Mysql8 => ("mysql", "--batch"),
         };
         let restored = self.client(name).arg(flag).stdin(File::open(file).expect("a dump")).status();
         assert!(restored.expect("it is installed").success(), "{}", self.log());
