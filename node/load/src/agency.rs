@@ -7,12 +7,13 @@ use client::v1::transaction::Call;
 use client::{Client, Consistency, Error, Outcome, Prepared, Read, Receipt, Refused, RequestId, v1};
 use futures::{StreamExt, TryStreamExt, stream};
 use language::{hint, reason};
+use ledger::{Day, Stamp};
 use platform::clock::time_of_day;
 use program::{CliError, Exit};
 use std::cell::Cell;
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
 
 /// The most queries of one batch that are in flight.
@@ -46,6 +47,12 @@ impl ClusterClock {
     pub fn request_id(&self) -> RequestId {
         RequestId::at(self.time + self.read_at.elapsed())
     }
+
+    /// The cluster's present day.
+    pub(crate) fn today(&self) -> Day {
+        let since_epoch = (self.time + self.read_at.elapsed()).duration_since(UNIX_EPOCH).unwrap_or_default();
+        Stamp(since_epoch.as_secs() * 1000).day()
+    }
 }
 
 /// A client of the ledger that acts for the agency of a scope.
@@ -57,7 +64,9 @@ pub struct Agency {
     pub(crate) is_outside: bool,
     /// True if an opening balance may follow other credits.
     pub(crate) allow_credited: bool,
-    clock: ClusterClock,
+    /// True if a quota needs no freeze before it is loaded.
+    pub(crate) bridge_freezes: bool,
+    pub(crate) clock: ClusterClock,
     deadline: Duration,
     /// The highest log index of any answer.
     last_index: Cell<u64>,
@@ -84,6 +93,7 @@ impl Agency {
             cluster: info.cluster.clone(),
             is_outside: province.accounts_outside,
             allow_credited: false,
+            bridge_freezes: false,
             clock,
             deadline,
             last_index: Cell::new(index),
@@ -140,9 +150,14 @@ impl Agency {
         optional(self.reader().booking(area, reference).await)
     }
 
+    /// The outcome that a call would have now.
+    pub(crate) async fn forecast(&self, call: Call) -> Result<Outcome, CliError> {
+        Ok(self.reader().forecast(&self.prepare(call)).await?.value)
+    }
+
     /// True if a call would be refused because its reference was used.
     pub(crate) async fn is_reference_used(&self, call: Call) -> Result<bool, CliError> {
-        let outcome = self.reader().forecast(&self.prepare(call)).await?.value;
+        let outcome = self.forecast(call).await?;
         Ok(matches!(outcome, Outcome::Refused(refused) if refused.reason == client::Reason::ReferenceUsed))
     }
 

@@ -3,7 +3,7 @@
 use crate::agency::{Agency, describe_refusal, run_concurrently};
 use crate::book::BookRows;
 use crate::book::cells::PERSON;
-use crate::row::{LoadRow, Verdict};
+use crate::row::{LoadRow, ReadRow, Verdict};
 use client::v1::transaction::Call;
 use client::{Reason, v1};
 use program::{CliError, Exit};
@@ -17,12 +17,10 @@ pub struct BalanceRow {
     fen: i64,
 }
 
-impl LoadRow for BalanceRow {
-    const NAME: &str = "balances";
+impl ReadRow for BalanceRow {
     const LAYOUTS: &[&[&str]] =
         &[&["certno", "balance"], &["person", "balance"], &["certno", "amount"], &["person", "amount"]];
     const AMOUNT_COLUMNS: &[&str] = &["balance", "amount"];
-    const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     fn read(rows: &BookRows) -> Result<BalanceRow, String> {
         let column = rows
@@ -34,6 +32,11 @@ impl LoadRow for BalanceRow {
     fn key(&self) -> u128 {
         self.person.as_u128()
     }
+}
+
+impl LoadRow for BalanceRow {
+    const NAME: &str = "balances";
+    const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     fn loaded_before(fen: i64) -> Verdict {
         if fen == 0 { Verdict::Zero } else { Verdict::AlreadyPresent(String::new()) }

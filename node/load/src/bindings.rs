@@ -3,7 +3,7 @@
 use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
 use crate::book::BookRows;
 use crate::book::cells::{BENEFICIARY, DONOR, YES_OR_NO};
-use crate::row::{LoadRow, Verdict};
+use crate::row::{LoadRow, ReadRow, Verdict};
 use client::v1::hint::Kind;
 use client::v1::transaction::Call;
 use client::{Kinship, Reason, Refused, v1};
@@ -51,8 +51,7 @@ struct ImportedRelation {
     is_new: bool,
 }
 
-impl LoadRow for BindingRow {
-    const NAME: &str = "bindings";
+impl ReadRow for BindingRow {
     const LAYOUTS: &[&[&str]] = &[
         &["donor_certno", "beneficiary_certno", "kinship", "since"],
         &["donor", "beneficiary", "kinship", "since"],
@@ -60,8 +59,6 @@ impl LoadRow for BindingRow {
         &["donor_certno", "beneficiary", "kinship", "since"],
     ];
     const AMOUNT_COLUMNS: &[&str] = &["quota", "frozen", "amount"];
-    // The order of a beneficiary's relations is the order in which they pay.
-    const MAX_BATCHES_IN_FLIGHT: usize = 1;
 
     fn read(rows: &BookRows) -> Result<BindingRow, String> {
         let donor = rows.person(DONOR)?;
@@ -95,6 +92,12 @@ impl LoadRow for BindingRow {
         let hash = blake3::hash(&[*self.donor.as_bytes(), *self.beneficiary.as_bytes()].concat());
         u128::from_le_bytes(*hash.as_bytes().first_chunk().expect("the hash has at least 16 bytes"))
     }
+}
+
+impl LoadRow for BindingRow {
+    const NAME: &str = "bindings";
+    // The order of a beneficiary's relations is the order in which they pay.
+    const MAX_BATCHES_IN_FLIGHT: usize = 1;
 
     async fn prepare(_agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
         Ok(())
@@ -122,7 +125,7 @@ impl LoadRow for BindingRow {
         for (index, imported) in run_concurrently(relations).await? {
             match imported {
                 Ok(imported) if rows[index].quota > 0 => {
-                    fundings.push((index, rows[index].funding(&imported.relation)));
+                    fundings.push((index, rows[index].funding(agency, &imported.relation)));
                     funded_relations.push(imported.relation);
                 }
                 Ok(ImportedRelation { is_new: true, .. }) => verdicts[index] = Some(Verdict::Loaded),
@@ -153,16 +156,23 @@ impl LoadRow for BindingRow {
 }
 
 impl BindingRow {
-    /// The verdict on a row whose quota cannot be loaded. Its relation is not sent either.
+    /// The verdict on a row whose direct aid or quota cannot be loaded. Its relation is not sent either.
     async fn rejection(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
+        if agency.is_outside && self.direct.is_some() {
+            return Ok(Some(Verdict::Rejected(tr!(
+                "the province keeps the accounts, so direct aid stays in its own book: leave the row out, or load \
+                 the relation with a quota"
+            ))));
+        }
         if self.quota == 0 {
             return Ok(None);
         }
 
         let is_released = |grant: &v1::Grant| grant.state() == v1::RelationState::Released;
-        let reason = if agency.is_outside && self.freeze.is_empty() {
+        let reason = if agency.is_outside && self.freeze.is_empty() && !agency.bridge_freezes {
             tr!(
-                "the province keeps the account: freeze the quota there, and name the freeze in the column freeze"
+                "the province keeps the account: freeze the quota there, and name the freeze in the column freeze. \
+                 With a book by HTTP, give --bridge-freezes instead"
             )
         } else if !agency.is_outside && !self.freeze.is_empty() {
             tr!("the row names a freeze, but the ledger keeps the accounts of this province")
@@ -194,15 +204,16 @@ impl BindingRow {
         })
     }
 
-    fn funding(&self, relation: &str) -> Call {
+    fn funding(&self, agency: &Agency, relation: &str) -> Call {
         let relation = relation.to_owned();
         let amount = yuan::text(self.quota.into());
-        let reference = self.freeze.clone();
-        if reference.is_empty() {
-            Call::ImportQuota(v1::ImportQuota { relation, amount })
-        } else {
-            Call::FundQuota(v1::FundQuota { relation, amount, reference, expiry: None, imported: true })
+        if !agency.is_outside {
+            return Call::ImportQuota(v1::ImportQuota { relation, amount });
         }
+        // Without a freeze, the reference follows from the relation, so that no quota is funded twice.
+        let reference =
+            if self.freeze.is_empty() { format!("opening/{relation}") } else { self.freeze.clone() };
+        Call::FundQuota(v1::FundQuota { relation, amount, reference, expiry: None, imported: true })
     }
 
     /// Looks into a refused import. Returns the relation if the ledger already has that of the row, and otherwise the
@@ -252,7 +263,7 @@ impl BindingRow {
         refused: &Refused,
     ) -> Result<Verdict, CliError> {
         // An earlier copy of the row is refused for its reference, if it has one.
-        let repeated = if self.freeze.is_empty() { Reason::QuotaImported } else { Reason::ReferenceUsed };
+        let repeated = if agency.is_outside { Reason::ReferenceUsed } else { Reason::QuotaImported };
         if refused.reason == repeated {
             let is_same_grant = |grant: &v1::Grant| {
                 grant.relation == relation && yuan::parse(&grant.amount) == Some(self.quota.into())
@@ -261,9 +272,12 @@ impl BindingRow {
                 return Ok(Verdict::AlreadyPresent(relation));
             }
         }
-        let cause = match refused.reason {
-            Reason::QuotaImported => tr!("its quota was imported before, with another amount or freeze"),
-            _ => describe_refusal(refused),
+        let was_imported =
+            refused.reason == Reason::QuotaImported || refused.reason == repeated && self.freeze.is_empty();
+        let cause = if was_imported {
+            tr!("its quota was imported before, with another amount or freeze")
+        } else {
+            describe_refusal(refused)
         };
         Ok(Verdict::PartlyLoaded(tr!("the relation is in the ledger, but not this quota: {}", cause)))
     }
@@ -289,7 +303,7 @@ fn optional_fen(rows: &BookRows, name: &str) -> Result<Option<i64>, String> {
 }
 
 /// Parses a day, also as databases write it: with a time, or as `20250301` or `20250301093000`.
-fn parse_day(cell: &str) -> Option<String> {
+pub(crate) fn parse_day(cell: &str) -> Option<String> {
     let date = cell.split([' ', 'T']).next().unwrap_or_default();
     if matches!(date.len(), 8 | 14) && date.bytes().all(|byte| byte.is_ascii_digit()) {
         text::parse_day(&format!("{}-{}-{}", &date[..4], &date[4..6], &date[6..8]))

@@ -2,7 +2,7 @@
 
 use crate::book::{Book, BookRows};
 use crate::observer::Observer;
-use crate::row::{LoadRow, row_amount};
+use crate::row::{ReadRow, row_amount};
 use crate::sorter::{ExternalSorter, SortRow};
 use program::{CliError, Exit};
 use spreadsheet::yuan;
@@ -37,7 +37,27 @@ struct Duplicate {
 
 impl CheckedFile {
     /// Reads the whole file. Notes in `book` if a spreadsheet has rounded its identity numbers.
-    pub fn read<R: LoadRow>(book: &mut Book, observer: &dyn Observer) -> Result<CheckedFile, CliError> {
+    pub fn read<R: ReadRow>(book: &mut Book, observer: &dyn Observer) -> Result<CheckedFile, CliError> {
+        let mut sorter = ExternalSorter::beside(&book.path);
+        let add = |row: R, line| sorter.add(SortRow { key: row.key(), line, fen: 0 });
+        let checked = CheckedFile::read_each(book, observer, add)?;
+        Ok(CheckedFile { duplicates: Arc::new(find_duplicates(sorter)?), ..checked })
+    }
+
+    /// Like [`CheckedFile::read`], for a file in which a person may have several rows.
+    pub fn read_with_duplicates<R: ReadRow>(
+        book: &mut Book,
+        observer: &dyn Observer,
+    ) -> Result<CheckedFile, CliError> {
+        CheckedFile::read_each(book, observer, |_: R, _| Ok(()))
+    }
+
+    /// Passes each row that can be read to `visit`, with its line.
+    fn read_each<R: ReadRow>(
+        book: &mut Book,
+        observer: &dyn Observer,
+        mut visit: impl FnMut(R, u64) -> Result<(), CliError>,
+    ) -> Result<CheckedFile, CliError> {
         let mut rows = book.rows()?;
         let unknown = rows.unknown_headings();
         if !unknown.is_empty() {
@@ -46,7 +66,6 @@ impl CheckedFile {
 
         let mut checked = CheckedFile::default();
         let mut gbk_majority = 0_i64;
-        let mut sorter = ExternalSorter::beside(&book.path);
         let mut progress = observer.begin_pass(tr!("checking"), None);
         while rows.advance()? {
             checked.count += 1;
@@ -58,7 +77,7 @@ impl CheckedFile {
             }
             checked.add_amount(row_amount::<R>(&rows), rows.line());
             if let Ok(row) = R::read(&rows) {
-                sorter.add(SortRow { key: row.key(), line: rows.line(), fen: 0 })?;
+                visit(row, rows.line())?;
             }
         }
         if checked.count == 0 {
@@ -66,7 +85,6 @@ impl CheckedFile {
         }
 
         checked.has_gbk = gbk_majority > 0;
-        checked.duplicates = Arc::new(find_duplicates(sorter)?);
         drop(progress);
         book.check_unchanged()?;
 
@@ -132,7 +150,7 @@ impl CheckedFile {
     }
 
     /// The current row, or the reason for which it is not sent.
-    pub(crate) fn row<R: LoadRow>(&self, rows: &BookRows) -> Result<R, String> {
+    pub(crate) fn row<R: ReadRow>(&self, rows: &BookRows) -> Result<R, String> {
         let row = R::read(rows)?;
         if let Ok(index) = self.duplicates.binary_search_by_key(&rows.line(), |duplicate| duplicate.line) {
             let first_line = self.duplicates[index].first_line;

@@ -1,7 +1,7 @@
 //! Loads the persons, balances and bindings of a province's book into the ledger, from a csv file or a workbook.
 //!
 //! ```no_run
-//! use load::{Agency, Book, CheckedFile, LoadOptions, LoadRow, PersonRow, Silent};
+//! use load::{Agency, Book, CheckedFile, LoadOptions, PersonRow, ReadRow, Silent};
 //! use std::future::pending;
 //! use std::path::Path;
 //!
@@ -22,6 +22,8 @@
 //!
 //! Every row is idempotent without a request id: the ledger itself refuses a second enrolment, a second use of a
 //! reference, and a second relation. So a row may be sent again at any time, from any file.
+//!
+//! A load adds what the ledger lacks. An [`update`] also changes the persons that it has.
 
 // Every module uses `tr!`.
 #[macro_use]
@@ -40,6 +42,7 @@ mod row;
 mod scope;
 mod send;
 pub mod sorter;
+pub mod update;
 
 pub use agency::{Agency, ClusterClock};
 pub use balances::BalanceRow;
@@ -49,7 +52,7 @@ pub use check::CheckedFile;
 pub use observer::{Observer, PassProgress, Silent};
 pub use output::write_ids;
 pub use persons::PersonRow;
-pub use row::{LoadRow, LoadTally, RowSum, Verdict};
+pub use row::{LoadRow, LoadTally, ReadRow, RowSum, Verdict};
 pub use scope::Scope;
 
 use program::{CliError, Exit};
@@ -65,6 +68,8 @@ pub struct LoadOptions {
     pub restart: bool,
     /// True if an opening balance may be booked to an account that has had other credits.
     pub allow_credited: bool,
+    /// True if the province's bridge freezes the quotas of rows that name no freeze.
+    pub bridge_freezes: bool,
 }
 
 /// The result of a load or of a dry run.
@@ -88,6 +93,7 @@ pub async fn run<R: LoadRow>(
     interrupted: impl Future<Output = ()>,
 ) -> Result<LoadReport, CliError> {
     agency.allow_credited = options.allow_credited;
+    agency.bridge_freezes = options.bridge_freezes;
     R::prepare(&mut agency, checked.count).await?;
 
     let header = LoadHeader::new(book.fingerprint()?, &agency);
@@ -110,7 +116,7 @@ pub async fn run<R: LoadRow>(
 }
 
 /// Sends nothing, and writes the rows that cannot be read to `rejects`. The other rows count as loaded.
-pub fn dry_run<R: LoadRow>(
+pub fn dry_run<R: ReadRow>(
     book: &Book,
     checked: &CheckedFile,
     rejects: Option<&Path>,

@@ -5,7 +5,7 @@ use crate::book::rejects::RejectsWriter;
 use crate::book::{Book, BookRows, FileFormat};
 use crate::check::CheckedFile;
 use crate::observer::Observer;
-use crate::row::LoadRow;
+use crate::row::ReadRow;
 use files::{PartialFile, with_suffix, write_error};
 use program::CliError;
 use spreadsheet::sheet::PlainCsvWriter;
@@ -70,7 +70,7 @@ fn rejects_name(book: &Book, number: u32) -> PathBuf {
 }
 
 /// Writes the identity document and the id of each person whose row can be read, as plain csv for a database.
-pub fn write_ids<R: LoadRow>(
+pub fn write_ids<R: ReadRow>(
     book: &Book,
     checked: &CheckedFile,
     path: &Path,

@@ -3,14 +3,14 @@
 use crate::agency::{Agency, describe_refusal, run_concurrently};
 use crate::book::BookRows;
 use crate::book::cells::{PERSON, YES_OR_NO};
-use crate::row::{LoadRow, Verdict};
+use crate::row::{LoadRow, ReadRow, Verdict};
 use client::v1::transaction::Call;
 use client::{Insurance, InsuranceStatus as Status, Reason, v1};
 use program::CliError;
 use provinces::areas;
 use uuid::Uuid;
 
-const INSURANCES: &[(Insurance, &[&str])] = &[
+pub(crate) const INSURANCES: &[(Insurance, &[&str])] = &[
     (
         Insurance::Employee,
         &["310", "employee", "职工", "职工医保", "职工基本医疗保险", "城镇职工基本医疗保险"],
@@ -20,12 +20,13 @@ const INSURANCES: &[(Insurance, &[&str])] = &[
         &["390", "resident", "居民", "居民医保", "城乡居民", "城乡居民医保", "城乡居民基本医疗保险"],
     ),
 ];
-const STATUSES: &[(Status, &[&str])] = &[
+pub(crate) const STATUSES: &[(Status, &[&str])] = &[
     (Status::Normal, &["1", "normal", "正常", "正常参保", "参保", "参保缴费"]),
     (Status::Stopped, &["2", "stopped", "停保", "暂停", "暂停参保", "暂停缴费", "中断"]),
     (Status::Arrears, &["arrears", "欠费"]),
     (Status::Frozen, &["frozen", "冻结"]),
-    (Status::Terminated, &["4", "terminated", "deceased", "终止", "终止参保", "死亡"]),
+    (Status::Terminated, &["4", "terminated", "终止", "终止参保"]),
+    (Status::Deceased, &["deceased", "死亡"]),
 ];
 
 /// A person with their insurance.
@@ -48,11 +49,9 @@ enum Step {
     Finished(Verdict),
 }
 
-impl LoadRow for PersonRow {
-    const NAME: &str = "persons";
+impl ReadRow for PersonRow {
     const LAYOUTS: &[&[&str]] = &[&["certno", "insurance", "area"], &["person", "insurance", "area"]];
     const AMOUNT_COLUMNS: &[&str] = &[];
-    const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     fn read(rows: &BookRows) -> Result<PersonRow, String> {
         let person = rows.person(PERSON)?;
@@ -65,7 +64,7 @@ impl LoadRow for PersonRow {
         } else {
             None
         };
-        if status == Some(Status::Terminated) {
+        if matches!(status, Some(Status::Terminated | Status::Deceased)) {
             return Err(rows.cell_error("status", &tr!("an insurance that has ended is not loaded")));
         }
         let retired = match rows.first_of(&["retired", "psn_type"]) {
@@ -79,6 +78,11 @@ impl LoadRow for PersonRow {
     fn key(&self) -> u128 {
         self.person.as_u128()
     }
+}
+
+impl LoadRow for PersonRow {
+    const NAME: &str = "persons";
+    const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     async fn prepare(agency: &mut Agency, rows: u64) -> Result<(), CliError> {
         agency.load_known_persons(rows, |_| true).await
@@ -209,7 +213,7 @@ fn rejected(reason: String) -> Step {
 }
 
 /// The code of an area, from the code or the name.
-fn parse_area(text: &str) -> Option<String> {
+pub(crate) fn parse_area(text: &str) -> Option<String> {
     if wire::area_from_proto("", text).is_ok() {
         return Some(text.to_owned());
     }
@@ -217,6 +221,6 @@ fn parse_area(text: &str) -> Option<String> {
 }
 
 /// True for the categories of retired persons: the codes 12xx, and their names.
-fn is_retired(category: &str) -> bool {
+pub(crate) fn is_retired(category: &str) -> bool {
     category.starts_with("12") || category.contains("退休") && !category.contains("未退休")
 }

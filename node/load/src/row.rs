@@ -5,23 +5,27 @@ use crate::book::BookRows;
 use program::CliError;
 use serde::{Deserialize, Serialize};
 
-/// A kind of row: how it is read, and how it is brought into the ledger.
-#[allow(async_fn_in_trait, reason = "a load runs in one task, so its futures need not be Send")]
-pub trait LoadRow: Sized + Send + 'static {
-    /// The name of the kind. It is a part of the name of the progress file.
-    const NAME: &str;
+/// A kind of row, and how it is read.
+pub trait ReadRow: Sized + Send + 'static {
     /// The sets of columns of which a file must have one.
     const LAYOUTS: &[&[&str]];
     /// The columns that may have the amount. The first one that the file has counts.
     const AMOUNT_COLUMNS: &[&str];
-    /// The most batches that are in flight. The version of the progress file must change with it.
-    const MAX_BATCHES_IN_FLIGHT: usize;
 
     /// Reads the current row. The error is the reason for which it is rejected.
     fn read(rows: &BookRows) -> Result<Self, String>;
 
     /// A number that two rows share if they are about the same thing.
     fn key(&self) -> u128;
+}
+
+/// A kind of row that is brought into the ledger by itself, whatever the other rows say.
+#[allow(async_fn_in_trait, reason = "a load runs in one task, so its futures need not be Send")]
+pub trait LoadRow: ReadRow {
+    /// The name of the kind. It is a part of the name of the progress file.
+    const NAME: &str;
+    /// The most batches that are in flight. The version of the progress file must change with it.
+    const MAX_BATCHES_IN_FLIGHT: usize;
 
     /// The verdict on a row with this amount that an earlier load has not rejected.
     fn loaded_before(_fen: i64) -> Verdict {
@@ -37,7 +41,7 @@ pub trait LoadRow: Sized + Send + 'static {
 
 /// The amount of the current row, even if the row is rejected. It is zero without an amount, and none if the amount
 /// cannot be read.
-pub fn row_amount<R: LoadRow>(rows: &BookRows) -> Option<i64> {
+pub fn row_amount<R: ReadRow>(rows: &BookRows) -> Option<i64> {
     match rows.first_of(R::AMOUNT_COLUMNS) {
         Some(column) if !rows.text(column).is_empty() => rows.fen(column).ok(),
         _ => Some(0),

@@ -52,6 +52,7 @@ pub const BOOK: &[Aliases] = &[
     aliases("status", &["参保状态", "人员参保状态", "状态", "psn_insu_stas"]),
     aliases("retired", &["是否退休", "退休", "退休标志"]),
     aliases("psn_type", &["人员类别", "人员类型"]),
+    aliases("died_on", &["死亡日期", "死亡时间"]),
     aliases("balance", &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc"]),
     aliases("amount", &["金额"]),
     aliases("frozen", &["冻结金额", "冻结余额"]),

@@ -1,6 +1,8 @@
 //! `gongji load`: brings the persons, balances and bindings of a province's book into the ledger. The crate `load` does
 //! the work.
 
+mod update;
+
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::KeyArgs;
@@ -10,16 +12,17 @@ use crate::show::{self, Output, RowProgress};
 use client::trust::Purpose;
 use comfy_table::Cell;
 use load::{Agency, BalanceRow, BindingRow, Book, CheckedFile, PersonRow};
-use load::{LoadOptions, LoadReport, LoadRow, LoadTally, Observer, PassProgress, RowSum};
+use load::{LoadOptions, LoadReport, LoadRow, LoadTally, Observer, PassProgress, ReadRow, RowSum};
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use update::UpdateArgs;
 
 /// The commands of `gongji load`.
 #[derive(Debug, clap::Subcommand)]
 pub enum LoadCommand {
-    /// Enrols persons, and sets their status
+    /// Enrols persons, and sets their status. With --update, keeps them current from a daily export
     #[command(after_help = PERSONS_HELP)]
     Persons {
         #[command(flatten)]
@@ -27,6 +30,8 @@ pub enum LoadCommand {
         /// Also write a new csv file with the certificate and the id of each person, for your own database
         #[arg(long, value_name = "FILE")]
         ids_out: Option<PathBuf>,
+        #[command(flatten)]
+        update: UpdateArgs,
     },
     /// Books the opening balances of accounts that the ledger keeps
     #[command(after_help = BALANCES_HELP)]
@@ -48,6 +53,9 @@ pub enum LoadCommand {
         /// The control total of the quotas, in yuan
         #[arg(long, value_name = "YUAN", value_parser = amount, allow_negative_numbers = true)]
         sum: Option<i128>,
+        /// Take quotas without a freeze, because your book is called by HTTP and the bridge freezes them
+        #[arg(long)]
+        bridge_freezes: bool,
     },
 }
 
@@ -59,6 +67,9 @@ The file has these columns, in any order, with these names or the usual Chinese 
   area       the pooling area, by its six digits
   status     normal, stopped, arrears or frozen; normal without this column
   retired    yes or no; no without this column
+
+With --update, the status may also be terminated or deceased, and died_on has the day of a death. A missing column or an
+empty cell then changes nothing.
 
 If anything goes wrong, run the same command again. The exit code is 3 if rows were rejected.";
 
@@ -111,6 +122,15 @@ pub struct LoadArgs {
     output: Output,
 }
 
+impl LoadArgs {
+    /// Opens the table, and keeps other loads away from it.
+    fn open_book(&self, layouts: &'static [&'static [&'static str]]) -> Result<Book, CliError> {
+        let book = Book::open(&self.file, self.key.read()?, layouts)?;
+        book.lock()?;
+        Ok(book)
+    }
+}
+
 fn amount(text: &str) -> Result<i128, String> {
     yuan::parse_lenient(text).ok_or_else(|| tr!("write {}", tr!("an amount in yuan, such as 1234.50")))
 }
@@ -121,25 +141,28 @@ struct Options {
     sum: Option<i128>,
     ids_out: Option<PathBuf>,
     allow_credited: bool,
+    bridge_freezes: bool,
 }
 
 pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
     match command {
-        LoadCommand::Persons { args, ids_out } => {
+        LoadCommand::Persons { args, ids_out, update } if update.update => {
+            update::run(&args, &update, ids_out.as_deref()).await
+        }
+        LoadCommand::Persons { args, ids_out, .. } => {
             load::<PersonRow>(&args, Options { ids_out, ..Options::default() }).await
         }
         LoadCommand::Balances { args, sum, allow_credited } => {
-            load::<BalanceRow>(&args, Options { sum, allow_credited, ids_out: None }).await
+            load::<BalanceRow>(&args, Options { sum, allow_credited, ..Options::default() }).await
         }
-        LoadCommand::Bindings { args, sum } => {
-            load::<BindingRow>(&args, Options { sum, ..Options::default() }).await
+        LoadCommand::Bindings { args, sum, bridge_freezes } => {
+            load::<BindingRow>(&args, Options { sum, bridge_freezes, ..Options::default() }).await
         }
     }
 }
 
 async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, CliError> {
-    let mut book = Book::open(&args.file, args.key.read()?, R::LAYOUTS)?;
-    book.lock()?;
+    let mut book = args.open_book(R::LAYOUTS)?;
     // A missing node is reported before the long work on the file.
     let agency = if args.check { None } else { Some(connect_agency(args).await?) };
 
@@ -155,23 +178,28 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
                 rejects: args.rejects.clone(),
                 restart: args.restart,
                 allow_credited: options.allow_credited,
+                bridge_freezes: options.bridge_freezes,
             };
             load::run::<R>(&book, &checked, agency, &options, &Terminal, interrupted()).await?
         }
         None => load::dry_run::<R>(&book, &checked, args.rejects.as_deref(), &Terminal)?,
     };
+    Ok(show_report::<R>(args, &report))
+}
 
+/// Prints the report, and returns the exit code that follows from it.
+fn show_report<R: ReadRow>(args: &LoadArgs, report: &LoadReport) -> Exit {
     let counts = count_lines(&report.tally, args.check);
     match args.output {
-        Output::Json => show::line(report_json(&report, &counts)),
+        Output::Json => show::line(report_json(report, &counts)),
         Output::Table => {
             if args.check {
                 show::line(tr!("{} was only checked: nothing was sent", args.file.display()));
             }
-            print_report(&report, &counts, !R::AMOUNT_COLUMNS.is_empty());
+            print_report(report, &counts, !R::AMOUNT_COLUMNS.is_empty());
         }
     }
-    Ok(if report.tally.rejected.rows > 0 { Exit::Refused } else { Exit::Done })
+    if report.tally.rejected.rows > 0 { Exit::Refused } else { Exit::Done }
 }
 
 async fn connect_agency(args: &LoadArgs) -> Result<Agency, CliError> {
@@ -245,14 +273,15 @@ fn print_report(report: &LoadReport, counts: &[CountLine], has_amounts: bool) {
         }
     }
     show::line(show::render(&table));
+    print_rejects(report.tally.partly, report.rejects.as_deref());
+}
 
-    if report.tally.partly > 0 {
-        show::line(tr!(
-            "{} of the rejected rows are in the ledger in part, as their reasons say",
-            report.tally.partly
-        ));
+/// Prints how many rejected rows are in the ledger in part, and where all of them are.
+fn print_rejects(partly: u64, rejects: Option<&Path>) {
+    if partly > 0 {
+        show::line(tr!("{} of the rejected rows are in the ledger in part, as their reasons say", partly));
     }
-    if let Some(path) = &report.rejects {
+    if let Some(path) = rejects {
         show::next_step(tr!(
             "{} has the rejected rows with their reasons: correct it, and load it",
             path.display()

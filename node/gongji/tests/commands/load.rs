@@ -1,5 +1,7 @@
 //! `gongji load`, as a province's engineer uses it.
 
+mod update;
+
 use crate::export::hanging_proxy;
 use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, spawn, start_single_node, text};
 use client::{Caller, InsuranceStatus, v1};
@@ -192,6 +194,20 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
     let compare =
         ["accounts", "compare", "--theirs", &secured.path("book.csv"), "--person-key", &secured.path("key")];
     secured.run("32", &compare).await.done("the books agree");
+
+    // The bridge of a book by HTTP freezes by itself. Direct aid is the province's own in any case.
+    let table = "donor_certno,beneficiary_certno,kinship,since,quota,direct\n\
+        TEST-3,TEST-2,parent,2025-03-01,50,\nTEST-3,TEST-1,spouse,2025-03-01,,yes\n";
+    for (name, expected) in [("http.csv", [1, 0, 1]), ("http-copy.csv", [0, 1, 1])] {
+        let report = secured.load("32", "bindings", name, table, &["--bridge-freezes"]).await.json(3);
+        assert_eq!(counts(&report), expected);
+        check_reasons(&report, &["direct aid stays in its own book"]);
+    }
+    let report = secured
+        .load("32", "bindings", "more.csv", table.replace(",50,", ",60,"), &["--bridge-freezes"])
+        .await;
+    check_reasons(&report.json(3), &["with another amount", "direct aid"]);
+    assert_eq!(secured.account("TEST-3").await.reserved, "50.00");
     secured.cluster.node.shutdown().await;
 }
 

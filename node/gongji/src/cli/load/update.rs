@@ -1,0 +1,159 @@
+//! `gongji load persons --update`: shows and sends the differences between an export and the ledger.
+
+use super::{LoadArgs, Terminal, connect_agency, print_rejects, show_report};
+use crate::cli::interrupted;
+use crate::cli_error::{CliError, Exit};
+use crate::show::{self, Output};
+use comfy_table::Cell;
+use load::update::{Change, ChangedPerson, ExportRow, UnknownPersons, Update, UpdateReport, UpdateTally};
+use load::{CheckedFile, ReadRow, Silent};
+use serde_json::{Map, Value, json};
+use std::path::Path;
+
+#[derive(Debug, clap::Args)]
+pub struct UpdateArgs {
+    /// Make the ledger say what the file says: status, kind of insurance, area, retirement, termination and death
+    #[arg(long)]
+    pub update: bool,
+    /// With --update: leave out the persons whom the ledger does not know, or has with another agency
+    #[arg(long, requires = "update")]
+    known_only: bool,
+    /// With --update: list and count the changes, and send nothing
+    #[arg(long, requires = "update", conflicts_with = "check")]
+    dry_run: bool,
+    /// With --update: the most deaths, terminations and changes of the kind of insurance that the file may bring
+    /// [default: 1 % of its persons in the ledger, and at least 10]
+    #[arg(long, value_name = "N", requires = "update")]
+    max_ended: Option<u64>,
+}
+
+pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<&Path>) -> Result<Exit, CliError> {
+    let mut book = args.open_book(ExportRow::LAYOUTS)?;
+    let agency = if args.check { None } else { Some(connect_agency(args).await?) };
+
+    let checked = CheckedFile::read_with_duplicates::<ExportRow>(&mut book, &Terminal)?;
+    checked.check_control_totals(&book, args.count, None)?;
+    if let Some(path) = ids_out {
+        // The file of ids has each person once.
+        let without_duplicates = CheckedFile::read::<ExportRow>(&mut book, &Silent)?;
+        load::write_ids::<ExportRow>(&book, &without_duplicates, path, &Terminal)?;
+    }
+    let Some(agency) = agency else {
+        let report = load::dry_run::<ExportRow>(&book, &checked, args.rejects.as_deref(), &Terminal)?;
+        return Ok(show_report::<ExportRow>(args, &report));
+    };
+
+    let update = Update {
+        book: &book,
+        checked: &checked,
+        agency: &agency,
+        unknown: if options.known_only { UnknownPersons::LeaveOut } else { UnknownPersons::Enrol },
+        rejects: args.rejects.as_deref(),
+        observer: &Terminal,
+    };
+    let report = tokio::select! {
+        biased;
+        report = compare_and_send(&update, options, args.output) => report?,
+        () = interrupted() => {
+            return Err(CliError::new(Exit::Interrupted, tr!("the load was interrupted"))
+                .next(tr!("the same command goes on there, and does nothing twice")));
+        }
+    };
+    Ok(if report.tally.rejected > 0 { Exit::Refused } else { Exit::Done })
+}
+
+async fn compare_and_send(
+    update: &Update<'_>,
+    options: &UpdateArgs,
+    output: Output,
+) -> Result<UpdateReport, CliError> {
+    let plan = update.compare().await?;
+    let plausible = plan.check_endings(update.book, options.max_ended);
+    if options.dry_run {
+        let report = update.dry_run(plan, |person| {
+            print_person(&person, output);
+            Ok(())
+        })?;
+        if matches!(output, Output::Table) {
+            show::line(tr!(
+                "{} was only compared with the ledger: nothing was sent",
+                update.book.path.display()
+            ));
+        }
+        print_report(&report, output);
+        return plausible.map(|()| report);
+    }
+
+    if plan.tally.changed > 0 {
+        eprintln!("{}", changes_table(tr!("CHANGES TO SEND"), &plan.tally));
+    }
+    plausible?;
+    let report = update.send(plan).await?;
+    print_report(&report, output);
+    Ok(report)
+}
+
+fn print_person(person: &ChangedPerson, output: Output) {
+    let id = person.person().to_string();
+    match output {
+        Output::Json => {
+            let change = |change: &Change| json!({ "kind": change.kind().key(), "value": change.value() });
+            let changes: Vec<Value> = person.changes.iter().map(change).collect();
+            show::line(json!({ "line": person.line, "person": id, "changes": changes }));
+        }
+        Output::Table => {
+            let describe = |change: &Change| match change.value() {
+                Some(value) => format!("{} {value}", change.kind().label()),
+                None => change.kind().label(),
+            };
+            let changes: Vec<String> = person.changes.iter().map(describe).collect();
+            show::line(tr!("line {line}, person {id}: {changes}", person.line, id, changes.join(&tr!("; "))));
+        }
+    }
+}
+
+fn print_report(report: &UpdateReport, output: Output) {
+    let tally = &report.tally;
+    let counts = [
+        ("file", tr!("in the file"), tally.rows()),
+        ("changed", tr!("with changes"), tally.changed),
+        ("already", tr!("already in the ledger"), tally.unchanged),
+        ("left_out", tr!("left out: not in the ledger, or insured elsewhere"), tally.left_out),
+        ("passed_over", tr!("passed over: former or supplementary insurance"), tally.passed_over),
+        ("rejected", tr!("rejected"), tally.rejected),
+    ];
+    match output {
+        Output::Json => {
+            let changes: Map<String, Value> =
+                tally.changes.iter().map(|(kind, persons)| (kind.key().to_owned(), json!(persons))).collect();
+            let rejects = report.rejects.as_deref().map(Path::to_string_lossy);
+            let mut object = json!({ "changes": changes, "partly": tally.partly, "rejects": rejects });
+            for (key, _, rows) in counts {
+                object[key] = json!({ "rows": rows });
+            }
+            show::line(object);
+        }
+        Output::Table => {
+            if !tally.changes.is_empty() {
+                show::line(changes_table(tr!("CHANGES"), tally));
+            }
+            let mut table = show::bare_table();
+            table.add_row([Cell::new(""), show::number(tr!("ROWS"))]);
+            for (_, label, rows) in counts {
+                table.add_row([Cell::new(label), show::number(rows)]);
+            }
+            show::line(show::render(&table));
+            print_rejects(tally.partly, report.rejects.as_deref());
+        }
+    }
+}
+
+/// The number of persons for each kind of change.
+fn changes_table(heading: String, tally: &UpdateTally) -> String {
+    let mut table = show::bare_table();
+    table.add_row([Cell::new(heading), show::number(tr!("PERSONS"))]);
+    for (kind, persons) in &tally.changes {
+        table.add_row([Cell::new(kind.label()), show::number(*persons)]);
+    }
+    show::render(&table)
+}

@@ -1,0 +1,213 @@
+//! `gongji load persons --update`, with the exports of successive days.
+
+use super::{check_reasons, id};
+use crate::export::hanging_proxy;
+use crate::family::yuan;
+use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, spawn, start_single_node, text};
+use client::{Caller, InsuranceStatus, v1};
+use serde_json::{Value, json};
+use std::fs;
+
+const HEADINGS: &str = "证件号码,险种,统筹区,参保状态,是否退休,死亡日期\n";
+const KNOWN_ONLY: &[&str] = &["--known-only"];
+
+impl Secured {
+    async fn update(&self, who: &str, rows: &str, more: &[&str]) -> CommandOutput {
+        self.load(who, "persons", "export.csv", format!("{HEADINGS}{rows}"), &[&["--update"], more].concat())
+            .await
+    }
+
+    /// Enrols employees with the numbers from 1 to `last` in Suzhou.
+    async fn with_employees(last: u32) -> Secured {
+        let secured = Secured::with_areas().await;
+        let rows: String = (1..=last).map(|number| format!("TEST-{number},310,320500,1,,\n")).collect();
+        assert_eq!(secured.update("32", &rows, &[]).await.json(0)["changes"], json!({ "enrolled": last }));
+        secured
+    }
+
+    /// What the ledger says about a person, in one line.
+    async fn facts(&self, number: &str) -> String {
+        let person = self.person(number).await;
+        let retired = if person.retired { " retired" } else { "" };
+        format!("{} {} {:?}{retired}", person.insurance, person.area, person.status())
+    }
+
+    async fn bind(&self, who: &str, donor: &str, beneficiary: &str) {
+        let table = format!(
+            "donor_certno,beneficiary_certno,kinship,since\n{donor},{beneficiary},parent,2025-03-01\n"
+        );
+        self.load(who, "bindings", "bindings.csv", table, &[]).await.done("");
+    }
+}
+
+/// The rows that were changed, were there already, were left out, were passed over, and were rejected.
+fn counts(report: &Value) -> [u64; 5] {
+    ["changed", "already", "left_out", "passed_over", "rejected"]
+        .map(|name| report[name]["rows"].as_u64().expect("a count"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_ledger_follows_the_exports_of_successive_days() {
+    let secured = Secured::with_employees(7).await;
+    let jiangsu = secured.cluster.acting_as(Caller::province("32"));
+    secured.cluster.done(jiangsu.credit_account(id("TEST-4"), yuan("9.00"), "2026-10")).await;
+    secured.bind("32", "TEST-5", "TEST-7").await;
+    secured.bind("32", "TEST-2", "TEST-7").await;
+
+    let monday = "TEST-1,310,320500,停保,否,9999-12-31\nTEST-2,310,320100,欠费,是,\nTEST-3,390,320100,冻结,,NULL\n\
+        TEST-4,310,320500,4,,\nTEST-5,310,320500,4,,20260105\nTEST-6,,,死亡,,\nTEST-7,,,,,\nTEST-8,310,320500,?,,\n";
+    let changes = json!({
+        "insurance_changed": 1, "moved": 2, "stopped": 1, "arrears": 1, "frozen": 1, "retired": 1, "terminated": 1,
+        "deceased": 2, "death_dated": 1,
+    });
+    let shown = secured.update("32", monday, &["--known-only", "--dry-run"]).await.done("").out;
+    let shown: Vec<Value> = shown.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let death =
+        json!([{ "kind": "deceased", "value": null }, { "kind": "death_dated", "value": "2026-01-05" }]);
+    assert_eq!(shown[4], json!({ "line": 6, "person": id("TEST-5"), "changes": death }));
+    assert_eq!((shown.len(), &shown[6]["changes"]), (7, &changes));
+    assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal", "nothing was sent");
+
+    let output = secured.update("32", monday, KNOWN_ONLY).await;
+    assert!(output.err.contains("CHANGES TO SEND"), "{output:?}");
+    assert_eq!(output.json(0), shown[6]);
+    assert_eq!(counts(&shown[6]), [6, 1, 1, 0, 0]);
+    assert_eq!(secured.facts("TEST-2").await, "310 320100 Arrears retired");
+    assert_eq!(secured.facts("TEST-3").await, "390 320100 Frozen");
+    assert_eq!(secured.person("TEST-5").await.died_on.as_deref(), Some("2026-01-05"));
+    assert_eq!(
+        secured.person("TEST-7").await.donors.len(),
+        1,
+        "the death ends a relation, and the move does not"
+    );
+    assert_eq!(counts(&secured.update("32", monday, KNOWN_ONLY).await.json(0)), [0, 7, 1, 0, 0]);
+
+    let tuesday = "TEST-1,310,320500,正常,否,\nTEST-2,,,,否,\nTEST-3,310,320500,正常,,\nTEST-4,310,320100,正常,,\n\
+        TEST-5,310,320500,正常,,\nTEST-6,310,320500,终止,,\nTEST-7,310,320508,正常,,\n";
+    let report = secured.update("32", tuesday, KNOWN_ONLY).await.json(3);
+    assert_eq!(counts(&report), [4, 1, 0, 0, 2]);
+    check_reasons(&report, &["revoke_death", "no pooling area 320508"]);
+    assert_eq!(secured.facts("TEST-2").await, "310 320100 Arrears");
+    assert_eq!(secured.facts("TEST-3").await, "310 320500 Normal");
+    assert_eq!(secured.facts("TEST-4").await, "310 320100 Normal");
+    let v1::Account { area, available, .. } = secured.account("TEST-4").await;
+    assert_eq!([area, available], ["320100", "9.00"]);
+
+    // The same change is made again on a later day, from a file with the same bytes.
+    for (status, expected) in [("2", "Stopped"), ("1", "Normal"), ("2", "Stopped")] {
+        let table = format!("certno,psn_insu_stas\nTEST-1,{status}\n");
+        secured.load("32", "persons", "status.csv", table, &["--update"]).await.done("");
+        assert_eq!(secured.facts("TEST-1").await, format!("310 320500 {expected}"));
+    }
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn of_several_rows_for_a_person_the_present_insurance_counts() {
+    let secured = Secured::with_employees(8).await;
+    let replacement = v1::ReplaceId { person: id("TEST-8"), new_id: id("TEST-9"), file: "A-1".into() };
+    secured.cluster.done(secured.cluster.national().call(replacement)).await;
+
+    let rows = [
+        "TEST-1,390,320100,4,,\nTEST-1,310,320500,1,是,\nTEST-1,330,320500,4,,\nTEST-1,390,320500,欠费,,\n",
+        "TEST-2,390,320100,2,,\nTEST-2,310,320500,4,,\n",
+        "TEST-3,310,320500,1,,\nTEST-3,390,320500,1,,\n",
+        "TEST-4,310,320500,4,,\nTEST-4,390,320500,?,,\n",
+        "TEST-5,390,320500,4,,\n",
+        "TEST-6,310,320500,1,,2026-01-05\n",
+        "TEST-7,310,320500,4,,2098-01-05\n",
+        "TEST-8,310,320500,4,,\nTEST-9,310,320500,1,,\n",
+    ];
+    let report = secured.update("32", &rows.concat(), &["--ids-out", &secured.path("ids")]).await.json(3);
+    assert_eq!(report["changes"], json!({ "retired": 1, "terminated": 1 }));
+    assert_eq!(counts(&report), [2, 1, 0, 5, 7]);
+    let contradiction = "lines 8 and 9 contradict";
+    check_reasons(
+        &report,
+        &[
+            contradiction,
+            contradiction,
+            "line 11 has the same",
+            "write normal",
+            "310 in 320500",
+            "goes on",
+            "future",
+        ],
+    );
+    assert_eq!(secured.facts("TEST-2").await, "310 320500 Terminated");
+    assert_eq!(fs::read_to_string(secured.path("ids")).expect("the ids").matches("TEST-1").count(), 1);
+
+    let reversed: String = rows.concat().lines().rev().map(|line| format!("{line}\n")).collect();
+    assert_eq!(counts(&secured.update("32", &reversed, &[]).await.json(3)), [0, 3, 0, 5, 7]);
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn persons_of_other_agencies_are_not_taken_and_many_ends_need_consent() {
+    let secured = Secured::with_employees(12).await;
+    let henan =
+        "certno,insurance,area,status\nTEST-41,310,410100,1\nTEST-42,310,410100,2\nTEST-43,310,410100,2\n";
+    secured.load("41", "persons", "41.csv", henan, &[]).await.done("");
+    secured.bind("41", "TEST-42", "TEST-41").await;
+    let rows =
+        "TEST-41,310,320500,1,,\nTEST-42,310,320500,1,,\nTEST-43,310,320500,2,,\nTEST-44,310,320500,4,,\n";
+    assert_eq!(counts(&secured.update("32", rows, KNOWN_ONLY).await.json(0)), [0, 0, 4, 0, 0]);
+    let report = secured.update("32", &format!("{rows}TEST-1,310,410100,1,,\n"), &[]).await.json(3);
+    assert_eq!(counts(&report), [0, 0, 1, 0, 4]);
+    check_reasons(
+        &report,
+        &["another agency", "another agency", "or is insured elsewhere", "in another province"],
+    );
+    assert_eq!(secured.facts("TEST-42").await, "310 410100 Stopped");
+
+    // A city makes its other changes before the move, after which it no longer sees the person.
+    let rows = "TEST-1,390,320100,欠费,是,\n";
+    assert_eq!(counts(&secured.update("320500", rows, &[]).await.json(0)), [1, 0, 0, 0, 0]);
+    assert_eq!(secured.facts("TEST-1").await, "390 320100 Arrears retired");
+    assert_eq!(counts(&secured.update("320500", rows, &[]).await.json(0)), [0, 0, 1, 0, 0]);
+
+    let rows: String = (2..=12).map(|number| format!("TEST-{number},310,320500,死亡,,\n")).collect();
+    secured.update("32", &rows, &["--dry-run"]).await.failed(8, "--max-ended 11");
+    secured.update("32", &rows, &[]).await.failed(8, "11 of its 11 persons");
+    assert_eq!(secured.facts("TEST-2").await, "310 320500 Normal");
+    let report = secured.update("32", &rows, &["--max-ended", "11"]).await.json(0);
+    assert_eq!(report["changes"], json!({ "deceased": 11 }));
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_update_that_was_killed_is_finished_by_the_same_command() {
+    const PERSONS: u64 = 50;
+    let (dir, cluster) = start_single_node().await;
+    for area in ["320100", "320500"] {
+        cluster.done(cluster.national().register_area(area)).await;
+    }
+    let person = |number: u64| uuid::Uuid::from_u64_pair(1, number);
+    let file = dir.path().join("export.csv");
+    let export = |cells: &str| {
+        let rows: String = (1..=PERSONS).map(|number| format!("{},{cells}\n", person(number))).collect();
+        fs::write(&file, format!("person,insurance,area,status,retired\n{rows}")).expect("written");
+    };
+    let update =
+        ["load", "persons", text(&file), "--province", "32", "--update", "--max-ended", "50", "-o", "json"];
+    export("310,320500,normal,no");
+    cluster.gongji(update).await.done("");
+
+    // The responses stop after the lookups, and before the last of the four changes.
+    export("390,320100,arrears,yes");
+    let (address, mut hangs) = hanging_proxy(cluster.address(), 14_000).await;
+    let mut program = spawn(&[&update[..], &["--addr", &address]].concat());
+    tokio::time::timeout(HANG_TIMEOUT, hangs.recv()).await.expect("in time").expect("it hangs");
+    program.kill().await.expect("killed");
+
+    let changes = cluster.gongji(update).await.json(0)["changes"].take();
+    assert_eq!(
+        (&changes["insurance_changed"], &changes["moved"]),
+        (&Value::Null, &json!(PERSONS)),
+        "{changes}"
+    );
+    let last = cluster.client.person(person(PERSONS)).await.expect("a person").value;
+    assert_eq!((last.status(), last.retired, last.area.as_str()), (InsuranceStatus::Arrears, true, "320100"));
+    assert_eq!(counts(&cluster.gongji(update).await.json(0)), [0, PERSONS, 0, 0, 0]);
+    cluster.node.shutdown().await;
+}

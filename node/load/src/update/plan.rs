@@ -1,0 +1,268 @@
+//! Decides what follows from the rows of one person, given the ledger's record. It calls no node.
+
+use super::change::{Change, ChangeKind};
+use super::row::Facts;
+use crate::scope::Scope;
+use client::{Insurance, InsuranceStatus as Status, v1};
+use std::collections::HashMap;
+
+/// A row that can be read.
+pub(super) struct Statement {
+    pub line: u64,
+    pub facts: Facts,
+}
+
+/// The consequence of a person's rows, unless they are rejected.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Plan {
+    /// The changes that follow from the row in this line. There may be none.
+    Changes {
+        line: u64,
+        changes: Vec<Change>,
+    },
+    LeftOut,
+}
+
+pub(super) struct Planner<'a> {
+    pub scope: &'a Scope,
+    /// For each registered area of the province that the file names, the area as which it counts after mergers.
+    pub pools: HashMap<String, String>,
+    /// The present day, as `2026-10-03`.
+    pub today: String,
+}
+
+impl Planner<'_> {
+    /// Plans for a person with at least one row. `person` is none if the ledger shows none, which it also does for a
+    /// person of another agency. The error is the reason for which all the rows are rejected.
+    pub fn plan(&self, mut rows: Vec<Statement>, person: Option<&v1::Person>) -> Result<Plan, String> {
+        for area in rows.iter_mut().filter_map(|row| row.facts.area.as_mut()) {
+            if let Some(pool) = self.pools.get(area) {
+                area.clone_from(pool);
+            }
+        }
+
+        let Statement { line, facts } = current_row(&rows, person)?;
+        let changes = match person {
+            Some(person) if self.scope.contains(&person.area) => Some(self.changes(facts, person)?),
+            _ => self.enrolment(facts, person)?,
+        };
+        Ok(changes.map_or(Plan::LeftOut, |changes| Plan::Changes { line: *line, changes }))
+    }
+
+    /// The changes for a person who is not insured with the agency in the ledger. None if the person is left out.
+    fn enrolment(&self, row: &Facts, person: Option<&v1::Person>) -> Result<Option<Vec<Change>>, String> {
+        let is_of_other_agency =
+            |area: &String| area.starts_with(self.scope.province()) && !self.scope.contains(area);
+        if row.area.as_ref().is_some_and(is_of_other_agency) {
+            return Ok(None);
+        }
+        match (row.status, person) {
+            (Status::Deceased, Some(person)) if person.status() != Status::Deceased => {
+                return Err(tr!(
+                    "the ledger has the person in {}: that agency registers the death",
+                    person.area
+                ));
+            }
+            (Status::Deceased | Status::Terminated, _) | (Status::Stopped, Some(_)) => return Ok(None),
+            (_, Some(_)) => return Err(insured_elsewhere()),
+            // Two provinces in which the person has stopped would take the person from each other every day.
+            (Status::Stopped, None) => {
+                return Err(tr!(
+                    "the insurance is stopped, and the person is not in the ledger or is insured elsewhere: leave such \
+                     rows out with --known-only, or enrol the person without --update"
+                ));
+            }
+            (_, None) => {}
+        }
+
+        let Some(area) = row.area.clone().filter(|_| row.insurance != Insurance::Unspecified) else {
+            return Err(tr!(
+                "the person is not in the ledger or is insured elsewhere, and an enrolment needs the insurance and the area"
+            ));
+        };
+        self.check_area(&area)?;
+        let retired = row.retired == Some(true);
+        let mut changes =
+            vec![Change::Enrol { kind: ChangeKind::Enrolled, insurance: row.insurance, area, retired }];
+        changes.extend(status_change(row, Status::Normal));
+        Ok(Some(changes))
+    }
+
+    /// The changes for a person who is insured with the agency in the ledger.
+    fn changes(&self, row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
+        let changes = match (row.status, person.status()) {
+            (Status::Deceased, _) => return self.death(row, person),
+            (Status::Terminated | Status::Unspecified, Status::Terminated | Status::Deceased) => Vec::new(),
+            (_, Status::Deceased) => return Err(registered_as_dead()),
+            (Status::Terminated, _) if names_insurance_of(row, person) => vec![Change::Terminate],
+            (Status::Terminated, _) => return Err(ends_other_insurance(person)),
+            _ => self.insurance_changes(row, person)?,
+        };
+        if !changes.is_empty() && !person.transfer.is_empty() {
+            return Err(tr!("a transfer of the insurance is open: load the row again when it has ended"));
+        }
+        Ok(changes)
+    }
+
+    fn death(&self, row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
+        if row.died_on.as_ref().is_some_and(|day| *day > self.today) {
+            return Err(tr!("the day of the death is in the future"));
+        }
+        let registration = (person.status() != Status::Deceased).then_some(Change::RegisterDeath);
+        let day = row.died_on.clone().filter(|_| row.died_on != person.died_on);
+        Ok(registration.into_iter().chain(day.map(|day| Change::DateDeath { day })).collect())
+    }
+
+    /// The changes for a row whose insurance has not ended. The move comes last, because an area's agency cannot act for
+    /// a person who has left it, and because an open hold prevents it.
+    fn insurance_changes(&self, row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
+        let mut changes = Vec::new();
+        let mut area = &person.area;
+        let mut status = person.status();
+
+        let insurance =
+            if row.insurance == Insurance::Unspecified { person.insurance() } else { row.insurance };
+        let is_terminated = status == Status::Terminated;
+        if is_terminated || insurance != person.insurance() {
+            if row.status == Status::Stopped && !is_terminated {
+                return Err(ends_other_insurance(person));
+            }
+            if row.status == Status::Unspecified && status != Status::Normal {
+                return Err(tr!(
+                    "the kind of insurance changes, and the old status is not normal: give the row a status"
+                ));
+            }
+            // An employee insurance begins where the account is (rule `person-one-insurance`).
+            if let Some(account) = &person.account
+                && insurance == Insurance::Employee
+                && account.area != *area
+                && self.scope.contains(&account.area)
+            {
+                area = &account.area;
+                changes.extend((!is_terminated).then(|| Change::Move { to: area.clone() }));
+            }
+            let kind = if is_terminated { ChangeKind::InsuredAgain } else { ChangeKind::InsuranceChanged };
+            changes.push(Change::Enrol { kind, insurance, area: area.clone(), retired: person.retired });
+            status = status_after_enrolment(person);
+        }
+
+        changes.extend(status_change(row, status));
+        changes.extend(row.retired.filter(|retired| *retired != person.retired).map(Change::SetRetired));
+        let destination = row.area.as_ref().unwrap_or(&person.area);
+        if destination != area {
+            if *destination != person.area {
+                self.check_area(destination)?;
+            }
+            changes.push(Change::Move { to: destination.clone() });
+        }
+        Ok(changes)
+    }
+
+    /// Fails unless the area is a pooling area of the province.
+    fn check_area(&self, area: &str) -> Result<(), String> {
+        if !area.starts_with(self.scope.province()) {
+            Err(tr!(
+                "the area {} is in another province: its agency enrols the person, or a transfer is needed",
+                area
+            ))
+        } else if !self.pools.values().any(|pool| pool == area) {
+            Err(tr!(
+                "the ledger has no pooling area {}: write the code of the pooling area, not of a district",
+                area
+            ))
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// The order in which the rows of one person count: the last one here counts first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Precedence {
+    OtherTerminated,
+    OtherStopped,
+    /// The insurance that the ledger has is terminated.
+    Terminated,
+    Stopped,
+    WithoutStatus,
+    Arrears,
+    /// A death, or an insurance that is normal or frozen.
+    Current,
+}
+
+/// The row that counts. Exports have one for each insurance that a person has had, in any order.
+fn current_row<'a>(rows: &'a [Statement], person: Option<&v1::Person>) -> Result<&'a Statement, String> {
+    let precedence = |row: &Statement| {
+        let is_the_ledgers = person.is_some_and(|person| names_insurance_of(&row.facts, person));
+        match row.facts.status {
+            Status::Deceased | Status::Normal | Status::Frozen => Precedence::Current,
+            Status::Arrears => Precedence::Arrears,
+            Status::Unspecified => Precedence::WithoutStatus,
+            Status::Stopped if is_the_ledgers => Precedence::Stopped,
+            Status::Terminated if is_the_ledgers => Precedence::Terminated,
+            Status::Stopped => Precedence::OtherStopped,
+            Status::Terminated => Precedence::OtherTerminated,
+        }
+    };
+    let highest = rows.iter().map(precedence).max();
+    let candidates = || rows.iter().filter(|row| Some(precedence(row)) == highest);
+    // Of several rows with a death, one with its day counts.
+    let current = candidates().min_by_key(|row| row.facts.died_on.is_none()).expect("a person has a row");
+
+    let agrees = |other: &Facts| match (current.facts.status, other.status) {
+        (Status::Deceased, Status::Deceased) => {
+            other.died_on.is_none() || other.died_on == current.facts.died_on
+        }
+        (Status::Terminated, _) => true,
+        (Status::Stopped, _) if person.is_some_and(|person| names_insurance_of(other, person)) => true,
+        _ => *other == current.facts,
+    };
+    match candidates().find(|other| !agrees(&other.facts)) {
+        Some(other) => Err(tr!(
+            "lines {first} and {second} contradict each other about the same person: keep the one that is right",
+            current.line.min(other.line),
+            current.line.max(other.line)
+        )),
+        None => Ok(current),
+    }
+}
+
+/// True unless the row names another kind of insurance or another area than the ledger has.
+fn names_insurance_of(row: &Facts, person: &v1::Person) -> bool {
+    [Insurance::Unspecified, person.insurance()].contains(&row.insurance)
+        && row.area.as_ref().is_none_or(|area| *area == person.area)
+}
+
+/// The status after a known person is enrolled. It is unspecified where it depends on the level of the rules.
+fn status_after_enrolment(person: &v1::Person) -> Status {
+    match person.status() {
+        Status::Normal | Status::Terminated => Status::Normal,
+        _ => Status::Unspecified,
+    }
+}
+
+fn status_change(row: &Facts, present: Status) -> Option<Change> {
+    (row.status != Status::Unspecified && row.status != present).then_some(Change::SetStatus(row.status))
+}
+
+fn ends_other_insurance(person: &v1::Person) -> String {
+    tr!(
+        "the row stops or ends another insurance than the ledger's, which is {insurance} in {area}: export that one in \
+         the same file",
+        person.insurance,
+        person.area
+    )
+}
+
+pub(super) fn registered_as_dead() -> String {
+    tr!(
+        "the ledger has registered the person's death. If that is false, the insuring province sends revoke_death"
+    )
+}
+
+pub(super) fn insured_elsewhere() -> String {
+    tr!(
+        "the ledger has the person with another agency, from which an update takes nobody: a move, a transfer or \
+         enrol_person is needed"
+    )
+}
