@@ -99,7 +99,7 @@ pub use proto::v1::{
     InsuranceStatus, Kinship, KinshipScope, PartyRole, PayoutReason, PostingKind, Premium, Reason, Side,
     SuspensionReason, Termination,
 };
-pub use query::{Accounts, Keeper, PagedQuestion, Pages, Payee, Read, Reconciliation};
+pub use query::{Accounts, BookAccounts, Keeper, PagedQuestion, Pages, Payee, Read, Reconciliation};
 pub use request::{Prepared, RequestId, TRANSACTION_BYTES_MAX};
 pub use submit::BATCH_MAX;
 pub use submitter::Submitter;

@@ -8,7 +8,7 @@ mod pages;
 mod reconcile;
 mod records;
 
-pub use accounts::{Accounts, Keeper};
+pub use accounts::{Accounts, BookAccounts, Keeper};
 pub use pages::{PagedQuestion, Pages};
 pub use reconcile::{Payee, Reconciliation};
 

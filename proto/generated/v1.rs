@@ -245,6 +245,9 @@ pub enum Reason {
     DirectLimitReached = 634,
     /// The whole quota is spent or held. A payment names the donor with this reason.
     QuotaUsedUp = 636,
+    /// The book of the donor's province has not frozen all that the donor's quotas need. A payment names the
+    /// donor with this reason.
+    QuotaUncovered = 639,
     /// The reduction is larger than the unused quota.
     QuotaExceeded = 603,
     /// The institution does not accept the wallet.
@@ -471,6 +474,7 @@ impl Reason {
             Self::BelowFloor => "REASON_BELOW_FLOOR",
             Self::DirectLimitReached => "REASON_DIRECT_LIMIT_REACHED",
             Self::QuotaUsedUp => "REASON_QUOTA_USED_UP",
+            Self::QuotaUncovered => "REASON_QUOTA_UNCOVERED",
             Self::QuotaExceeded => "REASON_QUOTA_EXCEEDED",
             Self::InstitutionClosed => "REASON_INSTITUTION_CLOSED",
             Self::InstitutionSuspended => "REASON_INSTITUTION_SUSPENDED",
@@ -634,6 +638,7 @@ impl Reason {
             "REASON_BELOW_FLOOR" => Some(Self::BelowFloor),
             "REASON_DIRECT_LIMIT_REACHED" => Some(Self::DirectLimitReached),
             "REASON_QUOTA_USED_UP" => Some(Self::QuotaUsedUp),
+            "REASON_QUOTA_UNCOVERED" => Some(Self::QuotaUncovered),
             "REASON_QUOTA_EXCEEDED" => Some(Self::QuotaExceeded),
             "REASON_INSTITUTION_CLOSED" => Some(Self::InstitutionClosed),
             "REASON_INSTITUTION_SUSPENDED" => Some(Self::InstitutionSuspended),
@@ -717,7 +722,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -965,6 +970,9 @@ pub mod transaction {
         /// Notes a step of a cancellation that a platform decides, and refunds the payment while one may stand.
         #[prost(message, tag = "86")]
         TrackCancellation(super::TrackCancellation),
+        /// Says whether the book of a province covers the quotas of an account.
+        #[prost(message, tag = "87")]
+        SetCoverage(super::SetCoverage),
     }
 }
 impl ::prost::Name for Transaction {
@@ -1469,7 +1477,7 @@ impl ::prost::Name for RegisterInstitution {
     }
 }
 /// Enrols a person (参保), or changes the person's insurance. With employee insurance (310), the
-/// person gets a personal account.
+/// person gets a personal account. This replaces a provisional enrolment, in whichever area it is.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct EnrolPerson {
     /// The person: a UUID. Identity numbers are refused.
@@ -1559,6 +1567,9 @@ impl ::prost::Name for DeactivateWallet {
 /// Proposes a relation, as one of its two parties. The other party accepts or declines it. If the
 /// policy lets donors bind alone, a donor's proposal begins the relation at once, and activates both
 /// wallets.
+///
+/// A party whom the ledger does not know is enrolled provisionally, if the request names that party's
+/// insurance. Otherwise the refusal is PERSON_UNKNOWN, and its hint says which party is unknown.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ProposeRelation {
     /// The donor (共济人): a UUID.
@@ -1574,6 +1585,13 @@ pub struct ProposeRelation {
     /// There is no quota. Only inside a province that allows it.
     #[prost(message, optional, tag = "4")]
     pub direct: ::core::option::Option<DirectLimits>,
+    /// The donor's insurance, in case the ledger does not know the donor. It changes no known person.
+    /// Needs rule level 6.
+    #[prost(message, optional, tag = "5")]
+    pub donor_enrolment: ::core::option::Option<Enrolment>,
+    /// The same for the beneficiary.
+    #[prost(message, optional, tag = "6")]
+    pub beneficiary_enrolment: ::core::option::Option<Enrolment>,
 }
 impl ::prost::Name for ProposeRelation {
     const NAME: &'static str = "ProposeRelation";
@@ -1583,6 +1601,26 @@ impl ::prost::Name for ProposeRelation {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.ProposeRelation".into()
+    }
+}
+/// A person's insurance, as the national register has it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Enrolment {
+    /// The kind of insurance.
+    #[prost(enumeration = "Insurance", tag = "1")]
+    pub insurance: i32,
+    /// The area of insurance, by its six digits.
+    #[prost(string, tag = "2")]
+    pub area: ::prost::alloc::string::String,
+}
+impl ::prost::Name for Enrolment {
+    const NAME: &'static str = "Enrolment";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Enrolment".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Enrolment".into()
     }
 }
 /// Accepts a proposed relation, as the other party.
@@ -3218,6 +3256,28 @@ impl ::prost::Name for TrackCancellation {
         "/gongji.v1.TrackCancellation".into()
     }
 }
+/// Says whether the province's book has frozen all that the quotas of an account need, as the agency that
+/// keeps the account outside the ledger. While it has not, new payments and holds skip these quotas with
+/// QUOTA_UNCOVERED. Needs rule level 6.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetCoverage {
+    /// The account's owner: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// False stops the quotas, and true lets them pay again.
+    #[prost(bool, tag = "2")]
+    pub covered: bool,
+}
+impl ::prost::Name for SetCoverage {
+    const NAME: &'static str = "SetCoverage";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.SetCoverage".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.SetCoverage".into()
+    }
+}
 /// The kinds of insurance (insutype) in the scheme.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -3925,7 +3985,7 @@ pub struct Hint {
     #[prost(string, repeated, tag = "7")]
     pub frozen_for: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// Exactly one is set.
-    #[prost(oneof = "hint::Kind", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "hint::Kind", tags = "1, 2, 3, 4, 5, 8")]
     pub kind: ::core::option::Option<hint::Kind>,
 }
 /// Nested message and enum types in `Hint`.
@@ -3948,6 +4008,9 @@ pub mod hint {
         /// Earlier records in the way.
         #[prost(message, tag = "5")]
         Earlier(super::EarlierRecords),
+        /// The party of a new relation who is not enrolled. From rule level 6 on.
+        #[prost(enumeration = "super::UnknownParty", tag = "8")]
+        UnknownParty(i32),
     }
 }
 impl ::prost::Name for Hint {
@@ -3983,7 +4046,7 @@ pub struct Event {
     /// Exactly one is set.
     #[prost(
         oneof = "event::Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89"
     )]
     pub kind: ::core::option::Option<event::Kind>,
 }
@@ -4253,6 +4316,12 @@ pub mod event {
         /// The reduction of the event before took back quota of the first wallet.
         #[prost(message, tag = "87")]
         ImportRecalled(super::ImportRecalled),
+        /// The quotas of an account that is kept outside have stopped paying, or pay again.
+        #[prost(message, tag = "88")]
+        CoverageSet(super::CoverageSet),
+        /// The enrolment of the event before came with a binding, and not from the insuring province.
+        #[prost(message, tag = "89")]
+        EnrolledProvisionally(super::EnrolledProvisionally),
     }
 }
 impl ::prost::Name for Event {
@@ -6328,6 +6397,48 @@ impl ::prost::Name for ImportRecalled {
         "/gongji.v1.ImportRecalled".into()
     }
 }
+/// The quotas of an account that is kept outside have stopped paying, or pay again. An account that leaves
+/// its province counts as covered from then on, and this event says so, too.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CoverageSet {
+    /// The account's owner: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// The area whose book is meant, by its six digits.
+    #[prost(string, tag = "2")]
+    pub area: ::prost::alloc::string::String,
+    /// False if the quotas have stopped paying.
+    #[prost(bool, tag = "3")]
+    pub covered: bool,
+}
+impl ::prost::Name for CoverageSet {
+    const NAME: &'static str = "CoverageSet";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.CoverageSet".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.CoverageSet".into()
+    }
+}
+/// The enrolment of the event before came with a binding. The insuring province confirms or corrects it
+/// with EnrolPerson.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EnrolledProvisionally {
+    /// The person: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+}
+impl ::prost::Name for EnrolledProvisionally {
+    const NAME: &'static str = "EnrolledProvisionally";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.EnrolledProvisionally".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.EnrolledProvisionally".into()
+    }
+}
 /// The outcome of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -6375,6 +6486,43 @@ impl Outcome {
             "OUTCOME_MALFORMED" => Some(Self::Malformed),
             "OUTCOME_UNKNOWN" => Some(Self::Unknown),
             "OUTCOME_REVERSED" => Some(Self::Reversed),
+            _ => None,
+        }
+    }
+}
+/// The party of a new relation whom the ledger does not know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum UnknownParty {
+    /// Not specified.
+    Unspecified = 0,
+    /// The donor.
+    Donor = 1,
+    /// The beneficiary.
+    Beneficiary = 2,
+    /// Both of them.
+    Both = 3,
+}
+impl UnknownParty {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "UNKNOWN_PARTY_UNSPECIFIED",
+            Self::Donor => "UNKNOWN_PARTY_DONOR",
+            Self::Beneficiary => "UNKNOWN_PARTY_BENEFICIARY",
+            Self::Both => "UNKNOWN_PARTY_BOTH",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "UNKNOWN_PARTY_UNSPECIFIED" => Some(Self::Unspecified),
+            "UNKNOWN_PARTY_DONOR" => Some(Self::Donor),
+            "UNKNOWN_PARTY_BENEFICIARY" => Some(Self::Beneficiary),
+            "UNKNOWN_PARTY_BOTH" => Some(Self::Both),
             _ => None,
         }
     }
@@ -6434,6 +6582,8 @@ pub enum ReleaseCause {
     Death = 5,
     /// A party changed to another kind of insurance.
     InsuranceChange = 6,
+    /// It was direct aid, and the province has begun to keep its accounts in its own book.
+    Changeover = 7,
 }
 impl ReleaseCause {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -6449,6 +6599,7 @@ impl ReleaseCause {
             Self::Termination => "RELEASE_CAUSE_TERMINATION",
             Self::Death => "RELEASE_CAUSE_DEATH",
             Self::InsuranceChange => "RELEASE_CAUSE_INSURANCE_CHANGE",
+            Self::Changeover => "RELEASE_CAUSE_CHANGEOVER",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -6461,6 +6612,7 @@ impl ReleaseCause {
             "RELEASE_CAUSE_TERMINATION" => Some(Self::Termination),
             "RELEASE_CAUSE_DEATH" => Some(Self::Death),
             "RELEASE_CAUSE_INSURANCE_CHANGE" => Some(Self::InsuranceChange),
+            "RELEASE_CAUSE_CHANGEOVER" => Some(Self::Changeover),
             _ => None,
         }
     }
@@ -6677,6 +6829,9 @@ pub struct Person {
     /// The other ids that lead to the person.
     #[prost(string, repeated, tag = "16")]
     pub former_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// True if a binding has enrolled the person, and the insuring province has not yet confirmed that.
+    #[prost(bool, tag = "17")]
+    pub provisional: bool,
 }
 impl ::prost::Name for Person {
     const NAME: &'static str = "Person";
@@ -6773,6 +6928,9 @@ pub struct Account {
     /// is frozen there, and `available` waits for the province's debit: nobody can spend it.
     #[prost(bool, tag = "11")]
     pub outside: bool,
+    /// True while that book does not cover the account's quotas, so that none of them pays.
+    #[prost(bool, tag = "12")]
+    pub uncovered: bool,
 }
 impl ::prost::Name for Account {
     const NAME: &'static str = "Account";
@@ -6911,6 +7069,113 @@ impl ::prost::Name for AccountTotals {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.AccountTotals".into()
+    }
+}
+/// A request for what the own book of a province must show.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListBookAccountsRequest {
+    /// The province, by its two digits.
+    #[prost(string, tag = "1")]
+    pub province: ::prost::alloc::string::String,
+    /// The consistency of the list.
+    #[prost(message, optional, tag = "2")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListBookAccountsRequest {
+    const NAME: &'static str = "ListBookAccountsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListBookAccountsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListBookAccountsRequest".into()
+    }
+}
+/// A part of the list for a book. A part without rows only shows that the list goes on.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListBookAccountsResponse {
+    /// The origin of the list. It is the same in all parts.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The next rows.
+    #[prost(message, repeated, tag = "2")]
+    pub rows: ::prost::alloc::vec::Vec<BookAccount>,
+    /// True if the province keeps its accounts in its own book at that index. It is the same in all parts.
+    #[prost(bool, tag = "3")]
+    pub outside: bool,
+    /// True in the last message.
+    #[prost(bool, tag = "4")]
+    pub last: bool,
+}
+impl ::prost::Name for ListBookAccountsResponse {
+    const NAME: &'static str = "ListBookAccountsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListBookAccountsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListBookAccountsResponse".into()
+    }
+}
+/// An account as the own book of a province must show it. Amounts are in yuan.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct BookAccount {
+    /// The owner: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// The other ids that lead to the owner.
+    #[prost(string, repeated, tag = "2")]
+    pub former_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The money that the book must have frozen: available + reserved + held. Zero unless the province keeps
+    /// the account outside the ledger.
+    #[prost(string, tag = "3")]
+    pub total: ::prost::alloc::string::String,
+    /// The part of the total that waits for the province's debit.
+    #[prost(string, tag = "4")]
+    pub available: ::prost::alloc::string::String,
+    /// The money that the book must have spent for the ledger, less what it got back. It may be negative: "-3.20".
+    /// It is all fundings in the province, less `total`, and less the debits there that were made while it kept
+    /// its accounts outside or whose reference begins with "gongji:".
+    #[prost(string, tag = "5")]
+    pub spent: ::prost::alloc::string::String,
+    /// The applications that wait for the province, the oldest first. Some may be past their deadline.
+    #[prost(message, repeated, tag = "6")]
+    pub applications: ::prost::alloc::vec::Vec<OpenApplication>,
+    /// True while the account's quotas do not pay, because the book does not cover them.
+    #[prost(bool, tag = "7")]
+    pub uncovered: bool,
+}
+impl ::prost::Name for BookAccount {
+    const NAME: &'static str = "BookAccount";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.BookAccount".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.BookAccount".into()
+    }
+}
+/// An application for quota that has not ended.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct OpenApplication {
+    /// Its id: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub application: ::prost::alloc::string::String,
+    /// The amount in yuan.
+    #[prost(string, tag = "2")]
+    pub amount: ::prost::alloc::string::String,
+    /// The time from which it cannot be funded.
+    #[prost(message, optional, tag = "3")]
+    pub lapses_at: ::core::option::Option<::prost_types::Timestamp>,
+}
+impl ::prost::Name for OpenApplication {
+    const NAME: &'static str = "OpenApplication";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.OpenApplication".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.OpenApplication".into()
     }
 }
 /// A request for the entry that has used a reference.
@@ -9816,6 +10081,10 @@ pub struct Statistics {
     /// The five provinces with the largest amounts, by their two digits.
     #[prost(string, repeated, tag = "14")]
     pub top_by_amount: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The provinces that have kept their accounts in their own books during these months, by their two digits.
+    /// The report lacks their direct aid (家庭共济) of that time.
+    #[prost(string, repeated, tag = "15")]
+    pub lacks_direct_aid_of: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 impl ::prost::Name for Statistics {
     const NAME: &'static str = "Statistics";
@@ -11089,6 +11358,33 @@ pub mod query_client {
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListAccounts"));
             self.inner.server_streaming(req, path, codec).await
         }
+        /// What the own book of a province must show for each account, as of one log index. The list has every
+        /// account of the province, and those that have left it with an amount in `spent` or an open application.
+        /// A stream whose last message lacks `last` is incomplete. For that province, the nation and auditors.
+        pub async fn list_book_accounts(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListBookAccountsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::ListBookAccountsResponse>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListBookAccounts",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListBookAccounts"));
+            self.inner.server_streaming(req, path, codec).await
+        }
         /// The credit, funding or debit that has used a reference in an area. For that area, and for those
         /// who may see the person.
         pub async fn get_booking(
@@ -11882,6 +12178,18 @@ pub mod query_server {
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
+        /// What the own book of a province must show for each account, as of one log index. The list has every
+        /// account of the province, and those that have left it with an amount in `spent` or an open application.
+        /// A stream whose last message lacks `last` is incomplete. For that province, the nation and auditors.
+        async fn list_book_accounts(
+            &self,
+            request: tonic::Request<super::ListBookAccountsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<BoxStream<super::ListBookAccountsResponse>>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
         /// The credit, funding or debit that has used a reference in an area. For that area, and for those
         /// who may see the person.
         async fn get_booking(
@@ -12517,6 +12825,53 @@ pub mod query_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ListAccountsSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/ListBookAccounts" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListBookAccountsSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::ServerStreamingService<
+                        super::ListBookAccountsRequest,
+                    > for ListBookAccountsSvc<T> {
+                        type Response = super::ListBookAccountsResponse;
+                        type ResponseStream = BoxStream<super::ListBookAccountsResponse>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListBookAccountsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::list_book_accounts(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListBookAccountsSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -63,6 +63,12 @@ impl fmt::Display for v1::Hint {
                 write!(f, "possible from {} +08:00", text.replace('T', " ").trim_end_matches('Z'))
             }
             Some(hint::Kind::Earlier(records)) => write!(f, "see {}", records.ids.join(" and ")),
+            Some(hint::Kind::UnknownParty(party)) => f.write_str(match v1::UnknownParty::try_from(*party) {
+                Ok(v1::UnknownParty::Donor) => "it is the donor",
+                Ok(v1::UnknownParty::Beneficiary) => "it is the beneficiary",
+                Ok(v1::UnknownParty::Both) => "neither the donor nor the beneficiary is",
+                Ok(v1::UnknownParty::Unspecified) | Err(_) => "it is one of the parties",
+            }),
             None => Ok(()),
         }
     }

@@ -463,3 +463,9 @@ impl Verb for pb::TrackCancellation {
         PbCall::TrackCancellation(self)
     }
 }
+
+impl Verb for pb::SetCoverage {
+    fn into_call(self) -> PbCall {
+        PbCall::SetCoverage(self)
+    }
+}

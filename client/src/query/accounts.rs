@@ -1,4 +1,4 @@
-//! The accounts of an area or a province, as of one log index.
+//! The accounts of an area or a province, and what a province's own book must show, as of one log index.
 
 use super::{Detail, Read, querying};
 use crate::connect::Client;
@@ -7,7 +7,7 @@ use crate::retry::{RetryError, describe};
 use proto::v1::{self as pb, list_accounts_request};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
-use tonic::{Status, Streaming};
+use tonic::{Request, Status, Streaming};
 
 /// The timeout for the next message. A node writes a checkpoint before the first message, and then sends one
 /// every few seconds.
@@ -30,6 +30,14 @@ pub struct Accounts {
     /// The rows that were not returned yet.
     rows: Vec<pb::AccountRow>,
     totals: Option<pb::AccountTotals>,
+}
+
+/// A list of what a province's own book must show, which is being read. All its rows are true at one log index.
+#[derive(Debug)]
+pub struct BookAccounts {
+    /// The latest message, with the rows that were not returned yet.
+    part: pb::ListBookAccountsResponse,
+    stream: Streaming<pb::ListBookAccountsResponse>,
 }
 
 impl Client {
@@ -56,15 +64,34 @@ impl Client {
         let request = pb::ListAccountsRequest { keeper, totals_only, consistency: self.consistency.into() };
         let attempts =
             self.call_with_retries(Instant::now() + self.settings.deadline, async |channel, timeout| {
-                let mut request = self.request(request.clone(), timeout);
-                // Only the beginning of the list has a timeout.
-                request.metadata_mut().remove("grpc-timeout");
+                let request = self.list_request(request.clone(), timeout);
                 Ok(querying(channel).list_accounts(request).await?.into_inner())
             });
         let stream = attempts.await.map_err(RetryError::into_error)?;
         let mut accounts = Accounts { header: None, stream, rows: Vec::new(), totals: None };
         accounts.receive().await?;
         Ok(accounts)
+    }
+
+    /// Begins to list what the own book of a province ("32") must show: every account of the province, and those
+    /// that have left something in it.
+    pub async fn book_accounts(&self, province: impl Into<String>) -> Result<BookAccounts, Error> {
+        let request =
+            pb::ListBookAccountsRequest { province: province.into(), consistency: self.consistency.into() };
+        let attempts =
+            self.call_with_retries(Instant::now() + self.settings.deadline, async |channel, timeout| {
+                let request = self.list_request(request.clone(), timeout);
+                Ok(querying(channel).list_book_accounts(request).await?.into_inner())
+            });
+        let mut stream = attempts.await.map_err(RetryError::into_error)?;
+        Ok(BookAccounts { part: next_message(&mut stream).await?, stream })
+    }
+
+    /// The request for a list. Only the beginning of the list has a timeout.
+    fn list_request<M>(&self, message: M, timeout: Duration) -> Request<M> {
+        let mut request = self.request(message, timeout);
+        request.metadata_mut().remove("grpc-timeout");
+        request
     }
 }
 
@@ -95,20 +122,46 @@ impl Accounts {
     }
 
     async fn receive(&mut self) -> Result<(), Error> {
-        let status = match timeout(MESSAGE_TIMEOUT, self.stream.message()).await {
-            Ok(Ok(Some(message))) => {
-                self.header = self.header.or(message.header);
-                self.rows = message.rows;
-                self.totals = message.totals;
-                return Ok(());
-            }
-            Ok(Ok(None)) => Status::unavailable("the list ended without totals"),
-            Ok(Err(status)) => status,
-            Err(_) => Status::unavailable("the list does not go on"),
-        };
-        if classify(&status).is_retryable {
-            return Err(Error::NoAnswer { cause: describe(&status) });
-        }
-        Err(Error::of(&status))
+        let message = next_message(&mut self.stream).await?;
+        self.header = self.header.or(message.header);
+        self.rows = message.rows;
+        self.totals = message.totals;
+        Ok(())
     }
+}
+
+impl BookAccounts {
+    /// The log index of the list. It has everything up to this index, and nothing after it.
+    pub fn index(&self) -> u64 {
+        super::reply_index(self.part.header.as_ref())
+    }
+
+    /// True if the province keeps its accounts in its own book at that index.
+    pub fn is_outside(&self) -> bool {
+        self.part.outside
+    }
+
+    /// Returns the next rows, or none after the last ones. It must be called as often as [`Accounts::next`], and
+    /// fails in the same way.
+    pub async fn next(&mut self) -> Result<Option<Vec<pb::BookAccount>>, Error> {
+        while self.part.rows.is_empty() && !self.part.last {
+            self.part = next_message(&mut self.stream).await?;
+        }
+        let rows = std::mem::take(&mut self.part.rows);
+        Ok(if rows.is_empty() { None } else { Some(rows) })
+    }
+}
+
+/// Waits for the next message of a list that is not complete.
+async fn next_message<M>(stream: &mut Streaming<M>) -> Result<M, Error> {
+    let status = match timeout(MESSAGE_TIMEOUT, stream.message()).await {
+        Ok(Ok(Some(message))) => return Ok(message),
+        Ok(Ok(None)) => Status::unavailable("the list ended without totals"),
+        Ok(Err(status)) => status,
+        Err(_) => Status::unavailable("the list does not go on"),
+    };
+    if classify(&status).is_retryable {
+        return Err(Error::NoAnswer { cause: describe(&status) });
+    }
+    Err(Error::of(&status))
 }

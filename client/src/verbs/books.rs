@@ -95,6 +95,12 @@ impl Client {
         Call::new(self, pb::FundQuota { relation, amount, reference, expiry: None, imported: false })
     }
 
+    /// Says whether the province's book has frozen all that the quotas of an account need. While it has not,
+    /// none of them pays.
+    pub fn set_coverage(&self, person: impl Into<String>, covered: bool) -> Call<pb::SetCoverage> {
+        Call::new(self, pb::SetCoverage { person: person.into(), covered })
+    }
+
     /// Takes over a relation that began on a day ("2025-03-01") in the province's books, as the agency that
     /// insures the donor. It is active at once, and the receipt names it.
     pub fn import_relation(

@@ -5,7 +5,7 @@ use crate::amount::Yuan;
 use crate::call::Call;
 use crate::connect::Client;
 use prost_types::Timestamp;
-use proto::v1::{self as pb, Kinship, Premium, set_quota};
+use proto::v1::{self as pb, Insurance, Kinship, Premium, set_quota};
 use std::time::SystemTime;
 
 impl Client {
@@ -24,7 +24,7 @@ impl Client {
     /// to the donor. The receipt names the relation. Since October 2026, a donor's proposal begins the
     /// relation at once.
     ///
-    /// See also [`Call::direct`].
+    /// See also [`Call::direct`], [`Call::donor_enrolment`] and [`Call::beneficiary_enrolment`].
     pub fn propose_relation(
         &self,
         donor: impl Into<String>,
@@ -33,7 +33,10 @@ impl Client {
     ) -> Call<pb::ProposeRelation> {
         let donor = donor.into();
         let beneficiary = beneficiary.into();
-        Call::new(self, pb::ProposeRelation { donor, beneficiary, kinship: kinship as i32, direct: None })
+        Call::new(
+            self,
+            pb::ProposeRelation { donor, beneficiary, kinship: kinship as i32, ..Default::default() },
+        )
     }
 
     /// Sets the limits of direct aid, as the donor: the most for one payment, and for a month. None
@@ -138,6 +141,28 @@ impl Call<pb::ProposeRelation> {
     /// The limits are those of [`Client::set_direct_limits`].
     pub fn direct(mut self, payment_max: Option<Yuan>, month_max: Option<Yuan>) -> Call<pb::ProposeRelation> {
         self.verb.direct = Some(direct_limits(payment_max, month_max));
+        self
+    }
+
+    /// Names the donor's insurance and its area ("320500"), as the national register has them. If the ledger
+    /// does not know the donor, this enrols the donor provisionally. It changes no known person.
+    pub fn donor_enrolment(
+        mut self,
+        insurance: Insurance,
+        area: impl Into<String>,
+    ) -> Call<pb::ProposeRelation> {
+        self.verb.donor_enrolment = Some(pb::Enrolment { insurance: insurance as i32, area: area.into() });
+        self
+    }
+
+    /// The same as [`Call::donor_enrolment`], for the beneficiary.
+    pub fn beneficiary_enrolment(
+        mut self,
+        insurance: Insurance,
+        area: impl Into<String>,
+    ) -> Call<pb::ProposeRelation> {
+        self.verb.beneficiary_enrolment =
+            Some(pb::Enrolment { insurance: insurance as i32, area: area.into() });
         self
     }
 }

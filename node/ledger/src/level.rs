@@ -24,7 +24,7 @@ pub const BEFORE_GENESIS: u16 = 0;
 pub const GENESIS: u16 = 1;
 
 /// The highest level that this program knows. The first change of a rule after a release raises it.
-pub const LATEST: u16 = 5;
+pub const LATEST: u16 = 6;
 
 // Level 2.
 
@@ -134,3 +134,26 @@ pub const RELATION_HISTORY: u16 = 5;
 
 /// A payment links to its refunds.
 pub const REFUND_HISTORY: u16 = 5;
+
+// Level 6.
+
+/// A province can say that its book does not cover the quotas of an account, which then stop paying (rule
+/// `outside-coverage`).
+pub const COVERAGE: u16 = 6;
+
+/// A tick is due at the date of each changeover, so that ledger time passes it in an idle ledger, too (rule
+/// `outside-changeover`).
+pub const CHANGEOVER_TICKS: u16 = 6;
+
+/// Direct aid ends when its province keeps the accounts outside (rule `outside-direct-aid`).
+pub const DIRECT_AID_ENDS_OUTSIDE: u16 = 6;
+
+/// A binding enrols the parties whom the ledger does not know, until their province says otherwise (rules
+/// `relation-enrolment` and `person-provisional`).
+pub const PROVISIONAL_ENROLMENT: u16 = 6;
+
+/// The refusal of a new relation says which party is unknown (rule `relation-enrolment`).
+pub const UNKNOWN_PARTY_HINTS: u16 = 6;
+
+/// A frozen status outlasts a change of the kind of insurance (rule `person-change-of-insurance`).
+pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;

@@ -66,7 +66,7 @@ pub use id::{
     Position, Province, Reference, RefundId, RelationId, RequestId,
 };
 pub use money::{Fen, Sum};
-pub use rules::{Call, Transaction, tick_due};
+pub use rules::{Call, Transaction, changeover_due, tick_due};
 pub use stamp::{At, Day, Month, Stamp};
 pub use state::State;
 pub use tables::codec;

@@ -3,7 +3,8 @@
 //! [`clearing`] says what areas owe each other for a month, and [`movements`] lists the payments
 //! and refunds behind that. [`reconcile`] lists a day's payments at an institution, [`statistics`]
 //! makes the published report. [`relations`], [`history`] and [`sources`] are about one person. [`accounts`]
-//! lists those of an area, and [`feed`] says whom an event concerns.
+//! lists those of an area, [`book`] says what a province's own book must show, and [`feed`] whom an event
+//! concerns.
 //!
 //! Long lists come in pages, so that a query does not keep the state locked for long. The caller
 //! passes the end of one page to get the next:
@@ -29,6 +30,7 @@
 //! ```
 
 pub mod accounts;
+pub mod book;
 pub mod clearing;
 pub mod feed;
 pub mod history;

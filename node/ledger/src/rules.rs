@@ -34,6 +34,8 @@
 //! | `application` | applications for quota that wait for a province |
 //! | `booking` | credits, debits and fundings that are recorded one by one |
 //! | `calendar` | working days, for the deadlines of transfers |
+//! | `changeover` | the ticks at a changeover, and the end of direct aid |
+//! | `coverage` | the mark of an account whose quotas the province's book does not cover |
 //! | `delayed_return` | unused quota that returns to the donor a month later |
 //! | `hint` | the hint that comes with a refusal |
 //! | `hold` | the end of a hold: confirmed, voided or expired |
@@ -53,6 +55,8 @@
 mod application;
 mod booking;
 mod calendar;
+mod changeover;
+mod coverage;
 mod delayed_return;
 mod hint;
 mod hold;
@@ -131,6 +135,7 @@ mod set_account_keeping;
 mod set_area_open;
 mod set_area_terms;
 mod set_calendar;
+mod set_coverage;
 mod set_direct_limits;
 mod set_insurance_status;
 mod set_policy;
@@ -147,6 +152,7 @@ mod tick;
 mod track_cancellation;
 mod void_spend;
 
+pub use changeover::changeover_due;
 pub(crate) use hint::hint;
 pub(crate) use pay::usage;
 pub(crate) use reverse::TOMBSTONE_FINGERPRINT;
@@ -326,6 +332,7 @@ verbs! {
     RecallPrepayment in recall_prepayment,
     RecallImport in recall_import,
     TrackCancellation in track_cancellation,
+    SetCoverage in set_coverage,
 }
 
 /// Refuses unless the condition holds.

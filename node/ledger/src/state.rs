@@ -75,8 +75,8 @@ pub(crate) use requests::Forgotten;
 pub use requests::{Identity, RequestRecord, Requests};
 pub(crate) use scheme::add_version;
 pub use scheme::{
-    AreaRecord, CalendarRecord, InstitutionRecord, LedgerRecord, Lineage, PastRecord, ProvinceRecord,
-    Suspension, TariffRecord,
+    AreaRecord, CalendarRecord, DirectSweep, InstitutionRecord, LedgerRecord, Lineage, PastRecord,
+    ProvinceRecord, Suspension, TariffRecord,
 };
 pub use tables::{
     EVICTION_STEPS, EvictableMap, HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Map, Part, PartName, RecordNo,

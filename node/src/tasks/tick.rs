@@ -5,7 +5,7 @@
 
 use crate::shared::Shared;
 use ledger::rules::Tick;
-use ledger::{Call, Caller, Outcome};
+use ledger::{Call, Caller, Outcome, Stamp, State};
 use platform::clock::unsigned_transaction;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,34 +13,40 @@ use std::time::Duration;
 /// The delay before the next tick, if the last one may have left a backlog.
 const BACKLOG_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The longest time between two checks for the date of a changeover. A province's bridge waits for that tick.
+const CHANGEOVER_INTERVAL: Duration = Duration::from_millis(500);
+
 /// Runs until the node stops.
 pub(crate) async fn run(shared: Arc<Shared>) {
     let mut stopping = shared.stopping.clone();
-    let tick_interval = shared.tick_interval;
-    let mut delay = tick_interval;
+    // The time until the next check for everything that can expire.
+    let mut remaining = shared.tick_interval;
     loop {
+        let delay = remaining.min(CHANGEOVER_INTERVAL);
         tokio::select! {
             biased;
             _ = stopping.wait_for(|stop| *stop) => return,
             () = tokio::time::sleep(delay) => {}
         }
-        delay = if shared.consensus.leads() { tick_if_due(&shared).await } else { tick_interval };
+        remaining -= delay;
+        let is_due = if remaining.is_zero() { ledger::tick_due } else { ledger::changeover_due };
+        if shared.consensus.leads() && tick_if(&shared, is_due).await {
+            remaining = BACKLOG_INTERVAL.min(shared.tick_interval);
+        } else if remaining.is_zero() {
+            remaining = shared.tick_interval;
+        }
     }
 }
 
-/// Proposes a tick if it would change this node's copy of the ledger. Returns the delay until the next check.
-async fn tick_if_due(shared: &Shared) -> Duration {
+/// Proposes a tick if it is due in this node's copy of the ledger. Returns true if one was done.
+async fn tick_if(shared: &Shared, is_due: fn(&State, Stamp) -> bool) -> bool {
     // A tick removes what has expired at the time of its entry.
-    let Some(now) = shared.consensus.stamp().await else { return shared.tick_interval };
+    let Some(now) = shared.consensus.stamp().await else { return false };
     // If the state is gone, the node stops and reports the reason elsewhere.
-    if !shared.state.reader().is_ok_and(|reader| ledger::tick_due(&reader, now)) {
-        return shared.tick_interval;
+    if !shared.state.reader().is_ok_and(|reader| is_due(&reader, now)) {
+        return false;
     }
     let tick = unsigned_transaction(now, Caller::Node, Call::Tick(Tick));
-    match shared.proposer.submit(vec![tick]).await {
-        Ok(answers) if answers.iter().any(|answer| matches!(answer.outcome, Outcome::Done(_))) => {
-            BACKLOG_INTERVAL.min(shared.tick_interval)
-        }
-        Ok(_) | Err(_) => shared.tick_interval,
-    }
+    let answers = shared.proposer.submit(vec![tick]).await;
+    answers.is_ok_and(|answers| answers.iter().any(|answer| matches!(answer.outcome, Outcome::Done(_))))
 }

@@ -44,6 +44,7 @@ fn hint_to_proto(hint: &Hint) -> pb::Hint {
         Hint::Earlier(records) => hint::Kind::Earlier(pb::EarlierRecords {
             ids: records.iter().copied().map(format_position).collect(),
         }),
+        Hint::Unknown(party) => hint::Kind::UnknownParty(party.write()),
     };
     let skipped = match hint {
         Hint::Missing(_, skipped) => skipped.write(),

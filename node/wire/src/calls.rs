@@ -15,7 +15,8 @@ use super::invoice::HasInvoice;
 use super::text;
 use super::{BadField, required};
 use ledger::command::{
-    Credential, CredentialKind, CreditKind, DirectLimits, Expiry, InsuranceStatus, Party, Spend, Tariff,
+    Credential, CredentialKind, CreditKind, DirectLimits, Enrolment, Expiry, InsuranceStatus, Party, Spend,
+    Tariff,
 };
 use ledger::rules::*;
 use ledger::{Call, Day, Institution, MedType, Person, RelationId};
@@ -34,9 +35,10 @@ conversions! {
     SetDirectLimits { relation, limits by limits_or_none }
     BookCredit { person, amount, kind by or_contribution, reference, period }
     Credential { kind, holder }
+    Enrolment { insurance, area }
 }
 
-optional_conversions! { Credential: pb::Credential; }
+optional_conversions! { Credential: pb::Credential; Enrolment: pb::Enrolment; }
 
 fn year(number: &u32) -> Result<u16, BadField> {
     Ok(text::parse_year(*number)?)

@@ -5,7 +5,7 @@ use ledger::command::{
     CancellationStep, CredentialKind, CreditKind, DebitReason, DeclineReason, DisputeReason, InstitutionKind,
     Insurance, InsuranceStatus, Kinship, KinshipScope, PayoutReason, Premium, SuspensionReason, Termination,
 };
-use ledger::decision::{CaseStep, Original, ReleaseCause};
+use ledger::decision::{CaseStep, Original, ReleaseCause, UnknownParty};
 use ledger::state::{CaseState, OfferState, Use};
 use proto::v1 as pb;
 
@@ -77,7 +77,8 @@ enum_conversions! {
 
 // Only nodes write these enums.
 enum_conversions! {
-    write_release_cause: ReleaseCause { Donor, Beneficiary, Transfer, Termination, Death, InsuranceChange }
+    write_release_cause: ReleaseCause { Donor, Beneficiary, Transfer, Termination, Death, InsuranceChange, Changeover }
+    write_unknown_party: UnknownParty { Donor, Beneficiary, Both }
     write_original: Original { Undone, NoEffect, NotArrived }
     write_offer_state: OfferState { Open, Accepted, Declined, Returned, Released }
     write_case_state: CaseState { Applied, Accepted, Sent, Received, Completed, Abandoned, Failed }

@@ -89,6 +89,7 @@ fn report_from_proto(until: Month, statistics: &v1::Statistics) -> Option<Report
         provinces: by_province.collect::<Option<_>>()?,
         top_by_count: provinces(&statistics.top_by_count)?,
         top_by_amount: provinces(&statistics.top_by_amount)?,
+        lacks_direct_aid_of: provinces(&statistics.lacks_direct_aid_of)?,
     })
 }
 
@@ -242,6 +243,7 @@ mod tests {
             )],
             top_by_count: provinces([33, 32, 44, 11, 31]),
             top_by_amount: provinces([33, 32, 44, 11, 51]),
+            lacks_direct_aid_of: Vec::new(),
         }
     }
 

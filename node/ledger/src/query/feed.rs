@@ -126,7 +126,9 @@ pub fn times(answers: &[Answer], end: Stamp) -> Vec<Stamp> {
 /// may concern persons who must not learn of their cause, such as a relative's death.
 pub fn main_event(events: &[Event]) -> usize {
     let funded = events.iter().position(|event| matches!(event, Event::QuotaFunded { .. }));
-    let last = || events.iter().rposition(|event| !matches!(event, Event::ApplicationLapsed { .. }));
+    let may_follow =
+        |event: &Event| matches!(event, Event::ApplicationLapsed { .. } | Event::CoverageSet { .. });
+    let last = || events.iter().rposition(|event| !may_follow(event));
     funded.or_else(last).unwrap_or(0)
 }
 
@@ -199,6 +201,7 @@ impl<'a> Resolver<'a> {
             | Event::DeathDated { person, .. }
             | Event::DeathRevoked { person, .. }
             | Event::CreditBooked { person, .. }
+            | Event::EnrolledProvisionally { person }
             | Event::Suspended { party: Party::Person(person) }
             | Event::SuspensionLifted { party: Party::Person(person) } => {
                 self.add_person(person, PartyRole::Owner)?;
@@ -210,6 +213,11 @@ impl<'a> Resolver<'a> {
                 let position = self.context.position;
                 let left = self.state.areas_before(self.state.person_before(former, position)?, position);
                 self.add_moved_person(person, &[left.insurance, left.account])?;
+                self.add_former_books(person)?;
+            }
+            Event::CoverageSet { person, area, .. } => {
+                self.add_person(person, PartyRole::Owner)?;
+                self.add_areas([area]);
             }
             Event::PayoutReturned { person, amount, .. } => {
                 let owner = self.add_person(person, PartyRole::Owner)?;
@@ -263,10 +271,17 @@ impl<'a> Resolver<'a> {
             }
 
             // Applications are between the donor and the province.
-            Event::ApplicationMade { relation, .. }
-            | Event::ApplicationDeclined { relation, .. }
-            | Event::ApplicationLapsed { relation, .. } => {
+            Event::ApplicationMade { relation, .. } => {
                 self.add_donor(self.state.relations.find(relation)?);
+            }
+            Event::ApplicationDeclined { application, relation, .. }
+            | Event::ApplicationLapsed { application, relation } => {
+                let donor = self.add_donor(self.state.relations.find(relation)?);
+                // A donor with many relations may have left the province before ticks have ended them all.
+                let area = self.state.area_applied_to(self.state.applications.find(application)?);
+                if area.province() != donor.areas.account.province() {
+                    self.add_areas([area]);
+                }
             }
             Event::QuotaFunded { relation, amount, .. } => {
                 let donor = self.add_donor(self.state.relations.find(relation)?);
@@ -401,6 +416,25 @@ impl<'a> Resolver<'a> {
         self.add_party(person, PartyRole::Owner, None, position.next());
         let left = self.state.areas_before(person, position);
         self.add_areas([left.insurance, left.account].iter().chain(named).copied());
+        Some(())
+    }
+
+    /// Adds the provinces with a book of their own that have ever kept an account of a person whose id changes.
+    /// Their books still have what was spent, under the former id (rule `outside-book`).
+    fn add_former_books(&mut self, person: Person) -> Option<()> {
+        let state = self.state;
+        let position = self.context.position;
+        let owner = state.person_before(person, position.next())?;
+        let records =
+            state.records_of(owner).filter(|record| state.owner_before(*record, position.next()) == owner);
+        for area in records.flat_map(|record| state.account_areas_until(record, position)) {
+            let mut versions = state.provinces.get(area.province())?.keeping.iter().flatten();
+            let has_book = versions.any(|(_, keeping)| keeping.outside && keeping.set < position);
+            let province = Caller::Province(area.province());
+            if has_book && !self.found.others.contains(&province) {
+                self.found.others.push(province);
+            }
+        }
         Some(())
     }
 

@@ -12,12 +12,21 @@ use core::ops::{Add, AddAssign, Sub};
 /// The report from January until this month.
 pub fn report(state: &State, until: Month) -> Report {
     let tallies = state.tallies.iter().filter(|((month, ..), _)| month.year == until.year && *month <= until);
-    Report::of(
-        until,
-        tallies.map(|((month, donor_province, _, scope, usage), record)| {
-            (*month, *donor_province, *scope, *usage, record)
-        }),
-    )
+    let tallies = tallies.map(|((month, donor_province, _, scope, usage), record)| {
+        (*month, *donor_province, *scope, *usage, record)
+    });
+    Report { lacks_direct_aid_of: provinces_outside(state, until), ..Report::of(until, tallies) }
+}
+
+/// The provinces that have kept their accounts outside at some moment from January until this month.
+fn provinces_outside(state: &State, until: Month) -> Vec<Province> {
+    let start = Month { month: 1, ..until }.start();
+    let period = start..until.next().start().min(state.time().plus_ms(1));
+    let outside = state.provinces.iter().filter(|(_, record)| {
+        let mut moments = record.changeovers().chain([start]).filter(|moment| period.contains(moment));
+        moments.any(|moment| record.keeping_at(moment).outside)
+    });
+    outside.map(|(province, _)| *province).collect()
 }
 
 /// The number of provinces in each ranking.
@@ -80,6 +89,9 @@ pub struct Report {
     pub top_by_count: Vec<Province>,
     /// The five provinces with the largest amounts.
     pub top_by_amount: Vec<Province>,
+    /// The provinces that have kept their accounts outside during these months. The report lacks their direct
+    /// aid of that time (rule `outside-direct-aid`).
+    pub lacks_direct_aid_of: Vec<Province>,
 }
 
 impl Report {
@@ -123,6 +135,7 @@ impl Report {
             top_by_count: top(&provinces, |figure| figure.count),
             top_by_amount: top(&provinces, |figure| figure.fen),
             provinces,
+            lacks_direct_aid_of: Vec::new(),
         }
     }
 }
@@ -164,6 +177,7 @@ impl Report {
             provinces: self.provinces.iter().map(|(province, line)| (*province, scale(line))).collect(),
             top_by_count: self.top_by_count.clone(),
             top_by_amount: self.top_by_amount.clone(),
+            lacks_direct_aid_of: self.lacks_direct_aid_of.clone(),
         }
     }
 }

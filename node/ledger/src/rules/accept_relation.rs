@@ -1,6 +1,6 @@
 //! A proposed relation is accepted.
 
-use super::propose_relation::{Parties, activate, check_parties, ensure_donor_capacity};
+use super::propose_relation::{Candidate, activate, check_parties, ensure_donor_capacity};
 use super::release::{self, is_party};
 use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
 use crate::command::Caller;
@@ -42,20 +42,22 @@ impl Verb for AcceptRelation {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let relation = state.require_relation(self.relation)?;
         let record = &state.relations[relation];
-        let donor_id = state.persons.key(record.donor);
-        let beneficiary_id = state.persons.key(record.beneficiary);
+        // Old proposals still name a record that was joined to another one.
+        let donor = state.owner(record.donor);
+        let beneficiary = state.owner(record.beneficiary);
         let binds_alone = false;
-        let Parties { donor, beneficiary } =
-            check_parties(state, donor_id, beneficiary_id, record.kinship, binds_alone)?;
+        let candidate = |person| Candidate::known(state, person);
+        check_parties(state, &candidate(donor), &candidate(beneficiary), record.kinship, binds_alone)?;
         let other = release::find_between(state, donor, beneficiary).filter(|other| *other != relation);
         let exists = other.is_some_and(|other| state.relations[other].is_live(state.now));
         ensure(!exists, Refusal::RelationExists)?;
         ensure(
-            record.direct.is_none() || state.allows_direct(donor, beneficiary),
+            record.direct.is_none()
+                || state.allows_direct(&state.persons[donor], &state.persons[beneficiary]),
             Refusal::DirectNotAllowed,
         )?;
         ensure(record.is_pending(state.now), Refusal::RelationNotPending)?;
-        ensure_donor_capacity(state, beneficiary)?;
+        ensure_donor_capacity(state, &state.persons[beneficiary])?;
 
         // From here on the acceptance must succeed.
         state.relations[relation].record_agency(caller, |counter| &mut counter.accepted);

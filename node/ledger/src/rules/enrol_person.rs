@@ -1,18 +1,18 @@
 //! A person is enrolled (参保), or changes to another insurance.
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::{RuleResult, Verb, booking, done, ensure, insures, insures_now, release};
+use super::{RuleResult, Verb, booking, coverage, done, ensure, insures, insures_now, release};
 use crate::command::{Caller, Insurance, InsuranceStatus};
 use crate::decision::{Event, Refusal, ReleaseCause};
 use crate::id::{Area, Person};
-use crate::state::{Account, Areas, Last, PersonNo, PersonRecord, State};
+use crate::level;
+use crate::state::{Account, Areas, PersonNo, PersonRecord, State};
 use serde::{Deserialize, Serialize};
-use smallvec::SmallVec;
 
 /// Enrols a person. Insurance 310 comes with a personal account. A person has one insurance at a
 /// time (rule `person-one-insurance`). For a known person, this changes the kind or the area, or begins again after a
 /// termination. From `level::AGENCY_COUNTERS` on, the national agency may enrol, too (rules `person-enrolment` and
-/// `outside-leaving`).
+/// `outside-leaving`). It replaces a provisional enrolment, whatever that says (rule `person-provisional`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrolPerson {
     /// The person.
@@ -47,27 +47,18 @@ impl Verb for EnrolPerson {
         }
 
         // From here on the enrolment must succeed.
-        let record = PersonRecord {
-            insurance,
-            area,
-            status: InsuranceStatus::Normal,
-            retired,
-            wallet_active: false,
-            wallet_closed: false,
-            suspended: None,
-            transfer: None,
-            failed_transfer: None,
-            releasing: None,
-            holds: 0,
-            account: (insurance == Insurance::Employee).then(|| Account::empty(area)),
-            donors: SmallVec::new(),
-            last: Last::default(),
-            moved: None,
-            life: None,
-        };
-        state.persons.add(person, record);
+        state.persons.add(person, PersonRecord { retired, ..PersonRecord::new(insurance, area) });
         done(Event::PersonEnrolled { person, insurance, area })
     }
+}
+
+/// The effects of enrolling a known person.
+struct Effects {
+    ends_relations: bool,
+    /// True if the account has money that may not follow the person.
+    leaves_money: bool,
+    /// True if the new area keeps the account from now on, if there is one.
+    takes_account: bool,
 }
 
 impl EnrolPerson {
@@ -77,27 +68,29 @@ impl EnrolPerson {
         let &EnrolPerson { person, insurance, area, retired } = self;
         let record = &state.persons[number];
         let areas = state.effective_areas_in(record.areas(), state.month);
+        let enrolled = Event::PersonEnrolled { person, insurance, area };
+        if record.is_provisional() && record.insurance == insurance && areas.insurance == area {
+            state.persons[number].confirm_enrolment();
+            state.persons[number].retired = retired;
+            return done(enrolled);
+        }
+
         ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
-        ensure(!self.is_barred_by(record, areas), Refusal::PersonEnrolled)?;
+        ensure(record.is_provisional() || !self.is_barred_by(record, areas), Refusal::PersonEnrolled)?;
         let expired_holds = ensure_no_open_hold(state, number)?;
+        let Effects { ends_relations, leaves_money, takes_account } = if record.is_provisional() {
+            self.effects_of_correction(state, number, areas)
+        } else {
+            self.effects_of_change(state, record, areas)
+        };
         // Money of an account that is kept outside stays in that book (rules `person-enrolment` and `outside-leaving`).
-        let leaves_money = self.leaves_money(record, areas);
         let previous_areas = record.areas();
         let may_leave_money = || state.is_outside(number) && release::all_end_at_once(state, number);
         ensure(!leaves_money || may_leave_money(), Refusal::TransferNeeded)?;
 
         // From here on the enrolment must succeed.
-        let ends_relations = areas.insurance != area
-            || match (record.insurance, insurance) {
-                (Insurance::Employee, Insurance::Resident) => true,
-                (Insurance::Resident, Insurance::Employee) => state.policy.change_releases,
-                (Insurance::Employee, Insurance::Employee) | (Insurance::Resident, Insurance::Resident) => {
-                    false
-                }
-            };
-
         let mut events = release_expired(state, expired_holds);
         if ends_relations {
             release::end_all(state, number, ReleaseCause::InsuranceChange, &mut events);
@@ -106,21 +99,56 @@ impl EnrolPerson {
             events.extend(booking::return_to_province(state, number));
         }
 
+        let keeps_freeze = state.rule_level() >= level::FREEZE_OUTLASTS_CHANGE;
         let record = &mut state.persons[number];
+        record.confirm_enrolment();
         record.insurance = insurance;
         record.area = area;
-        record.status = InsuranceStatus::Normal;
+        if !keeps_freeze || record.status != InsuranceStatus::Frozen {
+            record.status = InsuranceStatus::Normal;
+        }
         // The person is insured again, so a failed transfer is no longer a reason for a
         // payout (rule `account-payout`).
         record.failed_transfer = None;
         record.retired = retired;
         record.change_life(|life| life.termination = None);
         if insurance == Insurance::Employee {
-            record.account.get_or_insert_with(|| Account::empty(area)).area = area;
+            record.account.get_or_insert_with(|| Account::empty(area));
+        }
+        if takes_account && let Some(account) = &mut record.account {
+            account.area = area;
         }
         state.record_move(number, previous_areas);
-        events.push(Event::PersonEnrolled { person, insurance, area });
+        events.push(enrolled);
+        events.extend(coverage::end_after_move(state, number, previous_areas.account));
         Ok(events)
+    }
+
+    /// The effects of a new insurance after one that an agency has enrolled.
+    fn effects_of_change(&self, state: &State, current: &PersonRecord, areas: Areas) -> Effects {
+        let kind_ends_relations = match (current.insurance, self.insurance) {
+            (Insurance::Employee, Insurance::Resident) => true,
+            (Insurance::Resident, Insurance::Employee) => state.policy.change_releases,
+            (Insurance::Employee, Insurance::Employee) | (Insurance::Resident, Insurance::Resident) => false,
+        };
+        Effects {
+            ends_relations: areas.insurance != self.area || kind_ends_relations,
+            leaves_money: self.leaves_money(current, areas),
+            takes_account: self.insurance == Insurance::Employee,
+        }
+    }
+
+    /// The effects of correcting a provisional enrolment (rule `person-provisional`). The person's insurance
+    /// has not changed, so relations end only if they were begun under wrong conditions.
+    fn effects_of_correction(&self, state: &State, person: PersonNo, areas: Areas) -> Effects {
+        let province = self.area.province();
+        let has_money = state.persons[person].account.is_some_and(|account| !account.is_empty());
+        let cannot_give = self.insurance == Insurance::Resident && release::is_donor(state, person);
+        // After a join, the account may be one that another insurance has left behind.
+        let takes_account = self.insurance == Insurance::Employee || areas.account == areas.insurance;
+        let leaves_money = takes_account && has_money && areas.account.province() != province;
+        let ends_relations = areas.insurance.province() != province || cannot_give || leaves_money;
+        Effects { ends_relations, leaves_money, takes_account }
     }
 
     /// True if the current insurance prevents this one. A terminated insurance never does. In the same area,

@@ -10,8 +10,9 @@ use super::{
     pay_premium, recall_clearing, release, set_quota,
 };
 use crate::command::{Caller, PayoutReason, Tariff};
-use crate::decision::{Hint, Refusal};
+use crate::decision::{Hint, Refusal, UnknownParty};
 use crate::id::{Position, RelationId};
+use crate::level;
 use crate::limits::MAX_FROZEN_RELATIONS;
 use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
@@ -66,6 +67,9 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             let beneficiary = state.find_person(*beneficiary)?;
             let existing = release::find_between(state, donor, beneficiary)?;
             Some(Hint::Earlier(vec![state.relations.key(existing).0]))
+        }
+        (Refusal::PersonUnknown, _) if state.rule_level() >= level::UNKNOWN_PARTY_HINTS => {
+            unknown_party(state, call).map(Hint::Unknown)
         }
         (Refusal::NotCovered, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
             let bill = pay::Bill { all_or_nothing: false, ..pay::check_spend(state, spend).ok()? };
@@ -133,6 +137,25 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Some(Hint::From(month.next().start()))
         }
         _ => None,
+    }
+}
+
+/// The party of a new relation who is not enrolled, and whose insurance the call does not name.
+fn unknown_party(state: &State, call: &Call) -> Option<UnknownParty> {
+    let is_unknown = |person| state.find_person(person).is_none();
+    let (lacks_donor, lacks_beneficiary) = match call {
+        Call::ProposeRelation(proposal) => (
+            is_unknown(proposal.donor) && proposal.donor_enrolment.is_none(),
+            is_unknown(proposal.beneficiary) && proposal.beneficiary_enrolment.is_none(),
+        ),
+        Call::ImportRelation(import) => (is_unknown(import.donor), is_unknown(import.beneficiary)),
+        _ => return None,
+    };
+    match (lacks_donor, lacks_beneficiary) {
+        (true, true) => Some(UnknownParty::Both),
+        (true, false) => Some(UnknownParty::Donor),
+        (false, true) => Some(UnknownParty::Beneficiary),
+        (false, false) => None,
     }
 }
 

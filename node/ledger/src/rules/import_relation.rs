@@ -1,6 +1,6 @@
 //! A relation that exists in the books of a province is imported.
 
-use super::propose_relation::{Parties, activate, check_kinship};
+use super::propose_relation::{Candidate, Parties, activate, check_kinship, open_wallet};
 use super::{ProposeRelation, RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of};
 use crate::command::{Caller, DirectLimits, Kinship};
 use crate::decision::{Event, Events, Refusal};
@@ -42,13 +42,21 @@ impl Verb for ImportRelation {
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ImportRelation { donor, beneficiary, kinship, since, direct } = self;
-        let proposal = ProposeRelation { donor, beneficiary, kinship, direct };
+        let proposal = ProposeRelation {
+            donor,
+            beneficiary,
+            kinship,
+            direct,
+            donor_enrolment: None,
+            beneficiary_enrolment: None,
+        };
         ensure(since <= state.now.day(), Refusal::DateInFuture)?;
         let donor = state.require_person(donor)?;
         let beneficiary = state.require_person(beneficiary)?;
         ensure_none(&[state.persons[donor].why_not_insured(), state.persons[beneficiary].why_not_insured()])?;
-        check_kinship(state, donor, beneficiary, kinship)?;
-        proposal.check_can_add(state, donor, beneficiary)?;
+        let candidate = |person| Candidate::known(state, person);
+        check_kinship(state, &candidate(donor), &candidate(beneficiary), kinship)?;
+        proposal.check_can_add(state, &candidate(donor), &candidate(beneficiary))?;
 
         // From here on the import must succeed.
         let mut events = Events::new();
@@ -57,8 +65,7 @@ impl Verb for ImportRelation {
         for party in [donor, beneficiary] {
             let record = &state.persons[party];
             if !record.wallet_closed && !record.wallet_active {
-                state.persons[party].open_wallet();
-                events.push(Event::WalletActivated { person: state.persons.key(party) });
+                open_wallet(state, party, &mut events);
             }
         }
         events.push(activate(state, relation));

@@ -46,6 +46,7 @@ impl Verb for MoveWithinProvince {
         let mut events = release_expired(state, expired_holds);
         delayed_return::return_all_delayed(state, person, &mut events);
         let record = &mut state.persons[person];
+        record.confirm_enrolment();
         record.area = to;
         if takes_account && let Some(account) = &mut record.account {
             account.area = to;

@@ -299,7 +299,7 @@ fn why_direct_exhausted(state: &State, donor: &PersonRecord, part: Fen) -> Refus
 pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option<Refusal> {
     let donor = &state.persons[relation.donor];
     if relation.direct.is_none() {
-        return donor.why_cannot_pay();
+        return donor.why_cannot_pay().or(state.is_uncovered(donor).then_some(Refusal::QuotaUncovered));
     }
 
     // Under the first rules, direct aid pauses while the donor could not set a quota (rule `earlier-direct-aid`).
@@ -314,7 +314,7 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
     if state.is_outside(relation.donor) {
         return Some(Refusal::AccountOutside);
     }
-    if !state.allows_direct(relation.donor, relation.beneficiary) {
+    if !state.allows_direct(donor, &state.persons[relation.beneficiary]) {
         return Some(Refusal::DirectNotAllowed);
     }
     None

@@ -1,8 +1,9 @@
 //! A relation (共济关系) between a donor and a beneficiary is proposed.
 
-use super::{RuleResult, Verb, acts_for, ensure, ensure_none, is_agency, release};
-use crate::command::{Caller, DirectLimits, Insurance, Kinship, KinshipScope};
-use crate::decision::{Event, Events, Refusal};
+use super::{RuleResult, Verb, acts_for, changeover, ensure, ensure_none, insures_now, is_agency, release};
+use crate::codec;
+use crate::command::{Caller, DirectLimits, Enrolment, Insurance, Kinship, KinshipScope};
+use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{Person, RelationId};
 use crate::level;
 use crate::limits::MAX_PROPOSALS;
@@ -11,13 +12,15 @@ use crate::stamp::DAY_MS;
 use crate::state::{
     Direct, PersonNo, PersonRecord, RecordNo, RelationNo, RelationRecord, RelationState, State,
 };
+use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 use thin_vec::ThinVec;
 
 /// One party proposes a relation, which the other one accepts or declines. All conditions of an
 /// acceptance are checked already now. If the policy lets donors bind alone, a donor's proposal
-/// begins the relation at once and opens both wallets (rule `relation-binding`).
+/// begins the relation at once and opens both wallets (rule `relation-binding`). A party whom the ledger does
+/// not know is enrolled provisionally, if the request names the insurance (rule `relation-enrolment`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposeRelation {
     /// The donor (共济人).
@@ -29,6 +32,12 @@ pub struct ProposeRelation {
     /// Set for direct aid (家庭共济): the beneficiary draws on the donor's account within these limits,
     /// and there is no quota.
     pub direct: Option<DirectLimits>,
+    /// The donor's insurance, in case the ledger does not know the donor.
+    #[serde(with = "codec::later")]
+    pub donor_enrolment: Option<Enrolment>,
+    /// The same for the beneficiary.
+    #[serde(with = "codec::later")]
+    pub beneficiary_enrolment: Option<Enrolment>,
 }
 
 impl Verb for ProposeRelation {
@@ -41,31 +50,78 @@ impl Verb for ProposeRelation {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        acts_for(state, caller, self.donor) || acts_for(state, caller, self.beneficiary)
+        acts_for_candidate(state, caller, self.donor, self.donor_enrolment)
+            || acts_for_candidate(state, caller, self.beneficiary, self.beneficiary_enrolment)
+    }
+
+    fn level(&self) -> u16 {
+        let enrols = self.donor_enrolment.is_some() || self.beneficiary_enrolment.is_some();
+        if enrols { level::PROVISIONAL_ENROLMENT } else { level::GENESIS }
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         // An agency that insures both parties acts for the donor.
-        let binds_alone = acts_for(state, caller, self.donor) && state.policy.donor_binds_alone;
-        let parties @ Parties { donor, beneficiary } =
-            check_parties(state, self.donor, self.beneficiary, self.kinship, binds_alone)?;
-        self.check_can_add(state, donor, beneficiary)?;
-        if !binds_alone {
+        let by_donor = acts_for_candidate(state, caller, self.donor, self.donor_enrolment);
+        let binds_alone = by_donor && state.policy.donor_binds_alone;
+        let donor = Candidate::find(state, self.donor, self.donor_enrolment);
+        let beneficiary = Candidate::find(state, self.beneficiary, self.beneficiary_enrolment);
+        ensure_none(&[donor.as_ref().err().copied(), beneficiary.as_ref().err().copied()])?;
+        let donor = donor?;
+        let beneficiary = beneficiary?;
+        check_parties(state, &donor, &beneficiary, self.kinship, binds_alone)?;
+        self.check_can_add(state, &donor, &beneficiary)?;
+        if !binds_alone && let Some(beneficiary) = beneficiary.number {
             ensure_proposal_capacity(state, beneficiary)?;
         }
 
         // From here on the proposal must succeed.
+        let proposer_is_new = if by_donor { donor.number.is_none() } else { beneficiary.number.is_none() };
         let mut events = Events::new();
-        let relation = self.add(state, caller, parties, &mut events);
+        let donor = find_or_enrol(state, self.donor, self.donor_enrolment, &mut events);
+        let beneficiary = find_or_enrol(state, self.beneficiary, self.beneficiary_enrolment, &mut events);
+        if proposer_is_new && !binds_alone {
+            // The request is the proposer's consent. The other party gives it before the acceptance.
+            open_wallet(state, if by_donor { donor } else { beneficiary }, &mut events);
+        }
+        let relation = self.add(state, caller, Parties { donor, beneficiary }, &mut events);
         if binds_alone {
-            for party in [donor, beneficiary] {
-                if state.persons[party].open_wallet() {
-                    events.push(Event::WalletActivated { person: state.persons.key(party) });
-                }
-            }
+            open_wallet(state, donor, &mut events);
+            open_wallet(state, beneficiary, &mut events);
             events.push(activate(state, relation));
         }
         Ok(events)
+    }
+}
+
+/// True if the caller is this person, or the agency that insures the person or is named as the insurer.
+fn acts_for_candidate(state: &State, caller: &Caller, person: Person, enrolment: Option<Enrolment>) -> bool {
+    let is_named = enrolment.is_some_and(|enrolment| insures_now(state, caller, enrolment.area));
+    acts_for(state, caller, person) || is_named && state.find_person(person).is_none()
+}
+
+/// The record of a party. One whom the ledger does not know is enrolled provisionally.
+fn find_or_enrol(
+    state: &mut State,
+    person: Person,
+    enrolment: Option<Enrolment>,
+    events: &mut Events,
+) -> PersonNo {
+    if let Some(known) = state.find_person(person) {
+        return known;
+    }
+    let Enrolment { insurance, area } = enrolment.expect("`Candidate::find` has refused an unknown person");
+    let area = state.effective_area(area);
+    let mut record = PersonRecord::new(insurance, area);
+    record.change_life(|life| life.provisional = Some(state.position));
+    events.push(Event::PersonEnrolled { person, insurance, area });
+    events.push(Event::EnrolledProvisionally { person });
+    state.persons.add(person, record)
+}
+
+/// Opens a wallet, unless it is active.
+pub(super) fn open_wallet(state: &mut State, person: PersonNo, events: &mut Events) {
+    if state.persons[person].open_wallet() {
+        events.push(Event::WalletActivated { person: state.persons.key(person) });
     }
 }
 
@@ -74,19 +130,20 @@ impl ProposeRelation {
     pub(super) fn check_can_add(
         &self,
         state: &State,
-        donor: PersonNo,
-        beneficiary: PersonNo,
+        donor: &Candidate,
+        beneficiary: &Candidate,
     ) -> RuleResult<()> {
-        let existing = release::find_between(state, donor, beneficiary);
-        ensure(
-            !existing.is_some_and(|existing| state.relations[existing].is_live(state.now)),
-            Refusal::RelationExists,
-        )?;
-        ensure(self.direct.is_none() || state.allows_direct(donor, beneficiary), Refusal::DirectNotAllowed)?;
-        ensure_donor_capacity(state, beneficiary)
+        let exists = relation_between(state, donor, beneficiary).is_some_and(|existing| {
+            state.relations[existing].is_live(state.now) && !changeover::has_ended(state, existing)
+        });
+        ensure(!exists, Refusal::RelationExists)?;
+        let is_allowed = self.direct.is_none() || state.allows_direct(&donor.record, &beneficiary.record);
+        ensure(is_allowed, Refusal::DirectNotAllowed)?;
+        ensure_donor_capacity(state, &beneficiary.record)
     }
 
-    /// Adds the relation as a proposal. It replaces one that has lapsed.
+    /// Adds the relation as a proposal. It replaces one that has lapsed, and direct aid that a changeover has
+    /// ended.
     pub(super) fn add(
         &self,
         state: &mut State,
@@ -95,9 +152,11 @@ impl ProposeRelation {
         events: &mut Events,
     ) -> RelationNo {
         let by_donor = acts_for(state, caller, self.donor);
-        if let Some(lapsed) = release::find_between(state, donor, beneficiary) {
-            release::close_proposal(state, lapsed);
-            events.push(Event::ProposalLapsed { relation: state.relations.key(lapsed) });
+        if let Some(ended) = release::find_between(state, donor, beneficiary) {
+            release::end_or_close(state, ended, ReleaseCause::Changeover, None, events);
+        }
+        if self.direct.is_some() {
+            changeover::note_direct_aid(state, donor);
         }
 
         let id = RelationId(state.position);
@@ -147,47 +206,73 @@ pub(super) struct Parties {
     pub beneficiary: PersonNo,
 }
 
+/// A party of a relation that is about to begin.
+pub(super) struct Candidate<'a> {
+    id: Person,
+    /// None for a person whom the request enrols.
+    number: Option<PersonNo>,
+    /// The record, or the one that the checks assume for a new person.
+    record: Cow<'a, PersonRecord>,
+}
+
+impl<'a> Candidate<'a> {
+    /// A person who is enrolled.
+    pub(super) fn known(state: &'a State, person: PersonNo) -> Candidate<'a> {
+        let record = Cow::Borrowed(&state.persons[person]);
+        Candidate { id: state.persons.key(person), number: Some(person), record }
+    }
+
+    /// A person who is enrolled, or else can be with this insurance.
+    fn find(state: &'a State, id: Person, enrolment: Option<Enrolment>) -> RuleResult<Candidate<'a>> {
+        if let Some(person) = state.find_person(id) {
+            return Ok(Candidate::known(state, person));
+        }
+        let Enrolment { insurance, area } = enrolment.ok_or(Refusal::PersonUnknown)?;
+        ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
+        // Nobody can activate a wallet before being enrolled, so the proposal does not ask for that.
+        let record = PersonRecord { wallet_active: true, ..PersonRecord::new(insurance, area) };
+        Ok(Candidate { id, number: None, record: Cow::Owned(record) })
+    }
+}
+
+/// The relation of two parties that is active or proposed. A new person has none.
+fn relation_between(state: &State, donor: &Candidate, beneficiary: &Candidate) -> Option<RelationNo> {
+    release::find_between(state, donor.number?, beneficiary.number?)
+}
+
 /// Checks that these two persons may have a relation. Other relations between them are not checked here.
 ///
 /// If the donor binds alone, the wallets need not be active, because the binding opens them. But it does not
 /// open a wallet that the beneficiary has closed.
 pub(super) fn check_parties(
     state: &State,
-    donor: Person,
-    beneficiary: Person,
+    donor: &Candidate,
+    beneficiary: &Candidate,
     kinship: Kinship,
     binds_alone: bool,
-) -> RuleResult<Parties> {
-    let parties =
-        Parties { donor: state.require_person(donor)?, beneficiary: state.require_person(beneficiary)? };
-    let donor = &state.persons[parties.donor];
-    let beneficiary = &state.persons[parties.beneficiary];
-
+) -> RuleResult<()> {
     let why_barred = if binds_alone { PersonRecord::why_barred } else { PersonRecord::why_cannot_act };
     // Under the first rules, only a donor who binds alone must be able to give (rule `relation-conditions`).
     let must_give = binds_alone || state.rule_level() >= level::DONOR_STATUS_CHECKS;
-    let cannot_give = if must_give { donor.why_cannot_give(&state.policy) } else { None };
-    let wallet_closed = beneficiary.wallet_closed.then_some(Refusal::WalletInactive);
-    ensure_none(&[why_barred(donor), cannot_give, why_barred(beneficiary), wallet_closed])?;
+    let cannot_give = if must_give { donor.record.why_cannot_give(&state.policy) } else { None };
+    let wallet_closed = beneficiary.record.wallet_closed.then_some(Refusal::WalletInactive);
+    ensure_none(&[why_barred(&donor.record), cannot_give, why_barred(&beneficiary.record), wallet_closed])?;
 
-    check_kinship(state, parties.donor, parties.beneficiary, kinship)?;
-    Ok(parties)
+    check_kinship(state, donor, beneficiary, kinship)
 }
 
 /// Checks the insurance of the donor and the kinship of the two persons, whatever their status is.
 pub(super) fn check_kinship(
     state: &State,
-    donor: PersonNo,
-    beneficiary: PersonNo,
+    donor: &Candidate,
+    beneficiary: &Candidate,
     kinship: Kinship,
 ) -> RuleResult<()> {
-    let donor_record = &state.persons[donor];
-    let beneficiary_record = &state.persons[beneficiary];
-    ensure(donor != beneficiary, Refusal::SamePerson)?;
-    ensure(donor_record.insurance == Insurance::Employee, Refusal::DonorNotEligible)?;
-    ensure(scope(state, donor_record, beneficiary_record)?.includes(kinship), Refusal::KinshipOutOfScope)?;
+    ensure(donor.id != beneficiary.id, Refusal::SamePerson)?;
+    ensure(donor.record.insurance == Insurance::Employee, Refusal::DonorNotEligible)?;
+    ensure(scope(state, &donor.record, &beneficiary.record)?.includes(kinship), Refusal::KinshipOutOfScope)?;
     // Only an active relation or a pending proposal can contradict (rule `relation-pair`).
-    let reverse = release::find_between(state, beneficiary, donor).map(|reverse| &state.relations[reverse]);
+    let reverse = relation_between(state, beneficiary, donor).map(|reverse| &state.relations[reverse]);
     let contradicts =
         reverse.is_some_and(|reverse| reverse.is_live(state.now) && reverse.kinship != kinship.reversed());
     ensure(!contradicts, Refusal::KinshipContradicts)
@@ -204,9 +289,8 @@ fn scope(state: &State, donor: &PersonRecord, beneficiary: &PersonRecord) -> Rul
 }
 
 /// Refuses another donor if the beneficiary has as many as the policy allows.
-pub(super) fn ensure_donor_capacity(state: &State, beneficiary: PersonNo) -> RuleResult<()> {
-    let donors = state.persons[beneficiary].donors.len();
-    ensure(donors < usize::from(state.policy.donors_max), Refusal::DonorsFull)
+pub(super) fn ensure_donor_capacity(state: &State, beneficiary: &PersonRecord) -> RuleResult<()> {
+    ensure(beneficiary.donors.len() < usize::from(state.policy.donors_max), Refusal::DonorsFull)
 }
 
 /// Refuses another proposal if too many wait for an answer.

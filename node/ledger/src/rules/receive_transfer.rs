@@ -1,6 +1,6 @@
 //! The new agency has received the balance of a transfer.
 
-use super::{RuleResult, Verb, done, insures_now, is_agency, transfer};
+use super::{RuleResult, Verb, coverage, insures_now, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::id::CaseId;
@@ -43,6 +43,7 @@ impl Verb for ReceiveTransfer {
             record.state = CaseState::Received;
             record.balance = Fen::ZERO;
         });
-        done(Event::TransferReceived { case: self.case, amount })
+        let covered = coverage::end_after_move(state, person, previous_areas.account);
+        Ok([Event::TransferReceived { case: self.case, amount }].into_iter().chain(covered).collect())
     }
 }

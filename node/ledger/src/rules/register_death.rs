@@ -39,6 +39,7 @@ impl Verb for RegisterDeath {
         let is_dated = state.rule_level() >= level::DEATH_DATES;
         let death = if is_dated { Some(Death { day: state.now.day(), before }) } else { None };
         state.persons[person].change_life(|life| life.death = death);
+        state.persons[person].confirm_enrolment();
         events.push(Event::DeathRegistered { person: self.person });
         Ok(events)
     }

@@ -95,6 +95,22 @@ pub(super) fn end_relation(
     application::lapse_all(state, relation, events);
 }
 
+/// Ends an active relation as [`end_relation`] does, or lets a proposal lapse.
+pub(super) fn end_or_close(
+    state: &mut State,
+    relation: RelationNo,
+    cause: ReleaseCause,
+    leaver: Option<PersonNo>,
+    events: &mut Events,
+) {
+    if state.relations[relation].is_active() {
+        end_relation(state, relation, cause, leaver, events);
+    } else {
+        close_proposal(state, relation);
+        events.push(Event::ProposalLapsed { relation: state.relations.key(relation) });
+    }
+}
+
 /// Ends all relations and proposals of a person, both as donor and as beneficiary. If there are too
 /// many for one step, the person's record is marked as `releasing`, and ticks end the rest.
 pub(super) fn end_all(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) {
@@ -156,17 +172,17 @@ pub(super) fn has_no_live_relation(state: &State, person: PersonNo) -> bool {
     relations.len() <= RELEASES_PER_STEP && !relations.iter().any(is_live)
 }
 
+/// True if the person is the donor of an active relation or a proposal.
+pub(super) fn is_donor(state: &State, person: PersonNo) -> bool {
+    state.relations_by_donor.range((person, RecordNo::MIN)..=(person, RecordNo::MAX)).next().is_some()
+}
+
 /// Ends the next batch of a person's relations and proposals.
 fn end_batch(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) -> BatchResult {
     let relations = next_to_end(state, person);
     let ended = relations.len().min(RELEASES_PER_STEP);
     for relation in &relations[..ended] {
-        if state.relations[*relation].is_active() {
-            end_relation(state, *relation, cause, Some(person), events);
-        } else {
-            close_proposal(state, *relation);
-            events.push(Event::ProposalLapsed { relation: state.relations.key(*relation) });
-        }
+        end_or_close(state, *relation, cause, Some(person), events);
     }
     BatchResult { ended, has_more: relations.len() > ended }
 }

@@ -1,7 +1,7 @@
 //! A person gets a new id, or two ids of one person are joined.
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::{RuleResult, Verb, ensure, is_agency, is_insurer_of, release};
+use super::{RuleResult, Verb, coverage, ensure, is_agency, is_insurer_of, release};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{FileNumber, Person};
@@ -51,6 +51,7 @@ impl Verb for ReplaceId {
         ensure(id_change_count(state, person) < MAX_IDS, Refusal::IdsFull)?;
 
         // From here on the change must succeed.
+        let absorbed = join.as_ref().map(|join| join.absorbed);
         let mut events = join.map(|join| join.apply(state)).unwrap_or_default();
         let person = state.owner(person);
         let position = state.position;
@@ -61,6 +62,7 @@ impl Verb for ReplaceId {
             state.persons[person].change_life(|life| life.ids.push((position, new_id)));
         }
         events.push(Event::IdReplaced { person: new_id, former, joined: other.is_some(), file });
+        events.extend(absorbed.and_then(|absorbed| coverage::pass_on(state, absorbed)));
         Ok(events)
     }
 }

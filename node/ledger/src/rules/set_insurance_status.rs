@@ -28,10 +28,12 @@ impl Verb for SetInsuranceStatus {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetInsuranceStatus { person: id, status } = self;
         let person = require_insured(state, id)?;
-        ensure(state.persons[person].status != status, Refusal::StatusUnchanged)?;
+        let record = &state.persons[person];
+        ensure(record.status != status || record.is_provisional(), Refusal::StatusUnchanged)?;
 
         // From here on the setting must succeed.
         let record = &mut state.persons[person];
+        record.confirm_enrolment();
         record.status = status;
         if status == InsuranceStatus::Normal {
             // The person is insured again, so a failed transfer is no longer a reason

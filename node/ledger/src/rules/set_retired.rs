@@ -29,9 +29,11 @@ impl Verb for SetRetired {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetRetired { person: id, retired } = self;
         let person = require_insured(state, id)?;
-        ensure(state.persons[person].retired != retired, Refusal::StatusUnchanged)?;
+        let record = &state.persons[person];
+        ensure(record.retired != retired || record.is_provisional(), Refusal::StatusUnchanged)?;
 
         // From here on the setting must succeed.
+        state.persons[person].confirm_enrolment();
         state.persons[person].retired = retired;
         done(Event::RetiredSet { person: id, retired })
     }

@@ -37,6 +37,7 @@ impl Verb for TerminateInsurance {
         state.persons[person].status = InsuranceStatus::Terminated;
         let reason = if state.rule_level() >= level::TERMINATION_REASONS { Some(self.reason) } else { None };
         state.persons[person].change_life(|life| life.termination = reason);
+        state.persons[person].confirm_enrolment();
         events.push(Event::InsuranceTerminated { person: self.person });
         Ok(events)
     }

@@ -2,7 +2,9 @@
 //! continues.
 
 use super::hold::resolve;
-use super::{RuleResult, Verb, application, close_period, delayed_return, offer, quota, release, transfer};
+use super::{
+    RuleResult, Verb, application, changeover, close_period, delayed_return, offer, quota, release, transfer,
+};
 use crate::command::Caller;
 use crate::decision::{Event, Events};
 use crate::limits::{
@@ -16,8 +18,8 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Forgets expired request ids, the oldest first. Then it releases expired proposals, quotas, offers,
-/// applications and holds, and reports overdue transfers. Finally it continues to release relations and to
-/// close a month.
+/// applications and holds, and reports overdue transfers. Finally it continues to release relations, to end
+/// direct aid after a changeover, and to close a month.
 ///
 /// All of this is limited for each tick. The exact time of a tick does not matter, because rules
 /// treat a record as expired from its own time on.
@@ -40,6 +42,7 @@ impl Verb for Tick {
         time_out_holds(state, &mut events);
         report_overdue_transfers(state, &mut events);
         continue_releases(state, &mut events);
+        changeover::continue_sweep(state, &mut events);
         close_period::continue_closing(state, &mut events);
         events.push(Event::Ticked { forgotten });
         Ok(events)
@@ -156,5 +159,7 @@ pub fn tick_due(state: &State, now: Stamp) -> bool {
         || is_due(&state.holds_by_expiry, now)
         || is_due(&state.transfers_by_deadline, now)
         || !state.persons_releasing.is_empty()
+        || changeover::changeover_due(state, now)
+        || changeover::is_sweep_due(state, now)
         || state.periods.get(ledger.clearing).is_some_and(|period| period.closed.is_none())
 }

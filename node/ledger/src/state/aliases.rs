@@ -7,6 +7,7 @@
 use super::{PaymentNo, PersonNo, State};
 use crate::command::Premium;
 use crate::id::{Person, Position};
+use alloc::collections::BTreeSet;
 use core::iter::{once, successors};
 use serde::{Deserialize, Serialize};
 
@@ -70,6 +71,12 @@ impl State {
         self.records_of(person).flat_map(|record| {
             once(self.persons.key(record)).chain(self.persons[record].life().ids.iter().map(|(_, id)| *id))
         })
+    }
+
+    /// The ids that lead to a person, besides the current one.
+    pub fn former_ids(&self, person: PersonNo) -> BTreeSet<Person> {
+        let current = self.current_id(person);
+        self.ids_of(person).filter(|id| *id != current).collect()
     }
 
     /// The payment of a premium for the owner of a record, under any id.

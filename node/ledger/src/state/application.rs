@@ -2,6 +2,7 @@
 
 use super::{ApplicationNo, RecordNo, RelationNo, State};
 use crate::command::{Caller, DeclineReason, Expiry};
+use crate::id::Area;
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use serde::{Deserialize, Serialize};
@@ -46,6 +47,12 @@ pub enum ApplicationState {
 }
 
 impl State {
+    /// The area that kept the donor's account when an application was made. Its province must answer it.
+    pub(crate) fn area_applied_to(&self, application: ApplicationNo) -> Area {
+        let donor = self.relations[self.applications[application].relation].donor;
+        self.areas_before(donor, self.applications.key(application).0).account
+    }
+
     /// The open applications of a relation, the oldest first. Some may be expired.
     pub fn applications_of(&self, relation: RelationNo) -> impl Iterator<Item = ApplicationNo> {
         let range = (relation, RecordNo::MIN)..=(relation, RecordNo::MAX);

@@ -80,6 +80,18 @@ impl State {
         core::iter::successors(self.persons[person].moved, earlier)
     }
 
+    /// The areas that had kept the account of one record before a position, or insured it without one. Some
+    /// may come twice.
+    pub(crate) fn account_areas_until(
+        &self,
+        record: PersonNo,
+        position: Position,
+    ) -> impl Iterator<Item = Area> {
+        let earlier = self.moves_of(record).filter(move |change| self.moves.key(*change) < position);
+        let left = earlier.map(|change| self.moves[change].left.account);
+        core::iter::once(self.areas_before(record, position).account).chain(left)
+    }
+
     /// Records a move if the person's areas now differ from those that the person has `left`.
     pub(crate) fn record_move(&mut self, person: PersonNo, left: Areas) {
         let record = &self.persons[person];

@@ -2,6 +2,7 @@
 //! records of all other persons stay small.
 
 use super::PersonNo;
+use crate::codec;
 use crate::command::{InsuranceStatus, Termination};
 use crate::id::{Person, Position};
 use crate::stamp::Day;
@@ -24,6 +25,14 @@ pub struct Life {
     pub termination: Option<Termination>,
     /// The death (rule `death-last-bills`).
     pub death: Option<Death>,
+    /// Set while the province's book does not cover the account's quotas: the position at which the province
+    /// said so (rule `outside-coverage`).
+    #[serde(with = "codec::later")]
+    pub uncovered: Option<Position>,
+    /// Set until the insuring province speaks of the person: the position of the binding that has enrolled
+    /// the person (rule `person-provisional`).
+    #[serde(with = "codec::later")]
+    pub provisional: Option<Position>,
 }
 
 /// The details of a person who has none.
@@ -34,6 +43,8 @@ pub(super) static EMPTY_LIFE: Life = Life {
     joined_to: None,
     termination: None,
     death: None,
+    uncovered: None,
+    provisional: None,
 };
 
 /// A registered death.

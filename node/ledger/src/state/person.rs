@@ -68,6 +68,28 @@ pub struct Last {
 }
 
 impl PersonRecord {
+    /// A person who is enrolled for the first time. Insurance 310 comes with a personal account.
+    pub(crate) fn new(insurance: Insurance, area: Area) -> PersonRecord {
+        PersonRecord {
+            insurance,
+            area,
+            status: InsuranceStatus::Normal,
+            retired: false,
+            wallet_active: false,
+            wallet_closed: false,
+            suspended: None,
+            transfer: None,
+            failed_transfer: None,
+            releasing: None,
+            holds: 0,
+            account: (insurance == Insurance::Employee).then(|| Account::empty(area)),
+            donors: SmallVec::new(),
+            last: Last::default(),
+            moved: None,
+            life: None,
+        }
+    }
+
     /// The area whose money this person spends. It keeps the account, or insures the person if
     /// there is no account.
     pub fn paying_area(&self) -> Area {
@@ -153,6 +175,19 @@ impl PersonRecord {
         let mut life = self.life.take().map(|life| *life).unwrap_or_default();
         change(&mut life);
         self.life = (life != EMPTY_LIFE).then(|| Box::new(life));
+    }
+
+    /// True if a binding has enrolled the person, and the insuring province has said nothing since (rule
+    /// `person-provisional`).
+    pub fn is_provisional(&self) -> bool {
+        self.life().provisional.is_some()
+    }
+
+    /// Notes that the insuring province has spoken of the person.
+    pub(crate) fn confirm_enrolment(&mut self) {
+        if self.is_provisional() {
+            self.change_life(|life| life.provisional = None);
+        }
     }
 
     /// The status that a deceased person had. It was not recorded below

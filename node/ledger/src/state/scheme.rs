@@ -1,7 +1,7 @@
 //! Records of governance: provinces, areas, institutions, calendars and prices. Also the ledger's
 //! record of itself.
 
-use super::{PersonNo, State};
+use super::{PersonNo, PersonRecord, State};
 use crate::codec;
 use crate::command::{
     AreaTerms, Caller, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, SuspensionReason, Tariff,
@@ -65,13 +65,19 @@ impl State {
         self.persons[person].account.is_some_and(|account| self.keeps_outside(account.area, self.now))
     }
 
+    /// True if the account's quotas do not pay, because the province's book does not cover them (rule
+    /// `outside-coverage`).
+    pub fn is_uncovered(&self, person: &PersonRecord) -> bool {
+        person.life().uncovered.is_some() && self.keeps_outside(person.paying_area(), self.time())
+    }
+
     /// True if a beneficiary may draw on a donor's account directly: the accounts belong to one province,
     /// which allows it, and the ledger keeps them (rules `direct-aid` and `outside-spending`).
-    pub(crate) fn allows_direct(&self, donor: PersonNo, beneficiary: PersonNo) -> bool {
-        let province = self.persons[donor].paying_area().province();
-        province == self.persons[beneficiary].area.province()
+    pub(crate) fn allows_direct(&self, donor: &PersonRecord, beneficiary: &PersonRecord) -> bool {
+        let province = donor.paying_area().province();
+        province == beneficiary.area.province()
             && self.province_terms(province).direct_aid
-            && !self.is_outside(donor)
+            && !donor.account.is_some_and(|account| self.keeps_outside(account.area, self.now))
     }
 }
 
@@ -122,6 +128,18 @@ pub struct ProvinceRecord {
     /// The settings of where the province's accounts are kept, in the same order, once there is one.
     #[serde(with = "codec::later")]
     pub keeping: Option<Vec<(Stamp, Keeping)>>,
+    /// The progress of the ticks that end its direct aid after a changeover, once they have begun.
+    #[serde(with = "codec::later")]
+    pub direct_sweep: Option<DirectSweep>,
+}
+
+/// The progress of the search for a province's direct aid (rule `outside-direct-aid`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum DirectSweep {
+    /// This number of relations has been examined, from the oldest one on.
+    Examined(u64),
+    /// No direct aid is left.
+    Done,
 }
 
 impl ProvinceRecord {
@@ -138,6 +156,11 @@ impl ProvinceRecord {
     /// The setting of where the accounts are kept at this moment.
     pub fn keeping_at(&self, at: Stamp) -> Keeping {
         self.keeping.as_deref().and_then(|versions| in_force(versions, at)).unwrap_or_default()
+    }
+
+    /// The dates of the settings of where the accounts are kept, in order.
+    pub(crate) fn changeovers(&self) -> impl Iterator<Item = Stamp> {
+        self.keeping.iter().flatten().map(|(from, _)| *from)
     }
 }
 

@@ -82,4 +82,17 @@ pub enum Hint {
     Earlier(Vec<Position>),
     /// The largest debit that would have been accepted, and the relations that hold the rest of the account.
     Frozen(Fen, Vec<RelationId>),
+    /// The party of a new relation who is not enrolled.
+    Unknown(UnknownParty),
+}
+
+/// The party of a new relation whom the ledger does not know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum UnknownParty {
+    /// The donor.
+    Donor,
+    /// The beneficiary.
+    Beneficiary,
+    /// Both of them.
+    Both,
 }

@@ -450,4 +450,13 @@ pub enum Event {
     PrepaymentRecalled { province: Province, amount: Fen, balance: Fen, file: FileNumber },
     /// Unused quota of the first wallet was taken back. The event before this one has the amount.
     ImportRecalled { relation: RelationId, file: FileNumber },
+    /// The quotas of an account that is kept outside have stopped paying, or pay again.
+    CoverageSet {
+        person: Person,
+        /// The area whose book is meant.
+        area: Area,
+        covered: bool,
+    },
+    /// The enrolment of the event before this one came with a binding.
+    EnrolledProvisionally { person: Person },
 }

@@ -1,6 +1,6 @@
 //! The terms of medical insurance that requests use.
 
-use crate::id::{Institution, MedType, Person, Reference};
+use crate::id::{Area, Institution, MedType, Person, Reference};
 use crate::level;
 use crate::money::Fen;
 use crate::stamp::{Day, Stamp};
@@ -15,6 +15,15 @@ pub enum Insurance {
     Employee = 310,
     /// 390 (居民医保). It has no personal account, so these persons can only be beneficiaries.
     Resident = 390,
+}
+
+/// A person's insurance, as the national register has it (rule `relation-enrolment`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Enrolment {
+    /// The kind of insurance.
+    pub insurance: Insurance,
+    /// The area of insurance.
+    pub area: Area,
 }
 
 /// The kinship of the **beneficiary** to the **donor**.

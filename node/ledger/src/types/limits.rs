@@ -30,6 +30,9 @@ pub const HELD_LEGS_PER_TICK: usize = 4_096;
 /// Overdue steps of transfers that one tick reports.
 pub const CASES_PER_TICK: usize = 1_000;
 
+/// Relations that one tick examines for direct aid that a changeover has ended.
+pub const RELATIONS_PER_TICK: usize = 1_000;
+
 /// Relations and proposals of one person that one transaction or tick ends.
 pub const RELEASES_PER_STEP: usize = 256;
 

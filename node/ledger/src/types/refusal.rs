@@ -260,6 +260,8 @@ refusals! {
     DirectLimitReached = 634,
     /// The whole quota is spent or held. A payment names the donor with this reason.
     QuotaUsedUp = 636,
+    /// The book of the donor's province does not cover the quota. A payment names the donor with this reason.
+    QuotaUncovered = 639,
     /// The reduction is larger than the unused quota.
     QuotaExceeded = 603,
     /// The institution does not accept the wallet.

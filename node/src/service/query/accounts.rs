@@ -1,33 +1,20 @@
 //! Queries for the accounts of an area or a province, and for the entry that has used a reference.
-//!
-//! A list must be true at one log index, and may take minutes. So it is read from a read view of a
-//! checkpoint, not from the state in memory, and payments go on meanwhile.
+
+mod list;
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
-use crate::service::{fault_status, task_status};
-use crate::shared::{Shared, until_stop};
-use ::ledger::Caller;
 use ::ledger::query::accounts::{AccountSums, Keeper, accounts};
+use ::ledger::query::book;
 use ::ledger::state::BookingName;
-use futures::StreamExt;
+use ::ledger::{Caller, Province, State};
+use list::{AccountList, Part};
 use proto::status;
 use proto::v1::{self as pb, Reason, list_accounts_request};
-use std::time::Duration;
-use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout};
-use tokio_stream::wrappers::ReceiverStream;
-use tonic::Status;
 use tonic::codegen::BoxStream;
 
-/// The persons that are examined in one step. A message has no more rows.
-const PERSONS_PER_STEP: usize = 4_096;
-/// The interval of empty keep-alive messages, once the first one is sent.
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
-/// The time that a client may take to read one message. Meanwhile, it holds one of the few permits for lists.
-const SEND_TIMEOUT: Duration = Duration::from_secs(120);
-
-type ResponseSender = mpsc::Sender<Answered<pb::ListAccountsResponse>>;
+/// The records that are read in one step. A message has no more rows.
+const RECORDS_PER_STEP: usize = 4_096;
 
 impl QueryCall<'_> {
     pub async fn get_booking(&self, request: pb::GetBookingRequest) -> Answered<pb::GetBookingResponse> {
@@ -57,30 +44,33 @@ impl QueryCall<'_> {
             }
             None => return Err(status::bad_field("keeper", "is missing: give area or province")),
         };
-        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
+        let list = Balances { keeper, totals_only: request.totals_only, sums: AccountSums::default() };
+        self.open_list(keeper, request.consistency, list).await
+    }
+
+    pub async fn list_book_accounts(
+        &self,
+        request: pb::ListBookAccountsRequest,
+    ) -> Answered<BoxStream<pb::ListBookAccountsResponse>> {
+        let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
+        self.open_list(Keeper::Province(province), request.consistency, Book { province, outside: false })
+            .await
+    }
+
+    /// Begins to send a list of a keeper's accounts, if the viewer may read them.
+    async fn open_list<L: AccountList>(
+        &self,
+        keeper: Keeper,
+        consistency: Option<pb::Consistency>,
+        list: L,
+    ) -> Answered<BoxStream<L::Message>> {
+        self.shared.wait_until_fresh(consistency.as_ref()).await?;
         self.check_keeper(keeper)?;
         self.note_access(&match keeper {
             Keeper::Area(area) => format!("the accounts of {area}"),
             Keeper::Province(province) => format!("the accounts of {province}"),
         });
-        let permit = self.shared.account_lists.clone().try_acquire_owned();
-        let permit = permit
-            .map_err(|_| status::status(Reason::Overloaded, "too many lists of accounts are being read"))?;
-
-        let (sender, receiver) = mpsc::channel(1);
-        let shared = self.shared.clone();
-        platform::spawn(async move {
-            let result = tokio::select! {
-                result = send_accounts(&shared, keeper, request.totals_only, &sender) => result,
-                () = until_stop(shared.stopping.clone()) => Err(status::status(Reason::NodeStopping, "")),
-            };
-            drop((permit, shared));
-            if let Err(status) = result {
-                // The client may have gone.
-                sender.send(Err(status)).await.ok();
-            }
-        });
-        Ok(ReceiverStream::new(receiver).boxed())
+        list::open(self.shared, list)
     }
 
     /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing
@@ -106,53 +96,55 @@ impl QueryCall<'_> {
     }
 }
 
-/// Sends the index, then the rows step by step, and then the totals.
-async fn send_accounts(
-    shared: &Shared,
+/// The list of a keeper's accounts with their balances.
+struct Balances {
     keeper: Keeper,
     totals_only: bool,
-    sender: &ResponseSender,
-) -> Answered<()> {
-    let state = shared.state.clone();
-    let mut view =
-        platform::blocking(move || state.read_view()).await.map_err(task_status)?.map_err(fault_status)?;
-    let header = Some(pb::ReplyHeader {
-        index: view.applied.index(),
-        ledger_time: Some(wire::stamp_to_proto(view.applied.time)),
-        ..shared.reply_header(&shared.reader()?)
-    });
-    let send = async |rows, totals: Option<pb::AccountTotals>| {
-        let message = pb::ListAccountsResponse { header, rows, last: totals.is_some(), totals };
-        match timeout(SEND_TIMEOUT, sender.send(Ok(message))).await {
-            Ok(sent) => sent.map_err(|_| Status::cancelled("the client has gone")),
-            Err(_) => Err(status::status(Reason::AnswerLate, "the list was not read in time")),
-        }
-    };
-    send(Vec::new(), None).await?;
+    sums: AccountSums,
+}
 
-    let persons = view.read(|state| state.persons.len());
-    let mut sums = AccountSums::default();
-    let mut last_sent = Instant::now();
-    for first in (0..persons).step_by(PERSONS_PER_STEP) {
-        let step = platform::blocking(move || {
-            let mut rows = Vec::new();
-            view.read(|state| {
-                for (person, account) in accounts(state, keeper, first..persons.min(first + PERSONS_PER_STEP))
-                {
-                    sums.add(&account);
-                    if !totals_only {
-                        rows.push(wire::account_row_to_proto(person, &account));
-                    }
-                }
-            });
-            (view, sums, rows)
-        });
-        let rows;
-        (view, sums, rows) = step.await.map_err(task_status)?;
-        if !rows.is_empty() || last_sent.elapsed() >= KEEP_ALIVE_INTERVAL {
-            send(rows, None).await?;
-            last_sent = Instant::now();
+impl AccountList for Balances {
+    type Row = pb::AccountRow;
+    type Message = pb::ListAccountsResponse;
+
+    fn read(&mut self, state: &State, first: usize, rows: &mut Vec<pb::AccountRow>) -> usize {
+        let end = state.persons.len().min(first + RECORDS_PER_STEP);
+        for (person, account) in accounts(state, self.keeper, first..end) {
+            self.sums.add(&account);
+            if !self.totals_only {
+                rows.push(wire::account_row_to_proto(person, &account));
+            }
         }
+        end
     }
-    send(Vec::new(), Some(wire::account_sums_to_proto(&sums))).await
+
+    fn message(&self, Part { header, rows, last }: Part<pb::AccountRow>) -> pb::ListAccountsResponse {
+        let totals = last.then(|| wire::account_sums_to_proto(&self.sums));
+        pb::ListAccountsResponse { header, rows, totals, last }
+    }
+}
+
+/// The list of what a province's own book must show.
+struct Book {
+    province: Province,
+    outside: bool,
+}
+
+impl AccountList for Book {
+    type Row = pb::BookAccount;
+    type Message = pb::ListBookAccountsResponse;
+
+    fn begin(&mut self, state: &State) {
+        self.outside = book::is_outside(state, self.province);
+    }
+
+    fn read(&mut self, state: &State, first: usize, rows: &mut Vec<pb::BookAccount>) -> usize {
+        let page = book::page(state, self.province, first, RECORDS_PER_STEP);
+        rows.extend(page.rows.iter().map(wire::book_account_to_proto));
+        page.next
+    }
+
+    fn message(&self, Part { header, rows, last }: Part<pb::BookAccount>) -> pb::ListBookAccountsResponse {
+        pb::ListBookAccountsResponse { header, rows, outside: self.outside, last }
+    }
 }

@@ -54,6 +54,14 @@ impl pb::query_server::Query for QueryService {
         call.list_accounts(asked.into_inner()).await.map(Response::new)
     }
 
+    async fn list_book_accounts(
+        &self,
+        asked: Request<pb::ListBookAccountsRequest>,
+    ) -> Answered<Response<BoxStream<pb::ListBookAccountsResponse>>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.list_book_accounts(asked.into_inner()).await.map(Response::new)
+    }
+
     async fn get_booking(
         &self,
         asked: Request<pb::GetBookingRequest>,

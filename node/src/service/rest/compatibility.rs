@@ -64,7 +64,7 @@ fn restrict(released: &Value, value: &mut Value) {
     match (released, value) {
         (_, Value::Array(values)) => values.iter_mut().for_each(|value| restrict(released, value)),
         (Value::Object(known), Value::Object(fields)) => {
-            fields.retain(|name, _| known.contains_key(name));
+            fields.retain(|name, value| known.contains_key(name) && !is_newer_hint(name, value));
             fields.iter_mut().for_each(|(name, value)| {
                 restrict(&RELEASED[known[name].as_str().unwrap_or_default()], value);
             });
@@ -73,6 +73,11 @@ fn restrict(released: &Value, value: &mut Value) {
         (Value::Array(variants), value) if !variants.contains(&*value) => *value = variants[0].clone(),
         _ => {}
     }
+}
+
+/// True for a hint of a kind that the first release lacks. Its programs expect one of their kinds in each hint.
+fn is_newer_hint(name: &str, value: &Value) -> bool {
+    name == "hint" && value.get("unknown_party").is_some()
 }
 
 #[cfg(test)]
@@ -98,6 +103,14 @@ mod tests {
             "events": [{"settled": settled}, {}], "reason": "REASON_UNSPECIFIED",
         }});
         assert_eq!(body, old);
+    }
+
+    #[test]
+    fn old_programs_get_no_hint_of_a_newer_kind() {
+        let hint = json!({"unknown_party": "UNKNOWN_PARTY_DONOR", "skipped": []});
+        let mut body = json!({"result": {"reason": "REASON_PERSON_UNKNOWN", "hint": hint}});
+        ResponseForm::Closed.restrict("SubmitResponse", &mut body);
+        assert_eq!(body, json!({"result": {"reason": "REASON_PERSON_UNKNOWN"}}));
     }
 
     #[test]

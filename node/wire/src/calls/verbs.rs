@@ -132,6 +132,7 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         PbCall::TrackCancellation(message) => {
             ("track_cancellation", Read::read(message).map(Call::TrackCancellation))
         }
+        PbCall::SetCoverage(message) => ("set_coverage", Read::read(message).map(Call::SetCoverage)),
     };
     result.map_err(|error| error.within(name))
 }
@@ -216,6 +217,7 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::RecallPrepayment(verb) => PbCall::RecallPrepayment(verb.write()),
         Call::RecallImport(verb) => PbCall::RecallImport(verb.write()),
         Call::TrackCancellation(verb) => PbCall::TrackCancellation(verb.write()),
+        Call::SetCoverage(verb) => PbCall::SetCoverage(verb.write()),
     }
 }
 
@@ -229,7 +231,7 @@ conversions! {
     EnrolPerson { person, insurance, area, retired }
     CreditAccount { person, amount, period }
     ActivateWallet { person }
-    ProposeRelation { donor, beneficiary, kinship, direct }
+    ProposeRelation { donor, beneficiary, kinship, direct, donor_enrolment, beneficiary_enrolment }
     AcceptRelation { relation }
     DeclineRelation { relation }
     ReduceQuota { relation, amount }
@@ -286,6 +288,7 @@ conversions! {
     RecallPrepayment { province, amount, file }
     RecallImport { relation, amount, file }
     TrackCancellation { payment, reference, step, number, booked_on }
+    SetCoverage { person, covered }
 }
 
 /// A random call of each verb.
@@ -369,5 +372,6 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::RecallPrepayment(Random::random(source)),
         Call::RecallImport(Random::random(source)),
         Call::TrackCancellation(Random::random(source)),
+        Call::SetCoverage(Random::random(source)),
     ]
 }

@@ -442,6 +442,14 @@ pub fn kind(event: &Event) -> Kind {
         Event::ImportRecalled { relation, file } => {
             Kind::ImportRecalled(pb::ImportRecalled { relation: relation.write(), file: file.write() })
         }
+        Event::CoverageSet { person, area, covered } => Kind::CoverageSet(pb::CoverageSet {
+            person: person.write(),
+            area: area.write(),
+            covered: covered.write(),
+        }),
+        Event::EnrolledProvisionally { person } => {
+            Kind::EnrolledProvisionally(pb::EnrolledProvisionally { person: person.write() })
+        }
     }
 }
 
@@ -773,5 +781,11 @@ pub fn random_events(source: &mut RandomSource) -> Vec<Event> {
             file: Random::random(source),
         },
         Event::ImportRecalled { relation: Random::random(source), file: Random::random(source) },
+        Event::CoverageSet {
+            person: Random::random(source),
+            area: Random::random(source),
+            covered: Random::random(source),
+        },
+        Event::EnrolledProvisionally { person: Random::random(source) },
     ]
 }

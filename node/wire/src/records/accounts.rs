@@ -2,8 +2,12 @@
 
 use crate::enums::{write_credit_kind, write_debit_reason};
 use crate::stamp_to_proto;
-use crate::text::{format_area, format_person, format_position, format_reference, format_sum, format_yuan};
+use crate::text::{
+    format_application, format_area, format_fen, format_person, format_position, format_reference,
+    format_sum, format_yuan,
+};
 use ledger::query::accounts::AccountSums;
+use ledger::query::book::BookAccount;
 use ledger::state::{Account, Booked, BookingRecord};
 use ledger::{Area, Person, Reference, State};
 use proto::v1 as pb;
@@ -30,6 +34,24 @@ pub fn account_sums_to_proto(sums: &AccountSums) -> pb::AccountTotals {
         held: format_sum(sums.held),
         credited: format_sum(sums.credited),
         debited: format_sum(sums.debited),
+    }
+}
+
+/// An account as the own book of a province must show it.
+pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
+    let applications = account.applications.iter().map(|open| pb::OpenApplication {
+        application: format_application(open.application),
+        amount: format_yuan(open.amount),
+        lapses_at: Some(stamp_to_proto(open.lapses)),
+    });
+    pb::BookAccount {
+        person: format_person(account.person),
+        former_ids: account.former_ids.iter().copied().map(format_person).collect(),
+        total: format_sum(account.total),
+        available: format_yuan(account.available),
+        spent: format_fen(account.spent),
+        applications: applications.collect(),
+        uncovered: account.uncovered,
     }
 }
 

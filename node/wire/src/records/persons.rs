@@ -8,23 +8,21 @@ use ledger::command::Expiry;
 use ledger::decision::CaseStep;
 use ledger::state::{
     Account, ApplicationNo, ApplicationState, CaseNo, Direct, GrantNo, InstitutionRecord, OfferNo, PersonNo,
-    RecordNo, RelationNo, RelationRecord, RelationState, Suspension,
+    PersonRecord, RecordNo, RelationNo, RelationRecord, RelationState, Suspension,
 };
 use ledger::{Day, Fen, Month, Stamp, State, Sum};
 use proto::v1::{self as pb, offer};
-use std::collections::BTreeSet;
 
 /// An insured person.
 pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
     let record = &state.persons[person];
-    let former: BTreeSet<_> = state.ids_of(person).filter(|id| *id != state.current_id(person)).collect();
     let case = |case: Option<CaseNo>| case.map(|case| format_case(state.cases.key(case))).unwrap_or_default();
     pb::Person {
         person: format_person(state.current_id(person)),
         insurance: write_insurance(record.insurance),
         area: format_area(state.home_area(person)),
         wallet_active: record.wallet_active,
-        account: record.account.as_ref().map(|account| account_to_proto(state, account)),
+        account: record.account.as_ref().map(|account| account_to_proto(state, record, account)),
         donors: record
             .donors
             .iter()
@@ -39,7 +37,8 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         holds: record.holds,
         returning: returning(state, person),
         died_on: record.life().death.map(|death| death.day).write(),
-        former_ids: former.into_iter().map(format_person).collect(),
+        former_ids: state.former_ids(person).into_iter().map(format_person).collect(),
+        provisional: record.is_provisional(),
     }
 }
 
@@ -58,7 +57,7 @@ fn returning(state: &State, donor: PersonNo) -> Vec<pb::ReturningMoney> {
     found
 }
 
-fn account_to_proto(state: &State, account: &Account) -> pb::Account {
+fn account_to_proto(state: &State, owner: &PersonRecord, account: &Account) -> pb::Account {
     let raised_on = Some(account.raised_on).filter(|day| *day != Day(0)); // day 0 stands for none
     pb::Account {
         available: format_yuan(account.available),
@@ -72,6 +71,7 @@ fn account_to_proto(state: &State, account: &Account) -> pb::Account {
         offers: account.offers.into(),
         debited: format_yuan(account.debited.unwrap_or_default()),
         outside: state.keeps_outside(account.area, state.time()),
+        uncovered: state.is_uncovered(owner),
     }
 }
 

@@ -33,6 +33,7 @@ pub fn statistics_to_proto(report: &Report) -> pb::Statistics {
         provinces: provinces.collect(),
         top_by_count: report.top_by_count.iter().copied().map(format_province).collect(),
         top_by_amount: report.top_by_amount.iter().copied().map(format_province).collect(),
+        lacks_direct_aid_of: report.lacks_direct_aid_of.iter().copied().map(format_province).collect(),
     }
 }
 

@@ -21,6 +21,8 @@ pub enum ReleaseCause {
     Death = 5,
     /// A party changed from one kind of insurance to the other.
     InsuranceChange = 6,
+    /// It was direct aid, and the province has begun to keep its accounts outside.
+    Changeover = 7,
 }
 
 /// The effect of a reversal on the original request.

@@ -28,6 +28,8 @@ impl Event {
             | Event::SuspensionLifted { party: Party::Person(person) }
             | Event::QuotaReturned { donor: person, .. }
             | Event::CreditBooked { person, .. }
+            | Event::CoverageSet { person, .. }
+            | Event::EnrolledProvisionally { person }
             | Event::AccountDebited { person, .. }
             | Event::ApplicationMade { donor: person, .. }
             | Event::QuotaFunded { donor: person, .. } => *person = current_id(*person),
