@@ -171,6 +171,7 @@ impl PersonRow {
             return Ok(Step::Enrol);
         }
         Ok(match agency.person(self.person).await? {
+            Some(person) if person.provisional => Step::Enrol,
             Some(person) if person.area == self.area => self.step_for_enrolled(&person),
             Some(_) if !self.is_normal() => rejected(tr!("the person is insured in another area")),
             _ => Step::Enrol,

@@ -13,6 +13,8 @@ const DEATH_CASE_NUMBER: &str = "gongji-load";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub enum ChangeKind {
     Enrolled,
+    /// A provisional enrolment is confirmed or corrected.
+    Confirmed,
     InsuredAgain,
     InsuranceChanged,
     Moved,
@@ -32,6 +34,7 @@ impl ChangeKind {
     pub fn key(self) -> &'static str {
         match self {
             ChangeKind::Enrolled => "enrolled",
+            ChangeKind::Confirmed => "confirmed",
             ChangeKind::InsuredAgain => "insured_again",
             ChangeKind::InsuranceChanged => "insurance_changed",
             ChangeKind::Moved => "moved",
@@ -51,6 +54,7 @@ impl ChangeKind {
     pub fn label(self) -> String {
         match self {
             ChangeKind::Enrolled => tr!("new enrolment"),
+            ChangeKind::Confirmed => tr!("provisional enrolment replaced"),
             ChangeKind::InsuredAgain => tr!("enrolment after a termination"),
             ChangeKind::InsuranceChanged => tr!("other kind of insurance"),
             ChangeKind::Moved => tr!("move to another area"),

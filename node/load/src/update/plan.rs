@@ -42,11 +42,46 @@ impl Planner<'_> {
         }
 
         let Statement { line, facts } = current_row(&rows, person)?;
+        if let Some(person) = person
+            && let Some(area) = self.area_to_confirm(facts, person)
+        {
+            return Ok(Plan::Changes { line: *line, changes: self.confirmation(facts, person, area)? });
+        }
         let changes = match person {
             Some(person) if self.scope.contains(&person.area) => Some(self.changes(facts, person)?),
             _ => self.enrolment(facts, person)?,
         };
         Ok(changes.map_or(Plan::LeftOut, |changes| Plan::Changes { line: *line, changes }))
+    }
+
+    /// The row's area, if the row is the agency's word on a provisional enrolment. A death needs no other word.
+    fn area_to_confirm<'a>(&self, row: &'a Facts, person: &v1::Person) -> Option<&'a str> {
+        let is_word =
+            person.provisional && row.insurance != Insurance::Unspecified && row.status != Status::Deceased;
+        row.area.as_deref().filter(|area| is_word && self.scope.contains(area))
+    }
+
+    /// The changes that replace what a binding has said about a person.
+    fn confirmation(&self, row: &Facts, person: &v1::Person, area: &str) -> Result<Vec<Change>, String> {
+        let has_ended = matches!(row.status, Status::Stopped | Status::Terminated);
+        if has_ended && !self.scope.contains(&person.area) {
+            return Err(insured_elsewhere());
+        }
+        if has_ended && row.insurance != person.insurance() {
+            return Err(ends_other_insurance(person));
+        }
+        self.check_area(area)?;
+
+        let retired = row.retired.unwrap_or(person.retired);
+        let area = area.to_owned();
+        let mut changes =
+            vec![Change::Enrol { kind: ChangeKind::Confirmed, insurance: row.insurance, area, retired }];
+        if row.status == Status::Terminated {
+            changes.push(Change::Terminate);
+        } else {
+            changes.extend(status_change(row, status_after_enrolment(person)));
+        }
+        Ok(changes)
     }
 
     /// The changes for a person who is not insured with the agency in the ledger. None if the person is left out.

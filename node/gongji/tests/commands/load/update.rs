@@ -4,7 +4,7 @@ use super::{check_reasons, id};
 use crate::export::hanging_proxy;
 use crate::family::yuan;
 use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, spawn, start_single_node, text};
-use client::{Caller, InsuranceStatus, v1};
+use client::{Caller, Insurance, InsuranceStatus, Kinship, v1};
 use serde_json::{Value, json};
 use std::fs;
 
@@ -172,6 +172,31 @@ async fn persons_of_other_agencies_are_not_taken_and_many_ends_need_consent() {
     assert_eq!(secured.facts("TEST-2").await, "310 320500 Normal");
     let report = secured.update("32", &rows, &["--max-ended", "11"]).await.json(0);
     assert_eq!(report["changes"], json!({ "deceased": 11 }));
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_export_replaces_what_a_binding_has_said() {
+    let secured = Secured::with_employees(1).await;
+    let daughter = secured.cluster.acting_as(Caller::person(id("TEST-1")));
+    secured.cluster.done(daughter.activate_wallet(id("TEST-1"))).await;
+    for relative in ["TEST-2", "TEST-3", "TEST-4", "TEST-5"] {
+        let binding = daughter.propose_relation(id("TEST-1"), id(relative), Kinship::Parent);
+        secured.cluster.done(binding.beneficiary_enrolment(Insurance::Resident, "320500")).await;
+        assert!(secured.person(relative).await.provisional);
+    }
+
+    let rows = "TEST-2,390,320500,1,,\nTEST-3,310,320100,欠费,是,\nTEST-4,390,320100,4,,\n";
+    let report = secured.update("32", rows, KNOWN_ONLY).await.json(0);
+    assert_eq!(report["changes"], json!({ "confirmed": 3, "arrears": 1, "terminated": 1 }));
+    assert_eq!(secured.facts("TEST-3").await, "310 320100 Arrears retired");
+    assert_eq!(counts(&secured.update("32", rows, KNOWN_ONLY).await.json(0)), [0, 3, 0, 0, 0]);
+
+    // A load without --update is the province's word, too.
+    secured.load("32", "persons", "p.csv", "certno,insurance,area\nTEST-5,390,320500\n", &[]).await.done("");
+    for relative in ["TEST-2", "TEST-5"] {
+        assert!(!secured.person(relative).await.provisional);
+    }
     secured.cluster.node.shutdown().await;
 }
 
