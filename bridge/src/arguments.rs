@@ -4,7 +4,7 @@ use clap::Parser;
 use language::{Language, tr};
 use std::path::PathBuf;
 
-/// Connects a province's own book of personal accounts, in PostgreSQL or MySQL, with the ledger
+/// Connects a province's own book of personal accounts with the ledger
 #[derive(Debug, Parser)]
 #[command(name = "gongji-bridge", version, max_term_width = program::help::MAX_WIDTH)]
 #[command(after_help = tr!("The manual is docs/bridge.md."))]
@@ -22,14 +22,21 @@ pub struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Create the bridge's tables in the database
+    /// Create the bridge's tables in the database of a book with procedures
     Init {
         /// Also create an example book with the four procedures, to try the bridge
         #[arg(long)]
         example_book: bool,
     },
-    /// Check settings, certificate, database, procedures and nodes, without changing anything
-    Check,
+    /// Check the settings, the certificates, the book and the nodes
+    Check {
+        /// Examine the four HTTP calls on this test account of the book, whose owner is not in the ledger
+        #[arg(long, value_name = "PERSON")]
+        account: Option<String>,
+        /// A shell command by which your own program pays 0.01 yuan from the test account
+        #[arg(long, value_name = "COMMAND", requires = "account")]
+        pay_command: Option<String>,
+    },
     /// Freeze the quotas in force in the book, and debit what is available in the ledger
     TakeOver {
         /// The book has the ledger's payments up to this log index [default: up to the changeover]
@@ -38,9 +45,14 @@ pub enum Command {
         /// Begin again from the ledger's accounts, because the feed is lost. Nothing is unfrozen
         #[arg(long, conflicts_with = "booked_until")]
         again: bool,
+        /// Let the bridge change the balances of a book by HTTP by the money that the ledger has held
+        #[arg(long)]
+        adjust_balances: bool,
     },
     /// Follow the feed, and answer applications, until stopped
     Run,
+    /// Compare what a book by HTTP has frozen and spent with the ledger, and name each difference
+    Compare,
     /// Write what the ledger should hold for each person, and print the log index at which it should
     Balances {
         /// The csv file, for `gongji accounts compare --theirs`

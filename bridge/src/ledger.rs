@@ -30,6 +30,8 @@ pub struct Ledger {
 /// The ledger at one moment.
 #[derive(Clone, Debug)]
 pub struct LedgerStatus {
+    /// The id of the ledger, which a restore does not change.
+    pub ledger: String,
     pub cluster: String,
     /// Everything that was decided before this moment has at most this index.
     pub index: i64,
@@ -50,6 +52,8 @@ struct KeeperChange {
 
 /// The facts that any node can tell without a quorum.
 pub struct NodeInfo {
+    /// The id of the ledger, which a restore does not change.
+    pub ledger: String,
     pub cluster: String,
     /// The time by the leader's clock.
     pub time: SystemTime,
@@ -156,7 +160,7 @@ impl Ledger {
                 && !info.get_ref().cluster.is_empty()
             {
                 let info = info.into_inner();
-                return Ok(NodeInfo { cluster: info.cluster, time: time_of(info.time) });
+                return Ok(NodeInfo { ledger: info.ledger, cluster: info.cluster, time: time_of(info.time) });
             }
             // A query moves on to a node that answers, and passes over one that has not joined yet.
             let client = self.client.attempting(REQUEST_TIMEOUT).within(QUERY_TIMEOUT);
@@ -168,10 +172,11 @@ impl Ledger {
     /// Reads the ledger's index, and the keeper of the accounts.
     pub async fn status(&self) -> Result<LedgerStatus> {
         // The time is read first, so the answer has every version that was in force then.
-        let NodeInfo { cluster, time } = self.identify().await?;
+        let NodeInfo { ledger, cluster, time } = self.identify().await?;
         let at = Instant::now();
         let read = self.client.within(QUERY_TIMEOUT).province(&self.province).await.map_err(ledger_error)?;
         Ok(LedgerStatus {
+            ledger,
             cluster,
             index: read.index.cast_signed(),
             time,

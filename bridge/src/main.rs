@@ -61,6 +61,14 @@ async fn execute_until_signal(settings: Settings, command: Command) -> Result<()
 }
 
 async fn execute(settings: Settings, command: Command) -> Result<()> {
-    let server = settings.database.clone();
-    bridge::procedures::execute(settings, server, command).await
+    if let Some(book) = &settings.book {
+        return bridge::http::execute(&settings, book, command).await;
+    }
+    #[cfg(feature = "databases")]
+    if let Some(server) = settings.database.clone() {
+        return bridge::procedures::execute(settings, server, command).await;
+    }
+    let error =
+        BridgeError::new(Exit::Usage, message!("this program was built without the drivers for [database]"));
+    Err(error.next(message!("build it with the feature `databases`")))
 }

@@ -28,7 +28,14 @@ const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset
 /// Counters by one label.
 pub type Counters = Family<[(&'static str, &'static str); 1], Counter>;
 
-/// The state of the tables after a transaction.
+/// The way in which the bridge reaches the book.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BookKind {
+    Http,
+    Procedures,
+}
+
+/// How far the bridge is with its work.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
     pub next_index: i64,
@@ -40,6 +47,10 @@ pub struct Progress {
     pub oldest_debit: Option<i64>,
     /// The accounts for which the book has refused a call.
     pub refused: i64,
+    /// The accounts with calls that wait, whether they were refused or have failed.
+    pub waiting: i64,
+    /// The accounts whose quotas do not pay, because the book does not cover them.
+    pub uncovered: i64,
     /// True once this process has tried every call that was waiting.
     pub has_tried_all: bool,
 }
@@ -57,7 +68,7 @@ pub struct BridgeState {
     pub ledger_status: Option<LedgerStatus>,
     /// An error of the ledger that ends the bridge.
     pub fatal: Option<BridgeError>,
-    /// True unless the database has failed since its last good answer.
+    /// True unless the book or its database has failed since its last good answer.
     pub database_up: bool,
     pub progress: Progress,
     /// The next index that the cursor must pass. The time until it does is the lag.
@@ -97,6 +108,8 @@ pub struct Monitor {
     pub applications: Counters,
     pub errors: Counters,
     pub transactions: Histogram,
+    pub call_durations: Histogram,
+    kind: BookKind,
     province: String,
     max_lag: Duration,
     /// The sources of errors that have not recovered yet.
@@ -112,15 +125,17 @@ fn counters(label: &'static str, values: &[&'static str]) -> Counters {
 }
 
 impl Monitor {
-    pub fn new(province: &str, max_lag: Duration) -> Monitor {
+    pub fn new(province: &str, kind: BookKind, max_lag: Duration) -> Monitor {
         let actions = [Action::Freeze, Action::Spend, Action::GiveBack, Action::Unfreeze];
         Monitor {
             state: Mutex::default(),
             events: Counter::default(),
             calls: counters("procedure", &actions.map(Action::word)),
             applications: counters("end", &["funded", "declined", "lapsed"]),
-            errors: counters("source", &["database", "ledger", "outbox"]),
+            errors: counters("source", &["book", "database", "ledger", "outbox"]),
             transactions: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
+            call_durations: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
+            kind,
             province: province.into(),
             max_lag,
             failing: Mutex::default(),
@@ -129,8 +144,13 @@ impl Monitor {
 
     /// Logs and counts an error after which the bridge tries again.
     pub fn record_error(&self, source: &'static str, message: &str) {
-        self.errors.get_or_create(&[("source", source)]).inc();
         self.failing.lock().insert(source);
+        self.count_error(source, message);
+    }
+
+    /// Logs and counts an error that may concern only one account, so that no recovery is logged for it.
+    pub fn count_error(&self, source: &'static str, message: &str) {
+        self.errors.get_or_create(&[("source", source)]).inc();
         tracing::warn!(source, "{message}; trying again");
     }
 
@@ -146,7 +166,10 @@ impl Monitor {
         let state = self.state.lock();
         let mut reasons = Vec::new();
         if !state.database_up {
-            reasons.push("the database does not work".into());
+            reasons.push(match self.kind {
+                BookKind::Http => "the book does not answer".into(),
+                BookKind::Procedures => "the database does not work".into(),
+            });
         }
         if !state.ledger_up() {
             reasons.push("the ledger does not answer".into());
@@ -160,13 +183,18 @@ impl Monitor {
         reasons
     }
 
-    /// The response to `/readyz`.
+    /// The response to `/readyz`. It names uncovered accounts, but the bridge is ready for all others.
     fn readiness(&self) -> (StatusCode, String) {
-        let reasons = self.reasons_not_ready();
-        if reasons.is_empty() {
-            return (StatusCode::OK, "ok\n".to_owned());
+        let mut lines = self.reasons_not_ready();
+        let status = if lines.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+        if lines.is_empty() {
+            lines.push("ok".into());
         }
-        (StatusCode::SERVICE_UNAVAILABLE, reasons.join("\n") + "\n")
+        let uncovered = self.state.lock().progress.uncovered;
+        if uncovered > 0 {
+            lines.push(format!("the book does not cover the quotas of {uncovered} accounts"));
+        }
+        (status, lines.join("\n") + "\n")
     }
 
     /// The text of `/metrics`.
@@ -180,13 +208,24 @@ impl Monitor {
         let progress = &state.progress;
         let gauges = [
             ("healthy", "1 while the health check passes", f64::from(is_healthy)),
-            ("database_up", "1 while the database works", state.database_up.into()),
+            ("book_up", "1 while the book answers", state.database_up.into()),
+            ("database_up", "The older name of book_up", state.database_up.into()),
             ("ledger_up", "1 while the ledger answers", state.ledger_up().into()),
             ("next_index", "All entries before this index are booked", progress.next_index as f64),
             ("lag_seconds", "The age of the oldest entry that is not booked", state.lag().as_secs_f64()),
             ("open_applications", "Applications that wait for the ledger", progress.applications as f64),
             ("open_debits", "Accounts that wait for a debit", progress.debits as f64),
             ("refused_accounts", "Accounts for which the book has refused a call", progress.refused as f64),
+            (
+                "waiting_accounts",
+                "Accounts with calls that were refused or have failed",
+                progress.waiting as f64,
+            ),
+            (
+                "uncovered_accounts",
+                "Accounts whose quotas the book does not cover",
+                progress.uncovered as f64,
+            ),
         ];
         for (name, help, value) in gauges {
             registry.register(name, help, ConstGauge::new(value));
@@ -199,6 +238,7 @@ impl Monitor {
         registry.register("errors", "Errors after which the bridge has tried again", self.errors.clone());
         let help = "The time of a transaction with events";
         registry.register("transaction_duration_seconds", help, self.transactions.clone());
+        registry.register("call_duration_seconds", "The time of an HTTP call", self.call_durations.clone());
         let mut text = String::new();
         encode(&mut text, &registry).expect("writing to a String cannot fail");
         text

@@ -5,8 +5,10 @@
 
 use crate::call::{DEBIT_PREFIX, funding_reference};
 use crate::ledger::{Ledger, LedgerStatus};
-use client::v1::{DebitAccount, DebitReason, DeclineApplication, DeclineReason, FundApplication};
-use client::{Outcome, Prepared, Reason, Refused, RequestId, Submitter};
+use client::v1::{
+    DebitAccount, DebitReason, DeclineApplication, DeclineReason, FundApplication, SetCoverage,
+};
+use client::{Error, Outcome, Prepared, Reason, Refused, RequestId, Submitter};
 use std::time::{Duration, SystemTime};
 
 /// The ledger refuses a debit this long after the accounts were last seen outside. A debit takes all that is available,
@@ -22,6 +24,11 @@ pub enum LedgerRequest {
         person: String,
         /// The index at which the money became available.
         since: i64,
+    },
+    /// Stops the quotas of an account, or lets them pay again.
+    Coverage {
+        person: String,
+        covered: bool,
     },
 }
 
@@ -42,13 +49,33 @@ pub fn debit_deadline(status: &LedgerStatus) -> SystemTime {
 }
 
 /// Returns the refusal if it is final, or none if the transaction was done.
-async fn submit(submitter: &Submitter, call: impl Into<Prepared>) -> Result<Option<Refused>, String> {
-    match submitter.submit(call).await {
+fn final_refusal(outcome: Result<Outcome, Error>) -> Result<Option<Refused>, String> {
+    match outcome {
         Ok(Outcome::Done(_) | Outcome::Reversed { .. }) => Ok(None),
         Ok(Outcome::Refused(refused)) if refused.is_final() => Ok(Some(refused)),
         Ok(Outcome::Refused(refused)) => Err(refusal("a request", refused.reason)),
         Ok(Outcome::Unknown(_)) => Err("the outcome of a request is unknown".into()),
         Err(error) => Err(crate::ledger::ledger_error(error).for_log().summary()),
+    }
+}
+
+async fn submit(submitter: &Submitter, call: impl Into<Prepared>) -> Result<Option<Refused>, String> {
+    final_refusal(submitter.submit(call).await)
+}
+
+/// Sets the coverage of an account. It travels alone, because nodes below rule level 6 reject a whole batch for it.
+async fn set_coverage(ledger: &Ledger, person: &str, covered: bool) -> Result<RequestResult, String> {
+    let outcome = ledger.client.call(SetCoverage { person: person.into(), covered }).send().await;
+    if matches!(outcome, Err(Error::Malformed { .. })) {
+        tracing::warn!("an uncovered quota goes on paying, because the ledger lacks the rules of level 6");
+        return Ok(RequestResult::Answered);
+    }
+    match final_refusal(outcome)?.map(|refused| refused.reason) {
+        // After the last two, the account has left the province or has gone inside, so the mark has no effect.
+        None | Some(Reason::StatusUnchanged | Reason::NotPermitted | Reason::AccountInside) => {
+            Ok(RequestResult::Answered)
+        }
+        Some(reason) => Err(refusal("a change of coverage", reason)),
     }
 }
 
@@ -81,6 +108,7 @@ pub async fn execute(
                 Some(Refused { reason, .. }) => Err(refusal("a debit", reason)),
             };
         }
+        LedgerRequest::Coverage { person, covered } => return set_coverage(ledger, person, *covered).await,
         LedgerRequest::Fund(application) => {
             let fund = FundApplication {
                 application: application.clone(),

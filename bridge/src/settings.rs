@@ -1,7 +1,9 @@
 //! The settings of the bridge: a TOML file.
 
+mod book;
 mod database;
 
+pub use book::BookSettings;
 pub use database::{DatabaseSettings, Dialect};
 
 use crate::error::{BridgeError, Exit, Result};
@@ -23,6 +25,13 @@ const DEFAULT_MAX_LAG: Duration = Duration::from_secs(30);
 const MAX_LAG_RANGE: RangeInclusive<Duration> = Duration::from_secs(10)..=Duration::from_secs(86_400);
 /// The crates whose events are logged. Libraries stay silent, because the drivers would log the parameters of statements.
 const LOGGED_CRATES: [&str; 3] = ["bridge", "gongji_bridge", "program"];
+/// The names that modules had in 0.3.0, which `log.level` still takes, and their names now.
+const MOVED_MODULES: [(&str, &str); 4] = [
+    ("bridge::outbox", "bridge::request"),
+    ("bridge::follow", "bridge::procedures::follow"),
+    ("bridge::plan", "bridge::procedures::plan"),
+    ("bridge::changeover", "bridge::procedures::changeover"),
+];
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -30,7 +39,10 @@ pub struct Settings {
     /// The province, by its two digits.
     pub province: u8,
     pub ledger: LedgerSettings,
-    pub database: DatabaseSettings,
+    /// A book by HTTP. Exactly one of `book` and `database` is there.
+    pub book: Option<BookSettings>,
+    /// A book with stored procedures.
+    pub database: Option<DatabaseSettings>,
     #[serde(default)]
     pub monitor: MonitorSettings,
     #[serde(default)]
@@ -82,6 +94,23 @@ pub fn read_text(path: &Path) -> Result<String> {
     Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
+/// The first setting of `[database]` that is wrong.
+fn database_problem(database: &DatabaseSettings) -> Option<String> {
+    Some(if database.host.is_empty() || database.host.starts_with('/') {
+        tr!("database.host must be a name or an address")
+    } else if !database.plain && database.ca_file.is_none() {
+        tr!(
+            "database.ca_file must name the authority of the database's certificate, unless database.plain is true"
+        )
+    } else if database.plain && database.ca_file.is_some() {
+        tr!("database.plain and database.ca_file exclude each other")
+    } else if !TIMEOUT_RANGE.contains(&database.timeout()) {
+        tr!("database.timeout must be from 1 to 3600 seconds")
+    } else {
+        return None;
+    })
+}
+
 impl Settings {
     /// Reads and checks a file. Relative paths in it count from its folder.
     pub fn read(path: &Path) -> std::result::Result<Settings, CliError> {
@@ -89,8 +118,14 @@ impl Settings {
         settings.check().map_err(|error| error.because(tr!("given by {}", path.display())))?;
 
         let folder = path.parent().unwrap_or(Path::new(""));
-        let database = &mut settings.database;
-        let files = [&mut settings.ledger.certs, &mut database.password_file, &mut database.ca_file];
+        let mut files = vec![&mut settings.ledger.certs];
+        if let Some(book) = &mut settings.book {
+            book.store = folder.join(&book.store);
+            files.extend([&mut book.ca_file, &mut book.cert_file, &mut book.key_file]);
+        }
+        if let Some(database) = &mut settings.database {
+            files.extend([&mut database.password_file, &mut database.ca_file]);
+        }
         for file in files.into_iter().flatten() {
             *file = folder.join(&*file);
         }
@@ -98,8 +133,11 @@ impl Settings {
     }
 
     fn check(&self) -> std::result::Result<(), CliError> {
-        let Settings { ledger, database, monitor, log, .. } = self;
-        if database.timeout.is_some() && database.timeout_seconds.is_some() {
+        let Settings { ledger, book, database, monitor, log, .. } = self;
+        if database
+            .as_ref()
+            .is_some_and(|database| database.timeout.is_some() && database.timeout_seconds.is_some())
+        {
             return Err(given_twice("database.timeout", "database.timeout_seconds"));
         }
         if monitor.max_lag.is_some() && monitor.lag_seconds.is_some() {
@@ -113,16 +151,12 @@ impl Settings {
             CliError::usage(tr!("ledger.nodes needs at least one address"))
         } else if needs_certificate && ledger.certs.is_none() {
             CliError::usage(tr!("ledger.certs must name the folder of the province's certificate"))
-        } else if database.host.is_empty() || database.host.starts_with('/') {
-            CliError::usage(tr!("database.host must be a name or an address"))
-        } else if !database.plain && database.ca_file.is_none() {
-            CliError::usage(tr!(
-                "database.ca_file must name the authority of the database's certificate, unless database.plain is true"
-            ))
-        } else if database.plain && database.ca_file.is_some() {
-            CliError::usage(tr!("database.plain and database.ca_file exclude each other"))
-        } else if !TIMEOUT_RANGE.contains(&database.timeout()) {
-            CliError::usage(tr!("database.timeout must be from 1 to 3600 seconds"))
+        } else if book.is_some() == database.is_some() {
+            CliError::usage(tr!("the settings need either [book] or [database]"))
+        } else if let Some(problem) = book.as_ref().and_then(BookSettings::problem) {
+            CliError::usage(problem)
+        } else if let Some(problem) = database.as_ref().and_then(database_problem) {
+            CliError::usage(problem)
         } else if !MAX_LAG_RANGE.contains(&monitor.max_lag()) {
             CliError::usage(tr!("monitor.max_lag must be from 10 to 86400 seconds"))
         } else if let Err(what) = parse_filter(&log.level) {
@@ -141,7 +175,11 @@ impl Settings {
             .with_targets(LOGGED_CRATES.map(|name| (name, default_level.max(LevelFilter::ERROR))));
         for (module, level) in wanted {
             if LOGGED_CRATES.iter().any(|name| module.starts_with(name)) {
-                filter = filter.with_target(module, level.max(LevelFilter::ERROR));
+                let level = level.max(LevelFilter::ERROR);
+                for (_, current) in MOVED_MODULES.iter().filter(|(former, _)| *former == module) {
+                    filter = filter.with_target(*current, level);
+                }
+                filter = filter.with_target(module, level);
             }
         }
         filter

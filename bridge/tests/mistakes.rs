@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt;
 use tests::program;
 use tokio::net::{TcpListener, TcpStream};
 
-pub const EXAMPLE: &str = include_str!("../../node/package/etc/gongji/bridge.example.toml");
+pub const EXAMPLE: &str = include_str!("../sql/bridge.example.toml");
 
 /// Shows that `check` fails for each mistake, and passes without them. It shares the databases of another test.
 pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {

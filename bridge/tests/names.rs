@@ -5,7 +5,7 @@ use crate::run;
 use bridge::arguments::Arguments;
 use bridge::call::{self, Action};
 use bridge::error::Exit;
-use bridge::monitor::Monitor;
+use bridge::monitor::{BookKind, Monitor};
 use bridge::procedures::plan::{Phase, Stage};
 use bridge::procedures::store;
 use bridge::settings::{Dialect, Settings};
@@ -30,7 +30,7 @@ fn expected_words(settings: &str) -> Vec<String> {
 #[test]
 fn settings_are_published() {
     let mut names = Vec::new();
-    for table in ["", "ledger.", "database.", "monitor.", "log."] {
+    for table in ["", "ledger.", "book.", "database.", "monitor.", "log."] {
         let keys = expected_words(&format!("{table}no_such_key = 0"));
         names.extend(keys.iter().map(|key| format!("{table}{key}")));
     }
@@ -43,7 +43,7 @@ fn settings_are_published() {
 
 #[test]
 fn metrics_are_published() {
-    let metrics = Monitor::new("32", Duration::ZERO).metrics();
+    let metrics = Monitor::new("32", BookKind::Http, Duration::ZERO).metrics();
     let samples = metrics.lines().filter(|line| !line.starts_with('#'));
     let series = samples.filter_map(|sample| sample.split(' ').next());
     published::check("bridge-metrics", series.map(|name| name.replace(env!("CARGO_PKG_VERSION"), "VERSION")));

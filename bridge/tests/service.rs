@@ -46,7 +46,10 @@ fn in_chinese(arguments: &[&str]) -> Command {
 #[test]
 fn older_spellings_mean_the_same() {
     for line in ["timeout = '1m'", "timeout_seconds = 60"] {
-        assert_eq!(example_with("#timeout = \"10s\"", line).database.timeout(), Duration::from_secs(60));
+        assert_eq!(
+            example_with("#timeout = \"10s\"", line).database.expect("a database").timeout(),
+            Duration::from_secs(60)
+        );
     }
     for line in ["max_lag = '1m'", "lag_seconds = 60"] {
         assert_eq!(example_with("#max_lag = \"30s\"", line).monitor.max_lag(), Duration::from_secs(60));
@@ -56,12 +59,12 @@ fn older_spellings_mean_the_same() {
 #[test]
 fn no_log_level_lets_the_drivers_log_or_hides_errors() {
     let filter = |level: &str| example_with("#level = \"info\"", &format!("level = '{level}'")).log_filter();
-    assert!(filter("trace").would_enable("bridge::outbox", &Level::DEBUG));
+    assert!(filter("trace").would_enable("bridge::request", &Level::DEBUG));
     assert!(!filter("trace,tokio_postgres=debug").would_enable("tokio_postgres::query", &Level::ERROR));
     assert!(filter("off").would_enable("gongji_bridge", &Level::ERROR));
     let by_module = filter("warn,bridge::outbox=debug");
-    assert!(by_module.would_enable("bridge::outbox", &Level::DEBUG));
-    assert!(!by_module.would_enable("bridge::follow", &Level::INFO));
+    assert!(by_module.would_enable("bridge::request", &Level::DEBUG));
+    assert!(!by_module.would_enable("bridge::http::follow", &Level::INFO));
 }
 
 #[test]

@@ -13,11 +13,11 @@ use tests::harness::number_from_env;
 use tokio::time::{sleep, sleep_until};
 
 /// The applications of a second.
-const RATE: u32 = 200;
+pub const RATE: u32 = 200;
 
 /// Makes applications at fixed times, whatever has become of the earlier ones. Returns, in order, the times from each
 /// one's turn until the app's feed shows its quota.
-async fn apply(everybody: &Everybody, families: &[&Family], applications: u32) -> Vec<Duration> {
+pub async fn apply(everybody: &Everybody, families: &[&Family], applications: u32) -> Vec<Duration> {
     let mut feed = everybody.client.feed(None);
     feed.next().await.expect("a feed");
     let funded = tokio::spawn(async move {

@@ -24,7 +24,7 @@ Requires(post): /usr/sbin/useradd
 Gongji (共济) is a replicated ledger for the mutual aid of medical-insurance
 personal accounts across China's provinces. This package runs the node of a
 province, and has all commands for its operators, auditors and finance staff.
-It also has the bridge to a province's own book in PostgreSQL or MySQL,
+It also has the bridge to a province's own book of personal accounts,
 and the gateway for hospitals.
 
 %install

@@ -10,7 +10,7 @@ use super::store::{self, AccountChange, Batch, Cursor};
 use crate::call::reason_of;
 use crate::error::{BridgeError, Exit, Result};
 use crate::ledger::{self, Ledger, LedgerStatus, time_of};
-use crate::monitor::{Monitor, Progress, poll_ledger};
+use crate::monitor::{BookKind, Monitor, Progress, poll_ledger};
 use crate::request::LedgerRequest;
 use crate::settings::{DatabaseSettings, Settings};
 use client::v1::{DeclineReason, FeedEvent};
@@ -44,7 +44,8 @@ pub struct Bridge {
 impl Bridge {
     pub fn new(settings: Settings, server: DatabaseSettings) -> Result<Bridge> {
         let ledger = Ledger::open(&settings)?;
-        let monitor = Arc::new(Monitor::new(&ledger.province, settings.monitor.max_lag()));
+        let monitor =
+            Arc::new(Monitor::new(&ledger.province, BookKind::Procedures, settings.monitor.max_lag()));
         Ok(Bridge { settings, server, ledger, monitor })
     }
 

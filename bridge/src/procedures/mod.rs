@@ -16,13 +16,18 @@ pub mod plan;
 pub mod store;
 
 use crate::arguments::Command;
-use crate::error::Result;
+use crate::error::{BridgeError, Exit, Result};
 use crate::service::{self, print};
 use crate::settings::{DatabaseSettings, Settings};
 use changeover::StartingPoint;
 use database::Connection;
 use follow::Bridge;
-use language::tr;
+use language::{message, tr};
+
+/// The error for a command or an option that only a book by HTTP has.
+fn only_by_http(what: &str, next: &str) -> BridgeError {
+    BridgeError::new(Exit::Usage, message!("{} is only for a book by HTTP", what)).next(next)
+}
 
 /// Executes a command.
 pub async fn execute(settings: Settings, server: DatabaseSettings, command: Command) -> Result<()> {
@@ -32,8 +37,15 @@ pub async fn execute(settings: Settings, server: DatabaseSettings, command: Comm
             store::create(&mut database, &settings.province.to_string(), example_book).await?;
             print(tr!("the tables are there; next: gongji-bridge check"));
         }
-        Command::Check => inspect::check(settings, server, print).await?,
-        Command::TakeOver { booked_until, again } => {
+        Command::Compare => return Err(only_by_http("compare", "gongji-bridge balances --help")),
+        Command::Check { account: Some(_), .. } => {
+            return Err(only_by_http("--account", "gongji-bridge check"));
+        }
+        Command::TakeOver { adjust_balances: true, .. } => {
+            return Err(only_by_http("--adjust-balances", "gongji-bridge take-over"));
+        }
+        Command::Check { .. } => inspect::check(settings, server, print).await?,
+        Command::TakeOver { booked_until, again, .. } => {
             let start = match booked_until {
                 _ if again => StartingPoint::Again,
                 Some(index) => StartingPoint::After(index),

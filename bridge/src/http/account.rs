@@ -1,0 +1,154 @@
+//! An account as the ledger has it, and the targets that follow for the book.
+
+use super::version::Position;
+use crate::call::{Action, fen};
+use crate::error::{Result, unreadable};
+use crate::ledger::time_of;
+use client::v1::{BookAccount, PostingKind};
+use language::message;
+use serde::{Deserialize, Serialize};
+use std::time::SystemTime;
+
+/// Milliseconds since 1970.
+pub fn millis(time: SystemTime) -> u64 {
+    time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
+}
+
+/// An application that has not ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Application {
+    pub id: String,
+    pub amount: i64,
+    /// The time at which it lapses, by the ledger's clock.
+    pub lapses_ms: u64,
+}
+
+/// An account in the ledger. Amounts are fen.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LedgerAccount {
+    /// The money that the ledger holds.
+    pub total: i64,
+    /// The money that has left through the ledger, less that which has come in through it.
+    pub spent: i64,
+    /// The open applications, oldest first. Only the first one is ever answered, so that all bridges agree on the
+    /// amount that may be frozen.
+    pub applications: Vec<Application>,
+    /// The index at which money last became available, until it is debited.
+    pub freed_index: Option<u64>,
+    /// True while the ledger pays nothing from the account's quotas.
+    pub is_uncovered: bool,
+    pub former_ids: Vec<String>,
+}
+
+/// The call by which a book that is up to date follows an event.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    pub action: Action,
+    pub amount: i64,
+    pub reference: String,
+}
+
+/// What the book must show for an account at one place in the feed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Target {
+    pub position: Position,
+    /// The ledger's time at that place.
+    pub time_ms: u64,
+    pub total: i64,
+    pub spent: i64,
+    /// The application for which the book may have frozen more than the total.
+    pub application: Option<Application>,
+    pub entry: Option<Entry>,
+}
+
+/// Reads an amount that may be negative.
+fn signed_fen(yuan: &str) -> Result<i64> {
+    match yuan.strip_prefix('-') {
+        Some(magnitude) => Ok(-fen(magnitude)?),
+        None => fen(yuan),
+    }
+}
+
+impl LedgerAccount {
+    /// Takes a row of the list of an index.
+    pub fn listed(row: &BookAccount, index: u64) -> Result<LedgerAccount> {
+        let mut applications = Vec::new();
+        for open in &row.applications {
+            applications.push(Application {
+                id: open.application.clone(),
+                amount: fen(&open.amount)?,
+                lapses_ms: millis(time_of(open.lapses_at)),
+            });
+        }
+        Ok(LedgerAccount {
+            total: fen(&row.total)?,
+            spent: signed_fen(&row.spent)?,
+            applications,
+            freed_index: (fen(&row.available)? > 0).then_some(index),
+            is_uncovered: row.uncovered,
+            former_ids: row.former_ids.clone(),
+        })
+    }
+
+    /// True if the book must show anything but zeros.
+    pub fn has_money(&self) -> bool {
+        self.total != 0 || self.spent != 0
+    }
+
+    pub fn target(&self, position: Position, time_ms: u64, entry: Option<Entry>) -> Target {
+        let application = self.applications.first().cloned();
+        Target { position, time_ms, total: self.total, spent: self.spent, application, entry }
+    }
+
+    /// Applies a posting of the entry with this index. Returns the call that follows from it, if there is one.
+    pub fn post(&mut self, kind: PostingKind, amount: i64, index: u64) -> Result<Option<Action>> {
+        let action = match kind {
+            PostingKind::Funded => {
+                self.total += amount;
+                Action::Freeze
+            }
+            PostingKind::Spent | PostingKind::PaidOut | PostingKind::Sent => {
+                self.total -= amount;
+                self.spent += amount;
+                Action::Spend
+            }
+            PostingKind::GivenBack | PostingKind::Received | PostingKind::Credited => {
+                self.total += amount;
+                self.spent -= amount;
+                Action::GiveBack
+            }
+            PostingKind::Debited => {
+                self.total -= amount;
+                Action::Unfreeze
+            }
+            PostingKind::Freed => {
+                self.freed_index = Some(index);
+                return Ok(None);
+            }
+            PostingKind::Unspecified => return Err(unreadable(message!("a kind of posting"))),
+        };
+        if self.total == 0 {
+            // Nothing is left to debit. The person may leave now, and a debit would be refused for ever.
+            self.freed_index = None;
+        }
+        Ok(Some(action))
+    }
+
+    /// Ends an application, and returns it.
+    pub fn end_application(&mut self, id: &str) -> Option<Application> {
+        let place = self.applications.iter().position(|application| application.id == id)?;
+        Some(self.applications.remove(place))
+    }
+
+    /// Takes over the account of an id that now leads to this person.
+    pub fn absorb(&mut self, person: &str, former_id: &str, former: LedgerAccount) {
+        self.total += former.total;
+        self.spent += former.spent;
+        self.applications.extend(former.applications);
+        self.freed_index = self.freed_index.max(former.freed_index);
+        self.is_uncovered |= former.is_uncovered;
+        self.former_ids.push(former_id.into());
+        self.former_ids.extend(former.former_ids);
+        self.former_ids.retain(|id| id != person);
+    }
+}

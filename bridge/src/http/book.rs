@@ -1,0 +1,232 @@
+//! The HTTP client for the four calls of a book. `docs/book-openapi.json` describes them.
+
+use crate::call::{Action, UNKNOWN_PERSON, reason_of};
+use crate::error::{BridgeError, Exit, Result, with_causes};
+use crate::settings::{BookSettings, invalid_setting};
+use bytes::Bytes;
+use client::RequestId;
+use client::v1::DeclineReason;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::header::{ACCEPT, CONTENT_TYPE};
+use hyper::{Request, StatusCode};
+use hyper_util::client::legacy::Client;
+use hyper_util::rt::{TokioExecutor, TokioTimer};
+use language::{Message, message};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+use tls::{Connector, Identity};
+use tokio_rustls::TlsConnector;
+
+/// The limit of an answer.
+const MAX_ANSWER_BYTES: usize = 64 << 10;
+/// The limit of a figure in an answer. Sums of such figures cannot overflow.
+const MAX_FEN: u64 = 1 << 56;
+/// The length of the longest version that a book must store.
+pub const MAX_VERSION_LENGTH: usize = 160;
+/// The time after which an idle connection is closed. Most servers wait longer, so a call is never sent over a connection
+/// that the server is just closing.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The expected version of a call that only reads. No account has it.
+const NO_VERSION: &str = "?";
+
+/// A call of the book.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Call {
+    #[serde(skip)]
+    pub action: Action,
+    pub person: String,
+    pub amount: i64,
+    pub reference: String,
+    pub is_application: bool,
+    pub expected_version: String,
+    pub version: String,
+}
+
+impl Call {
+    /// A call that the book refuses, and so answers with the account as it is.
+    pub fn read(person: &str) -> Call {
+        Call {
+            action: Action::Freeze,
+            person: person.into(),
+            amount: 0,
+            reference: format!("gongji:Q:{}", RequestId::fresh()),
+            is_application: false,
+            expected_version: NO_VERSION.into(),
+            version: String::new(),
+        }
+    }
+}
+
+/// An account, as the book reports it. Amounts are fen.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Figures {
+    pub balance: i64,
+    pub frozen: i64,
+    pub spent: i64,
+    pub version: String,
+}
+
+impl Figures {
+    /// The account after a call that is done.
+    pub fn after(&self, action: Action, amount: i64, version: &str) -> Figures {
+        let frozen = match action {
+            Action::Freeze | Action::GiveBack => amount,
+            Action::Spend | Action::Unfreeze => -amount,
+        };
+        let spent = match action {
+            Action::Spend => amount,
+            Action::GiveBack => -amount,
+            Action::Freeze | Action::Unfreeze => 0,
+        };
+        Figures {
+            balance: self.balance - spent,
+            frozen: self.frozen + frozen,
+            spent: self.spent + spent,
+            version: version.into(),
+        }
+    }
+
+    fn is_in_range(&self) -> bool {
+        let amounts = [self.balance, self.frozen, self.spent];
+        amounts.iter().all(|fen| fen.unsigned_abs() < MAX_FEN)
+            && self.frozen >= 0
+            && self.version.len() <= MAX_VERSION_LENGTH
+    }
+}
+
+/// The book's decision about a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// The call is done, now or earlier.
+    Done,
+    VersionDiffers,
+    Refused(DeclineReason),
+}
+
+/// The answer to a call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answer {
+    pub decision: Decision,
+    /// None if the person has no account.
+    pub account: Option<Figures>,
+}
+
+impl Answer {
+    /// Reads the body of a response. Errors never quote it, because it may name a person.
+    pub fn parse(body: &[u8]) -> std::result::Result<Answer, Message> {
+        #[derive(Deserialize)]
+        struct Body {
+            result: String,
+            account: Option<serde_json::Value>,
+        }
+
+        let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+        let body: Body =
+            serde_json::from_slice(body).map_err(|_| message!("the answer is not JSON with a `result`"))?;
+        let decision = match body.result.as_str() {
+            "OK" => Decision::Done,
+            "VERSION_DIFFERS" => Decision::VersionDiffers,
+            word => Decision::Refused(
+                reason_of(word).ok_or_else(|| message!("the answer has an unknown `result`"))?,
+            ),
+        };
+        if decision == Decision::Refused(DeclineReason::AccountUnknown) {
+            return Ok(Answer { decision, account: None });
+        }
+
+        let mut account = body.account.unwrap_or_default();
+        // Some databases store an empty text as NULL, and many JSON libraries leave that out.
+        if let Some(fields) = account.as_object_mut()
+            && fields.get("version").is_none_or(serde_json::Value::is_null)
+        {
+            fields.insert("version".into(), "".into());
+        }
+        match serde_json::from_value::<Figures>(account) {
+            Ok(account) if account.is_in_range() => Ok(Answer { decision, account: Some(account) }),
+            _ => Err(message!("the answer lacks an `account` with balance, frozen and spent in whole fen")),
+        }
+    }
+}
+
+/// The connections to a book.
+#[derive(Clone)]
+pub struct Book {
+    client: Client<Connector, Full<Bytes>>,
+    connector: Connector,
+    settings: Arc<BookSettings>,
+}
+
+fn book_error(cause: Message) -> BridgeError {
+    BridgeError::new(Exit::InputOutput, message!("book: {}", cause))
+}
+
+/// Reads the certificates. Returns none for a book without TLS.
+fn read_certificates(settings: &BookSettings) -> Result<Option<TlsConnector>> {
+    let Some(ca_file) = &settings.ca_file else { return Ok(None) };
+    let files = settings.cert_file.as_deref().zip(settings.key_file.as_deref());
+    let identity = files.map(|(cert_file, key_file)| Identity { cert_file, key_file });
+    let config = tls::client_config(ca_file, identity).map_err(invalid_setting)?;
+    Ok(Some(Arc::new(config).into()))
+}
+
+impl Book {
+    /// Reads the certificates. Connections are made when they are needed.
+    pub fn open(settings: &BookSettings) -> Result<Book> {
+        let connector = Connector::new(read_certificates(settings)?);
+        let mut builder = Client::builder(TokioExecutor::new());
+        builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT);
+        Ok(Book { client: builder.build(connector.clone()), connector, settings: Arc::new(settings.clone()) })
+    }
+
+    /// Reads the certificates again for later connections, so that renewing them needs no restart.
+    pub fn reload_certificates(&self) -> Result<()> {
+        if let Some(certificates) = read_certificates(&self.settings)? {
+            self.connector.trust(certificates);
+        }
+        Ok(())
+    }
+
+    /// Makes a call. After an error, its outcome is unknown.
+    pub async fn call(&self, call: &Call) -> Result<Answer> {
+        let limit = self.settings.timeout();
+        match tokio::time::timeout(limit, self.exchange(call)).await {
+            Ok(answer) => answer.map_err(book_error),
+            Err(_) => Err(book_error(message!("no answer within {} s", limit.as_secs_f64()))),
+        }
+    }
+
+    /// Reads an account. Returns none if the person has none.
+    pub async fn read(&self, person: &str) -> Result<Option<Figures>> {
+        Ok(self.call(&Call::read(person)).await?.account)
+    }
+
+    /// Checks that the book answers, without touching an account.
+    pub async fn probe(&self) -> Result<()> {
+        match self.read(UNKNOWN_PERSON).await? {
+            None => Ok(()),
+            Some(_) => Err(book_error(message!("it reports an account for a person who has none"))),
+        }
+    }
+
+    async fn exchange(&self, call: &Call) -> std::result::Result<Answer, Message> {
+        let path = call.action.word();
+        let body = serde_json::to_vec(call).expect("a call has only texts and numbers");
+        let request = Request::post(format!("{}/{path}", self.settings.url.trim_end_matches('/')))
+            .header(CONTENT_TYPE, "application/json")
+            .header(ACCEPT, "application/json")
+            .body(Full::from(body))
+            .expect("the settings have a valid address");
+        let response = self.client.request(request).await;
+        let response =
+            response.map_err(|error| tls::explain(&error).unwrap_or_else(|| with_causes(&error).into()))?;
+
+        let status = response.status();
+        let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES).collect().await;
+        if status != StatusCode::OK {
+            return Err(message!("/{path} answers with the status {status}", path, status.as_u16()));
+        }
+        let body = body.map_err(|_| message!("the answer is too long, or has broken off"))?;
+        Answer::parse(&body.to_bytes())
+    }
+}

@@ -1,0 +1,437 @@
+//! Brings one account of the book to what the ledger says, and answers its application.
+//!
+//! Every call is chosen by the difference between the book's figures and a [`Target`]. Usually that difference is one
+//! posting, and the call has the posting's reference. After a restore on either side, it is whatever was lost.
+//!
+//! Three rules make this safe, however many bridges run, and whatever becomes of a call:
+//!
+//! 1. A call takes effect only on the [`Version`] from which it was computed.
+//! 2. No account is moved to a target before the position of its version.
+//! 3. No call is made for an account whose figures are not those of its version.
+
+use super::account::{Application, LedgerAccount, Target};
+use super::book::{Answer, Call, Decision, Figures};
+use super::version::{Position, Version, short_hash};
+use crate::call::{Action, funding_reference, reason_word};
+use crate::error::Result;
+use crate::request::LedgerRequest;
+use client::v1::DeclineReason;
+use serde::{Deserialize, Serialize};
+use std::cmp::Ordering;
+use std::fmt;
+
+/// The limit of calls for one target. It needs three at most, unless another bridge is faster again and again.
+const MAX_CALLS: usize = 8;
+
+/// The book and the ledger.
+pub trait Parties: Sync {
+    /// Calls the book. After an error, the outcome is unknown.
+    fn call(&self, call: &Call) -> impl Future<Output = Result<Answer>> + Send;
+
+    /// Sends a request to the ledger. Returns true if the ledger has decided it.
+    fn request(&self, request: LedgerRequest) -> impl Future<Output = bool> + Send;
+}
+
+/// The reason why an account is not booked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// The book or the ledger has not answered, or another bridge is ahead. This passes by itself.
+    Delayed,
+    Refused(DeclineReason),
+    /// The book has said `OK`, but has not stored the version.
+    NoEffect,
+    /// `frozen` or `spent` is not what the last call has left.
+    ChangedByOthers,
+    /// The version was written for another person or another ledger.
+    ForeignVersion,
+    /// The person's ids lead to different accounts that are both in use.
+    TwoAccounts,
+    /// The balance is less than the frozen part.
+    Overdrawn,
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Obstacle::Delayed => "NO_ANSWER",
+            Obstacle::Refused(reason) => reason_word(Some(*reason)),
+            Obstacle::NoEffect => "NO_EFFECT",
+            Obstacle::ChangedByOthers => "CHANGED_BY_OTHERS",
+            Obstacle::ForeignVersion => "FOREIGN_VERSION",
+            Obstacle::TwoAccounts => "TWO_ACCOUNTS",
+            Obstacle::Overdrawn => "OVERDRAWN",
+        })
+    }
+}
+
+const NO_ACCOUNT: Obstacle = Obstacle::Refused(DeclineReason::AccountUnknown);
+
+/// An account as the book has last reported it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reported {
+    /// The id by which the book finds it.
+    pub id: String,
+    pub figures: Figures,
+}
+
+impl Reported {
+    fn position(&self) -> Position {
+        Version::parse(&self.figures.version).map_or(Position::default(), |version| version.position)
+    }
+}
+
+/// The ids of a person in a ledger.
+#[derive(Clone, Debug)]
+pub struct Owner {
+    pub ledger: String,
+    /// The current id, and then the former ones.
+    pub ids: Vec<String>,
+}
+
+impl Owner {
+    pub fn new(ledger: &str, person: &str, account: &LedgerAccount) -> Owner {
+        let ids = [person.to_owned()].into_iter().chain(account.former_ids.iter().cloned());
+        Owner { ledger: ledger.into(), ids: ids.collect() }
+    }
+
+    /// Finds the account in the book, under whichever id it is in use.
+    pub async fn find(&self, parties: &impl Parties) -> std::result::Result<Reported, Obstacle> {
+        let mut accounts = Vec::new();
+        for id in &self.ids {
+            let answer = parties.call(&Call::read(id)).await.map_err(|_| Obstacle::Delayed)?;
+            accounts.extend(answer.account.map(|figures| Reported { id: id.clone(), figures }));
+        }
+
+        let is_in_use = |account: &&Reported| {
+            let Figures { frozen, spent, version, .. } = &account.figures;
+            *frozen != 0 || *spent != 0 || !version.is_empty()
+        };
+        let version_owner =
+            |account: &Reported| Version::parse(&account.figures.version).map(|version| version.owner);
+        let mut in_use = accounts.iter().filter(is_in_use);
+        let Some(first) = in_use.next() else { return accounts.into_iter().next().ok_or(NO_ACCOUNT) };
+        let is_same = |other: &Reported| match version_owner(first) {
+            Some(owner) => version_owner(other) == Some(owner),
+            None => other.figures == first.figures,
+        };
+        if in_use.all(is_same) { Ok(first.clone()) } else { Err(Obstacle::TwoAccounts) }
+    }
+
+    /// The version of the account, if calls may be based on it.
+    pub fn version(&self, account: &Reported) -> std::result::Result<Version, Obstacle> {
+        let figures = &account.figures;
+        if figures.version.is_empty() {
+            return Ok(Version::opening(Version::owner(&self.ledger, &account.id), figures));
+        }
+        let is_ours =
+            |version: &Version| self.ids.iter().any(|id| Version::owner(&self.ledger, id) == version.owner);
+        let version = Version::parse(&figures.version).filter(is_ours).ok_or(Obstacle::ForeignVersion)?;
+        if version.frozen != figures.frozen || version.spent != figures.spent {
+            return Err(Obstacle::ChangedByOthers);
+        }
+        Ok(version)
+    }
+}
+
+/// What the bridge does with applications.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Applications {
+    Fund,
+    /// The province leaves mutual aid.
+    Decline,
+}
+
+/// The work for one account.
+#[derive(Clone, Debug)]
+pub struct Job {
+    pub owner: Owner,
+    pub account: LedgerAccount,
+    /// The oldest targets that are not reached, in their order.
+    pub targets: Vec<Target>,
+    /// The target at the end of the feed. None if further targets lie before it.
+    pub latest: Option<Target>,
+    /// The book's last answer. It saves a read, because a call that is based on an old version does no harm.
+    pub reported: Option<Reported>,
+    /// True if the account must be read in any case.
+    pub must_read: bool,
+    pub applications: Applications,
+    /// The time by the ledger's clock.
+    pub now_ms: u64,
+}
+
+/// The result of a job.
+#[derive(Clone, Debug, Default)]
+pub struct Report {
+    /// The targets up to here are done with.
+    pub reached: Option<Position>,
+    /// The book's last answer.
+    pub reported: Option<Reported>,
+    /// True if the money that was available is debited.
+    pub has_debited: bool,
+    /// True if the book has lost calls that it had confirmed.
+    pub has_gone_back: bool,
+    /// The calls that the book has done.
+    pub done: Vec<Action>,
+    pub obstacle: Option<Obstacle>,
+}
+
+/// The next call towards a target, as an action and an amount. Money is spent before the frozen part is adjusted.
+fn next_call(version: &Version, target: &Target) -> Option<(Action, i64)> {
+    let unbooked = target.spent - version.spent;
+    let wanted =
+        target.total + frozen_application(version, target).map_or(0, |application| application.amount);
+    match (unbooked.cmp(&0), wanted.cmp(&version.frozen)) {
+        (Ordering::Greater, _) if version.frozen < unbooked => {
+            Some((Action::Freeze, unbooked - version.frozen))
+        }
+        (Ordering::Greater, _) => Some((Action::Spend, unbooked)),
+        (Ordering::Less, _) => Some((Action::GiveBack, -unbooked)),
+        (Ordering::Equal, Ordering::Greater) => Some((Action::Freeze, wanted - version.frozen)),
+        (Ordering::Equal, Ordering::Less) => Some((Action::Unfreeze, version.frozen - wanted)),
+        (Ordering::Equal, Ordering::Equal) => None,
+    }
+}
+
+/// The application of a target, if the book has frozen money for it.
+fn frozen_application<'a>(version: &Version, target: &'a Target) -> Option<&'a Application> {
+    target.application.as_ref().filter(|application| version.application.as_ref() == Some(&application.id))
+}
+
+/// A job in progress.
+struct Booking<'a, P> {
+    parties: &'a P,
+    job: &'a Job,
+    report: Report,
+}
+
+/// Does a job.
+pub async fn book(parties: &impl Parties, job: &Job) -> Report {
+    let mut booking = Booking { parties, job, report: Report::default() };
+    let person = &job.owner.ids[0];
+    let mut is_ledger_done = true;
+    // The debit needs no answer of the book, and makes a quota that has ended stop counting against it.
+    if let Some(since) = job.account.freed_index {
+        let debit = LedgerRequest::Debit { person: person.clone(), since: since.cast_signed() };
+        booking.report.has_debited = parties.request(debit).await;
+        is_ledger_done &= booking.report.has_debited;
+    }
+
+    let remembered = booking.remembered();
+    let has_remembered = remembered.is_some();
+    let mut result = booking.reach_all(remembered).await;
+    if has_remembered && matches!(result, Err(NO_ACCOUNT | Obstacle::ForeignVersion)) {
+        // The book may know the account by another id now.
+        result = booking.reach_all(None).await;
+    }
+    if result == Err(Obstacle::ForeignVersion)
+        && !job.account.has_money()
+        && job.account.applications.is_empty()
+    {
+        // The ledger has nothing under this id, for example because a restore has taken it back.
+        result = Ok(());
+    }
+
+    if result != Err(Obstacle::Delayed) {
+        let is_covered = booking.is_covered(result);
+        if is_covered == job.account.is_uncovered {
+            let coverage = LedgerRequest::Coverage { person: person.clone(), covered: is_covered };
+            is_ledger_done &= parties.request(coverage).await;
+        }
+        if !is_covered && result.is_ok() && job.latest.is_some() {
+            result = Err(Obstacle::Overdrawn);
+        }
+        match booking.answer_application(result).await {
+            Ok(None) => {}
+            Ok(Some(answer)) => is_ledger_done &= parties.request(answer).await,
+            Err(obstacle) => result = Err(obstacle),
+        }
+    }
+    booking.report.obstacle = result.err().or((!is_ledger_done).then_some(Obstacle::Delayed));
+    booking.report
+}
+
+impl<P: Parties> Booking<'_, P> {
+    /// The book's last answer, unless a decision of this job could rest on it without a further call.
+    fn remembered(&self) -> Option<Reported> {
+        let Job { owner, account, reported, must_read, .. } = self.job;
+        let reported = reported.as_ref()?;
+        let version = owner.version(reported).ok()?;
+        let may_fund =
+            account.applications.first().is_some_and(|open| version.application.as_ref() == Some(&open.id));
+        (!must_read && !account.is_uncovered && !may_fund).then(|| reported.clone())
+    }
+
+    /// Notes an answer of the book.
+    fn note(&mut self, reported: Reported) {
+        let previous = self.report.reported.as_ref().or(self.job.reported.as_ref());
+        self.report.has_gone_back |=
+            previous.is_some_and(|previous| reported.position() < previous.position());
+        self.report.reported = Some(reported);
+    }
+
+    fn version(&self) -> std::result::Result<Version, Obstacle> {
+        self.job.owner.version(self.report.reported.as_ref().ok_or(NO_ACCOUNT)?)
+    }
+
+    /// Reaches one target after the other.
+    async fn reach_all(&mut self, remembered: Option<Reported>) -> std::result::Result<(), Obstacle> {
+        let job = self.job;
+        match remembered {
+            Some(reported) => self.note(reported),
+            None => match job.owner.find(self.parties).await {
+                Ok(reported) => self.note(reported),
+                // An empty account in the ledger needs none in the book.
+                Err(NO_ACCOUNT) if !job.account.has_money() && job.account.applications.is_empty() => {
+                    self.report.reached = job.targets.last().map(|target| target.position);
+                    return Ok(());
+                }
+                Err(obstacle) => return Err(obstacle),
+            },
+        }
+
+        for target in &job.targets {
+            match self.reach(target).await {
+                // The money is not there. Later targets may need less, because the quota has ended since.
+                Ok(()) | Err(Obstacle::Refused(DeclineReason::BalanceExceeded)) => {}
+                Err(obstacle) => return Err(obstacle),
+            }
+            self.report.reached = Some(target.position);
+        }
+        let Some(latest) = &job.latest else { return Ok(()) };
+        self.reach(latest).await?;
+        if self.version()?.position > latest.position {
+            return Err(Obstacle::Delayed);
+        }
+        Ok(())
+    }
+
+    /// Calls the book until it shows a target, or has gone past it.
+    async fn reach(&mut self, target: &Target) -> std::result::Result<(), Obstacle> {
+        for _ in 0..MAX_CALLS {
+            let version = self.version()?;
+            if version.position > target.position {
+                return Ok(());
+            }
+            let Some((action, amount)) = next_call(&version, target) else { return Ok(()) };
+            let application = frozen_application(&version, target);
+            let mut call = self.prepare(&version, target, action, amount, application);
+            if let Some(entry) = &target.entry
+                && entry.action == action
+                && entry.amount == amount
+                // An earlier call at this position may have had the entry's reference.
+                && version.position < target.position
+            {
+                call.reference.clone_from(&entry.reference);
+            }
+            self.call(&call).await?;
+        }
+        Err(Obstacle::Delayed)
+    }
+
+    /// A call with the reference of a correction. That reference does not change while the account stays as it is, so
+    /// a book that does not report its changes is not charged again and again.
+    fn prepare(
+        &self,
+        version: &Version,
+        target: &Target,
+        action: Action,
+        amount: i64,
+        application: Option<&Application>,
+    ) -> Call {
+        let Reported { id, figures } =
+            self.report.reported.as_ref().expect("the version comes from an answer");
+        let Figures { frozen, spent, .. } = figures.after(action, amount, "");
+        let next = Version {
+            owner: version.owner.clone(),
+            position: target.position,
+            frozen,
+            spent,
+            application: application.map(|application| application.id.clone()),
+        };
+        let correction = short_hash(&[&version.to_string(), action.word(), &amount.to_string()], 16);
+        Call {
+            action,
+            person: id.clone(),
+            amount,
+            reference: format!("gongji:C:{correction}"),
+            is_application: false,
+            expected_version: figures.version.clone(),
+            version: next.to_string(),
+        }
+    }
+
+    /// Makes a call. Succeeds if the account has a new version, by this call or by another one.
+    async fn call(&mut self, call: &Call) -> std::result::Result<(), Obstacle> {
+        let Answer { decision, account } = self.parties.call(call).await.map_err(|_| Obstacle::Delayed)?;
+        let figures = account.ok_or(NO_ACCOUNT)?;
+        let has_moved = figures.version != call.expected_version;
+        if decision == Decision::Done && figures.version == call.version {
+            self.report.done.push(call.action);
+        }
+        self.note(Reported { id: call.person.clone(), figures });
+        match decision {
+            _ if has_moved => Ok(()),
+            Decision::Done => Err(Obstacle::NoEffect),
+            Decision::VersionDiffers => Err(Obstacle::Delayed),
+            Decision::Refused(reason) => Err(Obstacle::Refused(reason)),
+        }
+    }
+
+    /// True if the book has frozen all that the ledger holds, and all that it has spent and the book has not booked.
+    fn is_covered(&self, result: std::result::Result<(), Obstacle>) -> bool {
+        let account = &self.job.account;
+        if account.total == 0 {
+            return true;
+        }
+        let Some(Reported { figures, .. }) = &self.report.reported else { return false };
+        if self.job.latest.is_none() && result.is_ok() {
+            // The next job will tell.
+            return !account.is_uncovered;
+        }
+        if matches!(result, Err(NO_ACCOUNT | Obstacle::ForeignVersion)) {
+            return false;
+        }
+        let booked = Version::parse(&figures.version).map_or(figures.spent, |version| version.spent);
+        figures.frozen.min(figures.balance) >= account.total + (account.spent - booked)
+    }
+
+    /// Freezes the amount of the first open application. Returns the answer for the ledger, if there is one.
+    async fn answer_application(
+        &mut self,
+        booked: std::result::Result<(), Obstacle>,
+    ) -> std::result::Result<Option<LedgerRequest>, Obstacle> {
+        let job = self.job;
+        let Some(application) = job.account.applications.first().filter(|open| open.lapses_ms > job.now_ms)
+        else {
+            return Ok(None);
+        };
+        let decline = |reason| Ok(Some(LedgerRequest::Decline(application.id.clone(), reason)));
+        let latest = match (booked, &job.latest) {
+            _ if job.applications == Applications::Decline => return decline(DeclineReason::Other),
+            (Err(NO_ACCOUNT), _) => return decline(DeclineReason::AccountUnknown),
+            (Err(_), _) => return decline(DeclineReason::AccountBlocked),
+            (Ok(()), None) => return Ok(None),
+            (Ok(()), Some(latest)) => latest,
+        };
+
+        let version = self.version()?;
+        if frozen_application(&version, latest).is_none() {
+            let call = Call {
+                reference: funding_reference(&application.id),
+                is_application: true,
+                ..self.prepare(&version, latest, Action::Freeze, application.amount, Some(application))
+            };
+            match self.call(&call).await {
+                Ok(()) => {}
+                Err(Obstacle::Refused(reason)) => return decline(reason),
+                // The application had ended, and a restore of the ledger has opened it again.
+                Err(Obstacle::NoEffect) => return decline(DeclineReason::Other),
+                Err(obstacle) => return Err(obstacle),
+            }
+        }
+        let version = self.version()?;
+        let is_frozen =
+            frozen_application(&version, latest).is_some() && next_call(&version, latest).is_none();
+        if is_frozen { Ok(Some(LedgerRequest::Fund(application.id.clone()))) } else { Err(Obstacle::Delayed) }
+    }
+}

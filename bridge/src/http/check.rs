@@ -1,0 +1,355 @@
+//! `check`: examines a province's implementation of the four calls, on a test account.
+
+use super::book::{Answer, Book, Call, Decision, Figures, MAX_VERSION_LENGTH};
+use super::follow::Bridge;
+use super::version::Version;
+use crate::call::{Action, UNKNOWN_PERSON, reason_word};
+use crate::error::{BridgeError, Exit, Result};
+use crate::ledger::{check_ledger, ledger_error};
+use crate::settings::{BookSettings, Settings};
+use client::RequestId;
+use client::v1::DeclineReason;
+use futures::future::join_all;
+use language::{Message, message, tr};
+use std::process::Stdio;
+
+/// The least balance of a test account, in fen.
+const MIN_BALANCE: i64 = 100;
+/// The amount of most calls, and the amount that is frozen while they are made.
+const AMOUNT: i64 = 3;
+const FROZEN: i64 = 50;
+/// The number of calls that are made at the same time.
+const CONCURRENT_CALLS: usize = 8;
+const EXCEEDED: Decision = Decision::Refused(DeclineReason::BalanceExceeded);
+
+/// The account on which the calls are tried.
+#[derive(Clone, Debug)]
+pub struct TestAccount {
+    pub person: String,
+    /// A shell command by which the province's own program pays from the account.
+    pub pay_command: Option<String>,
+}
+
+/// Tries everything that the bridge needs, and prints a line for each thing that works or is wrong.
+pub async fn check(
+    settings: &Settings,
+    book: &BookSettings,
+    account: Option<TestAccount>,
+    print: impl Fn(String),
+) -> Result<()> {
+    print(tr!("settings: province {}", settings.province));
+    let bridge = Bridge::new(settings, book)?;
+    let mut faults = check_connection(&bridge, &print).await?;
+    match &account {
+        Some(account) => faults.extend(Examination::run(&bridge.book, account, &print).await?),
+        None => print(tr!("calls: NOT EXAMINED; name a test account with --account")),
+    }
+    if !faults.is_empty() {
+        for fault in &faults {
+            print(tr!("WRONG: {}", fault));
+        }
+        let what = message!("the book has {} faults", faults.len());
+        return Err(BridgeError::new(Exit::Differs, what)
+            .next(message!("docs/bridge.md has the rules, under \"The four calls\"")));
+    }
+
+    check_ledger(settings, &bridge.ledger, &print).await?;
+    bridge.ledger.client.feed(None).next().await.map_err(ledger_error)?;
+    print(tr!("feed: open"));
+    Ok(())
+}
+
+/// Makes each call for a person without an account, and one without a certificate. Returns the faults.
+async fn check_connection(bridge: &Bridge, print: &impl Fn(String)) -> Result<Vec<Message>> {
+    let mut faults = Vec::new();
+    for &action in Action::ALL {
+        let answer = bridge.book.call(&Call { action, ..Call::read(UNKNOWN_PERSON) }).await?;
+        if answer.account.is_some() {
+            faults.push(message!(
+                "/{} does not answer ACCOUNT_UNKNOWN for a person who has no account",
+                action.word()
+            ));
+        }
+    }
+
+    let settings = &bridge.settings;
+    if settings.plain {
+        print(tr!("book: {}, WITHOUT TLS", settings.url));
+        return Ok(faults);
+    }
+    let anonymous = BookSettings { cert_file: None, key_file: None, ..BookSettings::clone(settings) };
+    if Book::open(&anonymous)?.read(UNKNOWN_PERSON).await.is_ok() {
+        faults.push(message!("the book answers a caller without a certificate"));
+    } else {
+        print(tr!("book: {}, with mutual TLS", settings.url));
+    }
+    Ok(faults)
+}
+
+fn result_word(decision: Decision) -> &'static str {
+    match decision {
+        Decision::Done => "OK",
+        Decision::VersionDiffers => "VERSION_DIFFERS",
+        Decision::Refused(reason) => reason_word(Some(reason)),
+    }
+}
+
+/// An examination in progress.
+struct Examination<'a> {
+    book: &'a Book,
+    person: &'a str,
+    /// The account as it was last read.
+    figures: Figures,
+    faults: Vec<Message>,
+}
+
+impl Examination<'_> {
+    /// Examines the calls, and leaves the account with nothing frozen. Returns the faults.
+    async fn run(book: &Book, account: &TestAccount, print: &impl Fn(String)) -> Result<Vec<Message>> {
+        let usage = |what| {
+            BridgeError::new(Exit::Usage, what).next(message!(
+                "name an account of the book with at least 1.00 yuan, whose owner is not in the ledger"
+            ))
+        };
+        let figures = book.read(&account.person).await?;
+        let figures = figures.ok_or_else(|| usage(message!("the book has no such account")))?;
+        if Version::parse(&figures.version).is_some() {
+            return Err(usage(message!("a bridge books this account")));
+        }
+        if figures.balance < MIN_BALANCE {
+            return Err(usage(message!("the test account has too little money")));
+        }
+
+        let spent = figures.spent;
+        let mut examination = Examination { book, person: &account.person, figures, faults: Vec::new() };
+        let result = examination.examine(account.pay_command.as_deref(), spent).await;
+        let restored = examination.bring_to(0, spent).await;
+        // A fault may be the reason why later calls have failed.
+        if examination.faults.is_empty() {
+            result.and(restored)?;
+            print(tr!("calls: each is booked once, in order, and a refusal changes nothing"));
+            print(match account.pay_command {
+                Some(_) => tr!("frozen money: the province's own payment does not take it"),
+                None => tr!("frozen money: your own payments are NOT EXAMINED; name one with --pay-command"),
+            });
+        }
+        Ok(examination.faults)
+    }
+
+    async fn examine(&mut self, pay_command: Option<&str>, spent: i64) -> Result<()> {
+        for &action in Action::ALL {
+            self.bring_to(FROZEN, spent).await?;
+            self.try_call(action).await?;
+            self.bring_to(FROZEN, spent).await?;
+            self.try_refusals(action).await?;
+            self.bring_to(FROZEN, spent).await?;
+            self.try_races(action).await?;
+        }
+        self.try_long_version().await?;
+        self.bring_to(self.figures.balance + self.figures.spent - spent, spent).await?;
+        self.try_frozen_money(pay_command, spent).await
+    }
+
+    fn fault(&mut self, fault: Message) {
+        if !self.faults.contains(&fault) {
+            self.faults.push(fault);
+        }
+    }
+
+    /// A new call for the account as it is.
+    fn call(&self, action: Action, amount: i64) -> Call {
+        let reference = format!("gongji:K:{}", RequestId::fresh());
+        Call {
+            action,
+            person: self.person.into(),
+            amount,
+            is_application: false,
+            expected_version: self.figures.version.clone(),
+            version: reference.clone(),
+            reference,
+        }
+    }
+
+    async fn read(&mut self) -> Result<()> {
+        let figures = self.book.read(self.person).await?;
+        self.figures = figures
+            .ok_or_else(|| BridgeError::new(Exit::Differs, message!("the book has no such account")))?;
+        Ok(())
+    }
+
+    /// Makes a call, and reads the account afterwards.
+    async fn send(&mut self, call: &Call) -> Result<Decision> {
+        let Answer { decision, account } = self.book.call(call).await?;
+        self.read().await?;
+        if account.as_ref() != Some(&self.figures) {
+            self.fault(message!(
+                "/{} answers with other figures than the account has afterwards",
+                call.action.word()
+            ));
+        }
+        Ok(decision)
+    }
+
+    /// Makes a call that must be done.
+    async fn must_be_done(&mut self, call: &Call) -> Result<()> {
+        let path = call.action.word();
+        let wanted = self.figures.after(call.action, call.amount, &call.version);
+        let decision = self.send(call).await?;
+        if decision != Decision::Done {
+            self.fault(message!(
+                "/{path} answers {result} to a call that it must do",
+                path,
+                result_word(decision)
+            ));
+        } else if self.figures.version != wanted.version {
+            self.fault(message!("/{} does not store the version as it is", path));
+        } else if self.figures != wanted {
+            self.fault(message!("/{} changes balance, frozen or spent by the wrong amount", path));
+        }
+        Ok(())
+    }
+
+    /// Makes a call that must get a decision and change nothing. `fault` says what it means if it is booked.
+    async fn must_change_nothing(&mut self, call: &Call, wanted: Decision, fault: Message) -> Result<()> {
+        let path = call.action.word();
+        let before = self.figures.clone();
+        let decision = self.send(call).await?;
+        if self.figures != before && decision == Decision::Done {
+            self.fault(fault);
+        } else if self.figures != before {
+            self.fault(message!("/{} refuses a call, and changes the account all the same", path));
+        } else if decision != wanted {
+            self.fault(message!(
+                "/{path} answers {result} where it must answer {wanted}",
+                path,
+                result_word(decision),
+                result_word(wanted)
+            ));
+        }
+        Ok(())
+    }
+
+    /// Gives the account these figures, by as few calls as possible.
+    async fn bring_to(&mut self, frozen: i64, spent: i64) -> Result<()> {
+        let unbooked = spent - self.figures.spent;
+        if unbooked > self.figures.frozen {
+            self.must_be_done(&self.call(Action::Freeze, unbooked - self.figures.frozen)).await?;
+        }
+        if unbooked != 0 {
+            let action = if unbooked > 0 { Action::Spend } else { Action::GiveBack };
+            self.must_be_done(&self.call(action, unbooked.abs())).await?;
+        }
+        let missing = frozen - self.figures.frozen;
+        if missing != 0 {
+            let action = if missing > 0 { Action::Freeze } else { Action::Unfreeze };
+            self.must_be_done(&self.call(action, missing.abs())).await?;
+        }
+        Ok(())
+    }
+
+    /// A call is done, and is not done again: neither as it was, nor with the version that the account has now.
+    async fn try_call(&mut self, action: Action) -> Result<()> {
+        let twice = || message!("/{} books a repeated reference twice", action.word());
+        let call = self.call(action, AMOUNT);
+        self.must_be_done(&call).await?;
+        self.must_change_nothing(&call, Decision::Done, twice()).await?;
+        self.must_be_done(&self.call(Action::Freeze, 0)).await?;
+        let late = Call { reference: call.reference, ..self.call(action, AMOUNT) };
+        self.must_change_nothing(&late, Decision::Done, twice()).await
+    }
+
+    /// A call for another version, or for too much, changes nothing, and leaves its reference free.
+    async fn try_refusals(&mut self, action: Action) -> Result<()> {
+        let path = action.word();
+        let call = self.call(action, AMOUNT);
+        for expected_version in [String::new(), self.figures.version.to_uppercase()] {
+            if expected_version != self.figures.version {
+                let stale = Call { expected_version, ..call.clone() };
+                let fault =
+                    message!("/{} books a call whose expected version the account does not have", path);
+                self.must_change_nothing(&stale, Decision::VersionDiffers, fault).await?;
+            }
+        }
+
+        let too_much = match action {
+            Action::Freeze => Some(self.figures.balance - self.figures.frozen + 1),
+            Action::Spend | Action::Unfreeze => Some(self.figures.frozen + 1),
+            Action::GiveBack => None,
+        };
+        if let Some(amount) = too_much {
+            let fault = match action {
+                Action::Freeze => message!("/freeze freezes more than the balance"),
+                _ => message!("/{} takes more than is frozen", path),
+            };
+            self.must_change_nothing(&self.call(action, amount), EXCEEDED, fault).await?;
+        }
+
+        if self.figures.version == call.expected_version {
+            let before = self.figures.clone();
+            self.send(&call).await?;
+            if self.figures == before {
+                self.fault(message!("/{} does not do a call that it has refused before", path));
+            }
+        }
+        Ok(())
+    }
+
+    /// Of several calls for one version at the same time, one is done. Half of them have the same reference.
+    async fn try_races(&mut self, action: Action) -> Result<()> {
+        let before = self.figures.clone();
+        let repeated = self.call(action, 1);
+        let calls: Vec<Call> = (0..CONCURRENT_CALLS)
+            .map(|number| if number % 2 == 0 { repeated.clone() } else { self.call(action, 1) })
+            .collect();
+        // A book may answer with an error instead of waiting for the lock, so only the account counts.
+        join_all(calls.iter().map(|call| self.book.call(call))).await;
+        self.read().await?;
+        if self.figures != before && self.figures != before.after(action, 1, &self.figures.version) {
+            self.fault(message!(
+                "/{} books several calls for one version if they come at the same time",
+                action.word()
+            ));
+        }
+        Ok(())
+    }
+
+    async fn try_long_version(&mut self) -> Result<()> {
+        let call = self.call(Action::Freeze, 0);
+        let version = format!("{:x<MAX_VERSION_LENGTH$}", call.version);
+        self.must_be_done(&Call { version, ..call }).await
+    }
+
+    /// While everything is frozen, the province's own payment must fail. Afterwards it must work, or it proves nothing.
+    async fn try_frozen_money(&mut self, pay_command: Option<&str>, spent: i64) -> Result<()> {
+        let Some(command) = pay_command else { return Ok(()) };
+        let before = self.figures.clone();
+        self.pay(command).await?;
+        if self.figures.balance < before.balance || self.figures.frozen < before.frozen {
+            self.fault(message!("the province's own payment spends frozen money"));
+            return Ok(());
+        }
+
+        self.bring_to(0, spent).await?;
+        let before = self.figures.clone();
+        self.pay(command).await?;
+        if self.figures.balance >= before.balance {
+            let what =
+                message!("--pay-command pays nothing from the test account, even while nothing is frozen");
+            return Err(BridgeError::new(Exit::Usage, what));
+        }
+        if self.figures != (Figures { balance: self.figures.balance, ..before }) {
+            self.fault(message!("the province's own payment changes frozen, spent or the version"));
+        }
+        Ok(())
+    }
+
+    /// Runs the province's own payment. Its exit code does not count, because a refusal may be an error.
+    async fn pay(&mut self, command: &str) -> Result<()> {
+        let mut shell = tokio::process::Command::new("sh");
+        shell.args(["-c", command]).stdin(Stdio::null()).stdout(Stdio::null());
+        shell.status().await.map_err(|error| {
+            BridgeError::new(Exit::InputOutput, message!("cannot run --pay-command")).because(error)
+        })?;
+        self.read().await
+    }
+}

@@ -1,0 +1,143 @@
+//! `compare`: reads every account from the book, and compares it with the ledger while both work.
+//!
+//! It uses nothing that the service has stored: one side is a fresh list of the ledger, and the other is what the book
+//! reports as frozen and spent. An account agrees if it shows the ledger's figures of the list's index, or of
+//! a later event.
+
+use super::account::Target;
+use super::book::Figures;
+use super::booking::{Obstacle, Reported};
+use super::changeover::{Reading, TemporaryStore, read_accounts};
+use super::follow::Bridge;
+use super::mirror;
+use super::store::{Scan, Store, Trouble};
+use super::version::Position;
+use crate::error::{BridgeError, Exit, Result};
+use crate::ledger::ledger_error;
+use client::Feed;
+use client::v1::DeclineReason;
+use futures::StreamExt;
+use language::{message, tr};
+use proto::amount::format_signed;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// The number of times that an account is read before it counts as different. The service may be a little behind.
+const ROUNDS: u32 = 5;
+const ROUND_INTERVAL: Duration = Duration::from_secs(1);
+const HEADER: &str = "person,cause,book_frozen,ledger_frozen,book_spent,ledger_spent";
+
+/// True if the book shows a target. It may or may not have frozen money for the application.
+fn shows(figures: &Figures, target: &Target) -> bool {
+    let with_application =
+        target.total + target.application.as_ref().map_or(0, |application| application.amount);
+    figures.spent == target.spent && (figures.frozen == target.total || figures.frozen == with_application)
+}
+
+/// The line about an account that differs. None if it agrees.
+fn difference(store: &mut Store, reading: &Reading) -> Result<Option<String>> {
+    let person = &reading.owner.ids[0];
+    let tables = store.tables()?;
+    // The person has got another id meanwhile. The next comparison finds the account there.
+    let Some(record) = tables.get(person)? else { return Ok(None) };
+    let account = record.account;
+    let mut targets = tables.targets(person, usize::MAX)?;
+    targets.push(account.target(Position::default(), 0, None));
+
+    let cause = match &reading.reported {
+        Err(Obstacle::Refused(DeclineReason::AccountUnknown)) if !account.has_money() => return Ok(None),
+        Err(obstacle) => obstacle.to_string(),
+        Ok(Reported { figures, .. }) if figures.balance < figures.frozen => Obstacle::Overdrawn.to_string(),
+        Ok(reported) => match reading.owner.version(reported) {
+            Err(obstacle) => obstacle.to_string(),
+            Ok(_) if targets.iter().any(|target| shows(&reported.figures, target)) => return Ok(None),
+            Ok(_) if reported.figures.spent != account.spent => "SPENT_DIFFERS".into(),
+            Ok(_) => "FROZEN_DIFFERS".into(),
+        },
+    };
+    let figures = reading.reported.as_ref().ok().map(|reported| &reported.figures);
+    let book_frozen = figures.map_or_else(String::new, |figures| format_signed(figures.frozen));
+    let book_spent = figures.map_or_else(String::new, |figures| format_signed(figures.spent));
+    let ledger_frozen = format_signed(account.total);
+    let ledger_spent = format_signed(account.spent);
+    Ok(Some(format!("{person},{cause},{book_frozen},{ledger_frozen},{book_spent},{ledger_spent}")))
+}
+
+/// Applies the feed up to the ledger's present index.
+async fn read_feed(bridge: &Bridge, store: &mut Store, feed: &mut Feed) -> Result<()> {
+    let index = bridge.ledger.status().await?.index.cast_unsigned();
+    loop {
+        match store.state.next_index {
+            Some(next) if next > index => return Ok(()),
+            Some(_) => {
+                let page = feed.next().await.map_err(ledger_error)?;
+                mirror::apply(&mut store.tables()?, &page)?;
+            }
+            None => {
+                let error = BridgeError::new(
+                    Exit::WrongState,
+                    message!("the accounts have got another keeper meanwhile"),
+                );
+                return Err(error.next(message!("run the command again: it goes on")));
+            }
+        }
+    }
+}
+
+/// Prints a row of csv for each account that differs. Returns the summary if there is none.
+pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> {
+    bridge.book.probe().await?;
+    let mut temporary = TemporaryStore::new()?;
+    let store = &mut temporary.store;
+    mirror::list(&bridge.ledger, store).await?;
+    let ledger_id = store.state.ledger.clone();
+    let next_index = store.state.next_index.expect("the accounts are listed");
+    let frozen = format_signed(store.state.counts.total);
+    let mut feed = bridge.ledger.client.feed(Some(next_index));
+
+    let mut accounts = 0;
+    let mut differing = 0;
+    for round in 1..=ROUNDS {
+        differing = 0;
+        let mut scan = Scan::default();
+        while let Some(mut page) = scan.next(store)? {
+            page.retain(|(_, record)| round == 1 || record.trouble.is_some());
+            accounts += if round == 1 { page.len() } else { 0 };
+            let readings: Vec<Reading> = read_accounts(bridge, &ledger_id, page).collect().await;
+            if readings.is_empty() {
+                continue;
+            }
+            // The feed is read after the book, so it has every event that the book has booked.
+            read_feed(bridge, store, &mut feed).await?;
+            for reading in &readings {
+                let line = difference(store, reading)?;
+                let person = &reading.owner.ids[0];
+                let mut tables = store.tables()?;
+                if let Some(mut record) = tables.get(person)? {
+                    record.trouble = line.is_some().then_some(Trouble::Refused);
+                    tables.set(person, Some(&record))?;
+                }
+                let Some(line) = line else { continue };
+                differing += 1;
+                if round == ROUNDS {
+                    print(if differing == 1 { format!("{HEADER}\n{line}") } else { line });
+                }
+            }
+            store.commit()?;
+        }
+        if differing == 0 {
+            return Ok(tr!(
+                "the books agree in what is frozen and spent: {accounts} accounts, with {frozen} yuan frozen at index {index}",
+                accounts,
+                frozen,
+                next_index - 1
+            ));
+        }
+        if round < ROUNDS {
+            sleep(ROUND_INTERVAL).await;
+        }
+    }
+    let what = message!("{differing} of {accounts} accounts differ", differing, accounts);
+    Err(BridgeError::new(Exit::Differs, what)
+        .next(message!("docs/bridge.md explains each cause, under \"Compare\"")))
+}

@@ -1,0 +1,323 @@
+//! The loop of the bridge: applies the feed to the store, and runs the jobs that follow from it.
+
+use super::account::millis;
+use super::book::{Answer, Book, Call};
+use super::booking::{self, Applications, Obstacle, Parties, Report};
+use super::schedule::{self, Schedule};
+use super::store::{Store, Tables};
+use super::{changeover, mirror};
+use crate::error::{BridgeError, Exit, Result};
+use crate::ledger::{Ledger, LedgerStatus, ledger_error};
+use crate::monitor::{BookKind, Monitor, Progress, poll_ledger};
+use crate::request::{self, LedgerRequest, debit_deadline};
+use crate::settings::{BookSettings, Settings};
+use client::v1::event::Kind;
+use client::{Error, FeedPage, Submitter};
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, sleep_until};
+
+/// The capacity of the queue of pages that wait for the store.
+const MAX_QUEUED_PAGES: usize = 4;
+/// The wait after an error of the ledger.
+const LEDGER_BACKOFF: Duration = Duration::from_millis(500);
+/// The shortest time for which a job that gets no answer keeps its connection. It limits the attempts at a book that is
+/// down.
+const MIN_FAILED_JOB_TIME: Duration = Duration::from_millis(100);
+/// The longest time for which the loop sleeps while retries wait.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// The interval of the probe of the book, of the slow checks, and of commits.
+const SECOND: Duration = Duration::from_secs(1);
+/// The number of probes after which the certificates are read again.
+const RELOAD_PROBES: u64 = 60;
+/// The time after the date of a changeover by which the ledger has an entry that is past it.
+const CHANGEOVER_MARGIN: Duration = Duration::from_secs(3);
+
+/// The connections to the book and the ledger.
+#[derive(Clone)]
+pub struct Bridge {
+    pub settings: Arc<BookSettings>,
+    pub book: Book,
+    pub ledger: Ledger,
+    pub monitor: Arc<Monitor>,
+    submitter: Submitter,
+}
+
+impl Parties for Bridge {
+    async fn call(&self, call: &Call) -> Result<Answer> {
+        let started = Instant::now();
+        let answer = self.book.call(call).await;
+        self.monitor.call_durations.observe(started.elapsed().as_secs_f64());
+        answer.inspect_err(|error| self.monitor.count_error("book", &error.for_log().summary()))
+    }
+
+    async fn request(&self, request: LedgerRequest) -> bool {
+        let Some(status) = self.monitor.state.lock().ledger_status.clone() else { return false };
+        if matches!(request, LedgerRequest::Debit { .. }) && !status.is_outside() {
+            return false;
+        }
+        let result = request::execute(&request, &self.ledger, &self.submitter, debit_deadline(&status)).await;
+        result.inspect_err(|message| self.monitor.count_error("outbox", message)).is_ok()
+    }
+}
+
+/// What the reader of the feed delivers.
+enum Delivery {
+    Page(FeedPage),
+    /// The feed cannot go on at the store's index, because the ledger was restored or lacks that part of its journal.
+    Gap,
+}
+
+/// The end of a pass of the loop.
+enum PassEnd {
+    /// Everything that was asked for is booked.
+    CaughtUp,
+    /// The accounts must be listed again.
+    MustList,
+}
+
+impl Bridge {
+    pub fn new(settings: &Settings, book: &BookSettings) -> Result<Bridge> {
+        let ledger = Ledger::open(settings)?;
+        Ok(Bridge {
+            settings: Arc::new(book.clone()),
+            book: Book::open(book)?,
+            monitor: Arc::new(Monitor::new(&ledger.province, BookKind::Http, settings.monitor.max_lag())),
+            submitter: ledger.client.submitter(),
+            ledger,
+        })
+    }
+
+    /// Follows the feed for ever. Fails only if the operator must act, or the store cannot be used.
+    pub async fn follow(&self, store: &mut Store, tick: Duration) -> Result<()> {
+        self.follow_until(store, tick, None).await
+    }
+
+    /// Follows the feed until everything that the ledger has now is booked or refused, and the debits for it, too.
+    pub async fn catch_up(&self, store: &mut Store, tick: Duration) -> Result<()> {
+        // The second pass books the debits of the first one.
+        for _ in 0..2 {
+            self.follow_until(store, tick, Some(&self.ledger.status().await?)).await?;
+        }
+        Ok(())
+    }
+
+    async fn follow_until(
+        &self,
+        store: &mut Store,
+        tick: Duration,
+        goal: Option<&LedgerStatus>,
+    ) -> Result<()> {
+        let mut probes = JoinSet::new();
+        probes.spawn(poll_ledger(self.ledger.clone(), self.monitor.clone(), tick));
+        probes.spawn(self.clone().poll_book());
+        loop {
+            match self.pass(store, goal).await {
+                Ok(PassEnd::CaughtUp) => return store.commit(),
+                Ok(PassEnd::MustList) => store.state.next_index = None,
+                Err(error) if error.exit == Exit::Unreachable => {
+                    self.monitor.record_error("ledger", &error.for_log().summary());
+                    sleep(LEDGER_BACKOFF).await;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Asks the book once a second whether it answers.
+    async fn poll_book(self) {
+        for count in 1_u64.. {
+            let mut result = self.book.probe().await;
+            self.monitor.state.lock().database_up = result.is_ok();
+            if count % RELOAD_PROBES == 0 {
+                result = self.book.reload_certificates().and(result);
+            }
+            match result {
+                Ok(()) => self.monitor.record_recovery("book"),
+                Err(error) => self.monitor.record_error("book", &error.for_log().summary()),
+            }
+            sleep(SECOND).await;
+        }
+    }
+
+    /// Reads the feed into a queue, until it ends.
+    async fn read_feed(self, from: u64, ledger_id: String, queue: mpsc::Sender<Result<Delivery>>) {
+        let mut feed = self.ledger.client.feed(Some(from));
+        loop {
+            let delivery = match feed.next().await {
+                Ok(page) if page.events.is_empty() => Ok(Delivery::Page(page)),
+                // The feed may have moved to a node of another ledger.
+                Ok(page) => match self.ledger.identify().await {
+                    Ok(node) if node.ledger == ledger_id => Ok(Delivery::Page(page)),
+                    Ok(_) => Err(mirror::other_ledger()),
+                    Err(error) => Err(error),
+                },
+                Err(Error::Compacted { .. }) => Ok(Delivery::Gap),
+                Err(_) if feed.lost().is_some() => Ok(Delivery::Gap),
+                Err(error) => Err(ledger_error(error)),
+            };
+            let is_last = !matches!(delivery, Ok(Delivery::Page(_)));
+            if queue.send(delivery).await.is_err() || is_last {
+                return;
+            }
+        }
+    }
+
+    /// Works from one list of the accounts on. Jobs that are running at its end are dropped, and stay in the store.
+    async fn pass(&self, store: &mut Store, goal: Option<&LedgerStatus>) -> Result<PassEnd> {
+        if store.state.next_index.is_none() {
+            mirror::list(&self.ledger, store).await?;
+        }
+        let mut status = self.ledger.status().await?;
+        if status.ledger != store.state.ledger || self.ledger.province != store.state.province {
+            return Err(mirror::other_ledger());
+        }
+        self.monitor.state.lock().ledger_status = Some(status.clone());
+        changeover::ensure_taken_over(self, store).await?;
+
+        let (sender, mut deliveries) = mpsc::channel(MAX_QUEUED_PAGES);
+        let mut reader = JoinSet::new();
+        let from = store.state.next_index.expect("the accounts are listed");
+        reader.spawn(self.clone().read_feed(from, store.state.ledger.clone(), sender));
+        let applications = if self.settings.leaving { Applications::Decline } else { Applications::Fund };
+        let mut schedule = Schedule::new(self.settings.connections, applications);
+        let mut jobs: JoinSet<(String, Report)> = JoinSet::new();
+        let started = Instant::now();
+        let mut next_second = started;
+
+        loop {
+            let mut delivery = None;
+            let mut ended = None;
+            tokio::select! {
+                Some(next) = deliveries.recv() => delivery = Some(next?),
+                Some(job) = jobs.join_next() => ended = Some(job),
+                () = sleep_until(next_second.min(Instant::now() + RETRY_INTERVAL).into()) => {}
+            }
+            status = self.latest_status(status)?;
+            let now_ms = millis(status.now());
+            let is_new_second = Instant::now() >= next_second;
+
+            let mut tables = store.tables()?;
+            for job in ended.into_iter().chain(std::iter::from_fn(|| jobs.try_join_next())) {
+                let (person, report) =
+                    job.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+                for action in &report.done {
+                    self.monitor.calls.get_or_create(&[("procedure", action.word())]).inc();
+                }
+                schedule.finish(&mut tables, &person, report, now_ms)?;
+            }
+            match delivery {
+                Some(Delivery::Page(page)) => self.apply(&mut tables, &page)?,
+                Some(Delivery::Gap) => {
+                    tracing::warn!(
+                        "the feed does not go on at the store's index; listing the accounts again"
+                    );
+                    tables.remove_all_targets()?;
+                    return Ok(PassEnd::MustList);
+                }
+                None => {}
+            }
+            let Some(next_index) = tables.state.next_index else { return Ok(PassEnd::MustList) };
+
+            // The book may have calls for entries that a restore has lost, from another bridge or from before a crash.
+            let is_restored = status.cluster != tables.state.cluster;
+            let has_other_keeper = status.is_outside() != tables.state.is_outside
+                && status.time > status.since() + CHANGEOVER_MARGIN;
+            if (is_restored || has_other_keeper)
+                && next_index.cast_signed() > status.index
+                && status.at > started
+            {
+                return Ok(PassEnd::MustList);
+            }
+
+            let oldest_event_ms = tables.oldest_event_ms()?;
+            if goal.is_some_and(|goal| has_reached(&tables, goal, oldest_event_ms)) {
+                return Ok(PassEnd::CaughtUp);
+            }
+            // A command must see its checks end, so only the service has slow ones.
+            let has_slow_checks = is_new_second && goal.is_none();
+            if has_slow_checks
+                && let Some(person) = tables.state.last_booked.clone()
+                && let Some(record) = tables.get(&person)?
+            {
+                schedule::check(&mut tables, &person, record)?;
+            }
+            schedule
+                .add_checks(&mut tables, if has_slow_checks { self.settings.checks_per_second } else { 0 })?;
+            for job in schedule.next_jobs(&tables, now_ms)? {
+                jobs.spawn(self.clone().run(job));
+            }
+            self.publish(&tables, next_index, oldest_event_ms);
+
+            drop(tables);
+            if is_new_second {
+                store.commit()?;
+                next_second = Instant::now() + SECOND;
+            }
+        }
+    }
+
+    async fn run(self, job: booking::Job) -> (String, Report) {
+        let started = Instant::now();
+        let report = booking::book(&self, &job).await;
+        if report.obstacle == Some(Obstacle::Delayed) {
+            sleep(MIN_FAILED_JOB_TIME.saturating_sub(started.elapsed())).await;
+        }
+        (job.owner.ids[0].clone(), report)
+    }
+
+    /// The newest status of the ledger. Fails if the ledger has refused this bridge for good.
+    fn latest_status(&self, known: LedgerStatus) -> std::result::Result<LedgerStatus, BridgeError> {
+        let state = self.monitor.state.lock();
+        match (&state.fatal, &state.ledger_status) {
+            (Some(error), _) => Err(error.clone()),
+            (None, Some(status)) if status.at > known.at => Ok(status.clone()),
+            (None, _) => Ok(known),
+        }
+    }
+
+    /// Counts the events of a page, and applies them.
+    fn apply(&self, tables: &mut Tables<'_>, page: &FeedPage) -> Result<()> {
+        self.monitor.events.inc_by(page.events.len() as u64);
+        for event in &page.events {
+            // Only the donor's province gets these events.
+            let end = match event.event.as_ref().and_then(|event| event.kind.as_ref()) {
+                Some(Kind::QuotaFunded(funded)) if !funded.application.is_empty() => "funded",
+                Some(Kind::ApplicationDeclined(_)) => "declined",
+                Some(Kind::ApplicationLapsed(_)) => "lapsed",
+                _ => continue,
+            };
+            self.monitor.applications.get_or_create(&[("end", end)]).inc();
+        }
+        mirror::apply(tables, page)
+    }
+
+    /// Shows the state of the store in the metrics.
+    fn publish(&self, tables: &Tables<'_>, next_index: u64, oldest_event_ms: Option<u64>) {
+        let counts = &tables.state.counts;
+        let mut state = self.monitor.state.lock();
+        state.progress = Progress {
+            next_index: next_index.cast_signed(),
+            applications: counts.applications as usize,
+            debits: counts.debits as usize,
+            refused: counts.refused,
+            waiting: counts.delayed + counts.refused,
+            uncovered: counts.uncovered,
+            ..Progress::default()
+        };
+        state.booked_until =
+            oldest_event_ms.map(|time_ms| SystemTime::UNIX_EPOCH + Duration::from_millis(time_ms));
+    }
+}
+
+/// True if every account is checked, and everything up to a moment of the ledger is booked or refused.
+fn has_reached(tables: &Tables<'_>, goal: &LedgerStatus, oldest_event_ms: Option<u64>) -> bool {
+    let state = &tables.state;
+    state.next_index.is_some_and(|next| next.cast_signed() > goal.index)
+        && state.fast_rounds == 0
+        && state.counts.checks == 0
+        && state.counts.delayed == 0
+        && oldest_event_ms.is_none_or(|oldest| oldest > millis(goal.time + SECOND))
+}

@@ -1,0 +1,248 @@
+//! Keeps the store's accounts equal to the ledger's: first by a list, and then by the feed.
+
+use super::account::{Application, Entry, LedgerAccount, millis};
+use super::store::{Due, Lane, Record, Scan, Store, Tables, TakeOver};
+use super::version::Position;
+use crate::call::{Action, DEBIT_PREFIX, fen};
+use crate::error::{BridgeError, Exit, Result, unreadable};
+use crate::ledger::{Ledger, ledger_error, time_of};
+use client::FeedPage;
+use client::v1::FeedEvent;
+use client::v1::event::Kind;
+use language::message;
+use std::time::{Duration, Instant};
+
+/// The interval of commits while a list arrives.
+const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The error for nodes of another ledger than the store's.
+pub fn other_ledger() -> BridgeError {
+    BridgeError::new(Exit::WrongState, message!("the nodes or the province are not those of the store")).next(
+        message!("correct `province` or ledger.nodes; if they are right, empty the folder of book.store"),
+    )
+}
+
+/// Makes the store's accounts those of the ledger, whatever they were. Each will be checked against the book.
+pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
+    let status = ledger.status().await?;
+    let state = &mut store.state;
+    let is_new = state.ledger.is_empty();
+    if !is_new && (state.ledger != status.ledger || state.province != ledger.province) {
+        return Err(other_ledger());
+    }
+    state.next_index = None;
+
+    let mut accounts = ledger.client.book_accounts(&ledger.province).await.map_err(ledger_error)?;
+    let index = accounts.index();
+    let time_ms = millis(status.now());
+    let mut committed_at = Instant::now();
+    while let Some(rows) = accounts.next().await.map_err(ledger_error)? {
+        let mut tables = store.tables()?;
+        for row in &rows {
+            take_row(&mut tables, &row.person, LedgerAccount::listed(row, index)?, index, time_ms)?;
+        }
+        drop(tables);
+        if committed_at.elapsed() >= COMMIT_INTERVAL {
+            store.commit()?;
+            committed_at = Instant::now();
+        }
+    }
+    if ledger.identify().await?.ledger != status.ledger {
+        return Err(other_ledger());
+    }
+
+    // The ledger has nothing of the others, for example because a restore has taken their enrolment back.
+    let mut scan = Scan::default();
+    while let Some(page) = scan.next(store)? {
+        let mut tables = store.tables()?;
+        for (person, _) in page.iter().filter(|(_, record)| record.listed_index != index) {
+            take_row(&mut tables, person, LedgerAccount::default(), index, time_ms)?;
+        }
+    }
+
+    let state = &mut store.state;
+    if !is_new && !state.is_outside && accounts.is_outside() {
+        state.take_over = TakeOver::Needed;
+    }
+    state.province.clone_from(&ledger.province);
+    state.ledger = status.ledger;
+    state.cluster = status.cluster;
+    state.is_outside = accounts.is_outside();
+    state.next_index = Some(index + 1);
+    state.checked_person.clear();
+    state.fast_rounds = 1;
+    tracing::info!(index, with_money = state.counts.with_money, "the ledger's accounts are listed");
+    store.commit()
+}
+
+/// Stores an account of the list of an index.
+fn take_row(
+    tables: &mut Tables<'_>,
+    person: &str,
+    account: LedgerAccount,
+    index: u64,
+    time_ms: u64,
+) -> Result<()> {
+    for former in &account.former_ids {
+        tables.set(former, None)?;
+    }
+    let mut record = tables.get(person)?.unwrap_or_default();
+    if record.account.former_ids != account.former_ids {
+        record.reported = None;
+        tables.remove_targets(person, Position::end_of(index))?;
+    }
+    // This target takes up whatever the book lacks or has too much, so that later postings are booked one by one.
+    if account.has_money() || record.account.has_money() {
+        tables.add_target(person, &account.target(Position::end_of(index), time_ms, None))?;
+    }
+    record.account = account;
+    record.listed_index = index;
+    if record.trouble.take().is_some() {
+        record.due = Some(Due { lane: Lane::Check, time_ms: 0 });
+    }
+    if !record.account.applications.is_empty() {
+        record.has_applied = true;
+        record.due = Some(Due { lane: Lane::Application, time_ms });
+    }
+    tables.set(person, Some(&record))
+}
+
+/// Applies a page of the feed. If the accounts cannot be told from it, they are marked to be listed again.
+pub fn apply(tables: &mut Tables<'_>, page: &FeedPage) -> Result<()> {
+    for event in &page.events {
+        if !apply_event(tables, event)? {
+            tables.state.next_index = None;
+            return Ok(());
+        }
+    }
+    tables.state.next_index = tables.state.next_index.map(|next| next.max(page.next));
+    Ok(())
+}
+
+/// Changes a record for an event, and puts it into the order of work.
+fn change(
+    tables: &mut Tables<'_>,
+    person: &str,
+    time_ms: u64,
+    edit: impl FnOnce(&mut Tables<'_>, &mut Record) -> Result<()>,
+) -> Result<()> {
+    let mut record = tables.get(person)?.unwrap_or_default();
+    let first_application = record.account.applications.first().cloned();
+    edit(tables, &mut record)?;
+
+    record.revision += 1;
+    let has_new_application =
+        record.account.applications.first().is_some_and(|first| Some(first) != first_application.as_ref());
+    record.due = Some(match record.due {
+        Some(Due { lane: Lane::Application | Lane::Posting, time_ms }) if has_new_application => {
+            Due { lane: Lane::Application, time_ms }
+        }
+        _ if has_new_application => Due { lane: Lane::Application, time_ms },
+        Some(due) if due.lane != Lane::Check => due,
+        _ => Due { lane: Lane::Posting, time_ms },
+    });
+    tables.set(person, Some(&record))
+}
+
+/// Applies an event. Returns false if the accounts must be listed again.
+fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
+    let position = Position::of(event).ok_or_else(|| unreadable(message!("the id of an event")))?;
+    let time_ms = millis(time_of(event.at));
+    let province = tables.state.province.clone();
+    let is_outside = tables.state.is_outside;
+    let kind = event.event.as_ref().and_then(|event| event.kind.as_ref());
+
+    let mut funded = None;
+    match kind {
+        Some(Kind::ApplicationMade(made)) if made.area.starts_with(&province) => {
+            if !is_outside {
+                return Ok(false);
+            }
+            let application = Application {
+                id: made.application.clone(),
+                amount: fen(&made.amount)?,
+                lapses_ms: millis(time_of(made.lapses_at)),
+            };
+            change(tables, &made.donor, time_ms, |_, record| {
+                record.account.applications.push(application);
+                record.has_applied = true;
+                Ok(())
+            })?;
+        }
+        Some(Kind::ApplicationDeclined(declined)) => {
+            end_unfunded(tables, &declined.application, event, position)?
+        }
+        Some(Kind::ApplicationLapsed(lapsed)) => end_unfunded(tables, &lapsed.application, event, position)?,
+        // The application ends together with the posting, so that no target lies between the two.
+        Some(Kind::QuotaFunded(event)) => funded = Some(event.application.as_str()),
+        Some(Kind::CoverageSet(set)) if set.area.starts_with(&province) => {
+            change(tables, &set.person, time_ms, |_, record| {
+                record.account.is_uncovered = !set.covered;
+                Ok(())
+            })?;
+        }
+        Some(Kind::IdReplaced(ids)) => rename(tables, &ids.former, &ids.person, time_ms)?,
+        // One of the bridge's debits was on its way when the accounts went inside.
+        Some(Kind::AccountDebited(debit)) if !is_outside && debit.reference.starts_with(DEBIT_PREFIX) => {
+            return Ok(false);
+        }
+        _ => {}
+    }
+
+    let mut is_consistent = true;
+    for (line, posting) in
+        (0..).zip(&event.postings).filter(|(_, posting)| posting.area.starts_with(&province))
+    {
+        if posting.outside != is_outside {
+            return Ok(false);
+        }
+        if !is_outside {
+            continue;
+        }
+        let amount = fen(&posting.amount)?;
+        change(tables, &posting.person, time_ms, |tables, record| {
+            let account = &mut record.account;
+            if let Some(application) = funded {
+                account.end_application(application);
+            }
+            let Some(action) = account.post(posting.kind(), amount, event.index)? else { return Ok(()) };
+            if account.total < 0 {
+                tracing::warn!(event = event.id, "the ledger has paid more than the store knew of");
+                is_consistent = false;
+                return Ok(());
+            }
+            let entry = Entry { action, amount, reference: format!("gongji:P:{}:{line}", event.id) };
+            tables.add_target(
+                &posting.person,
+                &account.target(Position { line, ..position }, time_ms, Some(entry)),
+            )
+        })?;
+    }
+    Ok(is_consistent)
+}
+
+/// Ends an application that has become no quota.
+fn end_unfunded(tables: &mut Tables<'_>, id: &str, event: &FeedEvent, position: Position) -> Result<()> {
+    let Some(donor) = tables.donor(id)? else { return Ok(()) };
+    let time_ms = millis(time_of(event.at));
+    change(tables, &donor, time_ms, |tables, record| {
+        let entry = record.account.end_application(id).map(|application| Entry {
+            action: Action::Unfreeze,
+            amount: application.amount,
+            reference: format!("gongji:P:{}", event.id),
+        });
+        tables.add_target(&donor, &record.account.target(position, time_ms, entry))
+    })
+}
+
+/// Moves an account to a new id. Targets of either id lack the other one's figures, so only the latest one counts.
+fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) -> Result<()> {
+    let Some(former) = tables.get(former_id)? else { return Ok(()) };
+    tables.set(former_id, None)?;
+    change(tables, person, time_ms, |tables, record| {
+        record.account.absorb(person, former_id, former.account);
+        record.has_applied |= former.has_applied;
+        record.reported = None;
+        tables.remove_targets(person, Position::end_of(u64::MAX))
+    })
+}

@@ -1,0 +1,69 @@
+//! A book that the bridge reaches through four HTTP calls.
+//!
+//! The ledger says what each account of the book must show: the money that is frozen, and the money that was spent. The
+//! bridge calls the book until it does. A payment, a take-over, a restored book, a restored ledger and a lost store are
+//! all the same case.
+//!
+//! * [`mirror`] copies the ledger's [`account`]s into the [`store`], with a target for each posting.
+//! * [`schedule`] chooses the accounts to work on, and [`booking`] makes the calls for one of them. Each call leaves a
+//!   [`version`] in the [`book`].
+//! * [`follow`] is the loop around these.
+//! * [`changeover`], [`compare`] and [`check`] are the other commands.
+
+pub mod account;
+pub mod book;
+pub mod booking;
+pub mod changeover;
+pub mod check;
+pub mod compare;
+pub mod follow;
+pub mod mirror;
+pub mod schedule;
+pub mod store;
+pub mod version;
+
+use crate::arguments::Command;
+use crate::error::{BridgeError, Exit, Result};
+use crate::service::{self, print};
+use crate::settings::{BookSettings, Settings};
+use changeover::Balances;
+use check::TestAccount;
+use follow::Bridge;
+use language::message;
+use store::Store;
+
+/// The error for a command or an option that only a book with procedures has.
+fn only_with_procedures(what: &str, next: &str) -> BridgeError {
+    BridgeError::new(Exit::Usage, message!("{} is only for a book with procedures", what)).next(next)
+}
+
+/// Executes a command.
+pub async fn execute(settings: &Settings, book: &BookSettings, command: Command) -> Result<()> {
+    let bridge = || Bridge::new(settings, book);
+    match command {
+        Command::Init { .. } => return Err(only_with_procedures("init", "gongji-bridge check")),
+        Command::Balances { .. } => return Err(only_with_procedures("balances", "gongji-bridge compare")),
+        Command::TakeOver { booked_until: Some(_), .. } => {
+            return Err(only_with_procedures("--booked-until", "gongji-bridge take-over"));
+        }
+        Command::Check { account, pay_command } => {
+            let account = account.map(|person| TestAccount { person, pay_command });
+            check::check(settings, book, account, print).await?;
+        }
+        // Every take-over begins with a fresh list, so `--again` changes nothing.
+        Command::TakeOver { adjust_balances, .. } => {
+            let balances = if adjust_balances { Balances::Adjust } else { Balances::Keep };
+            print(changeover::take_over(&bridge()?, balances).await?);
+        }
+        Command::Run => {
+            let bridge = bridge()?;
+            let mut store = Store::open(&book.store)?;
+            service::start(settings, &bridge.monitor).await?;
+            bridge.follow(&mut store, service::TICK_INTERVAL).await?;
+        }
+        Command::Compare => print(compare::compare(&bridge()?, print).await?),
+        Command::HandBack => print(changeover::hand_back(&bridge()?).await?),
+        Command::Leave { .. } => print(changeover::leave(&bridge()?).await?),
+    }
+    Ok(())
+}

@@ -1,0 +1,248 @@
+//! A book by HTTP, from the take-over to the way back. `http_chaos` has the same with databases and random faults.
+
+use crate::memory_book::MemoryProvince;
+use crate::nation::{Nation, refund};
+use crate::{run_without_databases, until};
+use bridge::call::Action;
+use bridge::settings::Settings;
+use client::Caller;
+use client::v1::transaction::Call;
+use client::v1::{ApplicationState, DeclineReason, ReplaceId};
+use country::Family;
+use std::fs;
+use std::time::Duration;
+
+/// What the ledger holds of each donor at the changeover, and the part of it that is quota.
+const HELD: u64 = 50_000;
+const QUOTA: u64 = 40_000;
+/// The money in each account of the book, beside that.
+const OWN: i64 = 50_000;
+
+/// A province with donors whose accounts have just gone outside.
+async fn gone_outside(seed: u64, donors: usize) -> (Nation, MemoryProvince, Vec<Family>) {
+    let nation = Nation::start(1).await;
+    let province = MemoryProvince::start(&nation, Duration::ZERO).await;
+    let mut families = nation.families(seed, 2 * donors, HELD, QUOTA).await;
+    families.retain(|family| family.donor_area.starts_with("32"));
+    for family in &families {
+        province.book.lock().open(&family.donor, OWN);
+    }
+    nation.everybody.set_account_keeping("32", true, 600).await;
+    (nation, province, families)
+}
+
+/// The same after the take-over. Each donor has 1000.00, of which 400.00 are frozen.
+async fn taken_over(seed: u64, donors: usize) -> (Nation, MemoryProvince, Vec<Family>) {
+    let (nation, province, families) = gone_outside(seed, donors).await;
+    province.expect(&["take-over", "--adjust-balances"], 0, "taken over").await;
+    (nation, province, families)
+}
+
+#[test]
+fn a_take_over_changes_no_balance_unasked_and_a_hand_back_leaves_nothing_frozen() {
+    run_without_databases(async |seed| {
+        let (nation, province, families) = gone_outside(seed, 2).await;
+        let everybody = &nation.everybody;
+        let [moved, mirrored] = &families[..] else { panic!("two donors") };
+        everybody.pay(mirrored, 3_000).await;
+        province.expect(&["run"], 9, "gongji-bridge take-over").await;
+        province.expect(&["take-over"], 8, "it would add 970.00 yuan, and take 0.00 yuan").await;
+        province.expect(&["run"], 9, "gongji-bridge take-over").await;
+        assert!(province.book.lock().journal.is_empty());
+
+        // This account has had the ledger's money all along.
+        province.book.lock().open(&mirrored.donor, 100_000);
+        province.book.lock().account(&mirrored.donor).spent = -HELD.cast_signed();
+        province.expect(&["take-over"], 8, "it would add 500.00 yuan, and take 30.00 yuan").await;
+        province.expect(&["take-over", "--adjust-balances"], 0, "770.00 yuan are frozen").await;
+        province.await_balance(&moved.donor, 100_000, 40_000).await;
+        province.await_balance(&mirrored.donor, 97_000, 37_000).await;
+        province.expect(&["take-over"], 0, "770.00 yuan are frozen").await;
+
+        everybody.apply(moved, 1_000).await;
+        everybody.set_account_keeping("32", false, 600).await;
+        province.expect(&["hand-back"], 0, "handed back").await;
+        province.await_balance(&moved.donor, 60_000, 0).await;
+        province.await_balance(&mirrored.donor, 60_000, 0).await;
+        province.expect(&["compare"], 0, "the books agree").await;
+    });
+}
+
+#[test]
+fn each_posting_has_its_call_and_a_lost_or_damaged_store_costs_nothing() {
+    run_without_databases(async |seed| {
+        let (nation, province, families) = taken_over(seed, 1).await;
+        let everybody = &nation.everybody;
+        let family = &families[0];
+        let donor = &family.donor;
+        province.book.lock().journal.clear();
+
+        // The bridge reads these from the feed all at once.
+        let paid = everybody.pay(family, 30_000).await;
+        everybody.done(refund(family, &paid, 5_000)).await;
+        let funded = everybody.apply(family, 10_000).await;
+        let declined = everybody.apply(family, 90_000).await;
+        let bridge = province.run().await;
+        assert_eq!(everybody.await_application(&funded).await.state(), ApplicationState::Funded);
+        assert_eq!(everybody.await_application(&declined).await.reason(), DeclineReason::BalanceExceeded);
+        everybody.done(country::reduce_quota(donor, &family.relation, 1_000)).await;
+        province.await_balance(donor, 75_000, 24_000).await;
+        let journal = province.book.lock().journal.clone();
+        let calls = journal
+            .iter()
+            .map(|booked| (booked.call.action, booked.call.amount, &booked.call.reference[..9]));
+        let wanted = [
+            (Action::Spend, 30_000, "gongji:P:"),
+            (Action::GiveBack, 5_000, "gongji:P:"),
+            (Action::Freeze, 10_000, "gongji:A:"),
+            (Action::Unfreeze, 1_000, "gongji:P:"),
+        ];
+        assert_eq!(Vec::from_iter(calls), wanted);
+        province.expect(&["run"], 9, "another bridge uses the store").await;
+        drop(bridge);
+
+        // The book still knows the donor by the former id only.
+        let new_id = country::person(&mut tests::harness::rng(seed, 1));
+        let replace = ReplaceId { person: donor.clone(), new_id, file: "SZ-1".into() };
+        everybody.done((Caller::province("32"), Call::ReplaceId(replace))).await;
+        everybody.pay(family, 1_000).await;
+        fs::remove_dir_all(&province.store).expect("removed");
+        province.expect(&["compare"], 8, ",SPENT_DIFFERS,240.00,230.00,-250.00,-240.00").await;
+        let bridge = province.run().await;
+        province.await_balance(donor, 74_000, 23_000).await;
+        drop(bridge);
+
+        everybody.pay(family, 1_000).await;
+        let file = province.store.join("store.redb");
+        let mut bytes = fs::read(&file).expect("the store");
+        bytes.iter_mut().skip(4_096).step_by(61).for_each(|byte| *byte ^= 1);
+        fs::write(&file, bytes).expect("written");
+        let bridge = province.run().await;
+        province.await_balance(donor, 73_000, 22_000).await;
+        province.expect(&["compare"], 0, "the books agree").await;
+        let log = bridge.server.stderr();
+        assert!(log.contains("the store cannot be read") && !log.contains(donor), "{log}");
+    });
+}
+
+#[test]
+fn a_quota_that_a_restored_book_cannot_cover_stops_paying_until_it_can() {
+    run_without_databases(async |seed| {
+        let (nation, province, families) = taken_over(seed, 2).await;
+        let everybody = &nation.everybody;
+        let [poor, other] = &families[..] else { panic!("two donors") };
+        let copy = province.book.lock().clone();
+        let bridge = province.run().await;
+        everybody.apply(poor, 20_000).await;
+        everybody.pay(other, 10_000).await;
+        province.await_balance(&poor.donor, 100_000, 60_000).await;
+        province.await_balance(&other.donor, 90_000, 30_000).await;
+        until("the funding", async || bridge.metric("applications_total{end=\"funded\"}").await == 1.0).await;
+
+        let mut restored = copy;
+        assert!(restored.pay(&poor.donor, 60_000));
+        *province.book.lock() = restored;
+        province.await_balance(&other.donor, 90_000, 30_000).await;
+        until("the mark", async || bridge.metric("uncovered_accounts").await == 1.0).await;
+        assert!(bridge.get("/readyz").await.contains("does not cover the quotas of 1 accounts"));
+        let settle = country::settle(&poor.beneficiary, &country::hospital(poor.area), 100);
+        let paid = everybody.ask(settle).await;
+        assert!(
+            paid.is_err()
+                || paid.as_ref().is_ok_and(|paid| paid.settled().expect("a payment").legs.is_empty())
+        );
+        let declined = everybody.await_application(&everybody.apply(poor, 100).await).await;
+        assert_eq!(declined.reason(), DeclineReason::AccountBlocked);
+
+        province.book.lock().account(&poor.donor).balance += 20_000;
+        until("the end of the mark", async || bridge.metric("uncovered_accounts").await == 0.0).await;
+        everybody.pay(poor, 100).await;
+        province.await_balance(&poor.donor, 59_900, 59_900).await;
+    });
+}
+
+#[test]
+fn accounts_that_hang_delay_nobody_else_and_a_province_can_leave() {
+    run_without_databases(async |seed| {
+        let (nation, province, families) = taken_over(seed, 12).await;
+        let everybody = &nation.everybody;
+        let (free, locked) = families.split_first().expect("donors");
+        province.set("connections = 8\ntimeout = '1s'");
+        province.book.lock().locked.extend(locked.iter().map(|family| family.donor.clone()));
+        let bridge = province.run().await;
+        for family in locked {
+            everybody.pay(family, 1_000).await;
+        }
+        let waiting = everybody.apply(&locked[0], 500).await;
+        until("all of them to wait", async || bridge.metric("waiting_accounts").await == 11.0).await;
+        let application = everybody.apply(free, 500).await;
+        assert_eq!(everybody.await_application(&application).await.state(), ApplicationState::Funded);
+        assert!(bridge.get("/readyz").await.contains(" 200 "));
+
+        province.book.lock().locked.clear();
+        assert_eq!(everybody.await_application(&waiting).await.state(), ApplicationState::Funded);
+        province.book.lock().is_down = true;
+        until("the health check to fail", async || {
+            bridge.get("/readyz").await.contains("the book does not answer")
+        })
+        .await;
+        province.book.lock().is_down = false;
+
+        province.expect(&["leave", "--end-relations"], 2, "book.leaving").await;
+        drop(bridge);
+        province.set("leaving = true");
+        let _bridge = province.run().await;
+        let application = everybody.apply(free, 500).await;
+        assert_eq!(everybody.await_application(&application).await.state(), ApplicationState::Declined);
+        province.expect(&["leave", "--end-relations"], 0, "12 relations have ended").await;
+        province.await_balance(&free.donor, 100_000, 0).await;
+        province.await_balance(&locked[0].donor, 99_000, 0).await;
+    });
+}
+
+#[test]
+fn mistakes_in_the_settings_of_a_book_are_named() {
+    let example = include_str!("../../node/package/etc/gongji/bridge.example.toml");
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let read = |text: String| {
+        fs::write(&file, text).expect("written");
+        Settings::read(file.path())
+    };
+    let defaults = format!(
+        "{:?}",
+        read(example.into()).expect("the example").book.map(|book| (
+            book.timeout(),
+            book.store,
+            book.connections,
+            book.checks_per_second
+        ))
+    );
+    let uncommented = example
+        .lines()
+        .map(|line| line.strip_prefix('#').filter(|rest| !rest.starts_with(' ')).unwrap_or(line));
+    let book = read(Vec::from_iter(uncommented).join("\n")).expect("the defaults").book;
+    assert_eq!(
+        format!(
+            "{:?}",
+            book.map(|book| (book.timeout(), book.store, book.connections, book.checks_per_second))
+        ),
+        defaults
+    );
+
+    let mistakes = [
+        ("https://book", "http://book", "needs book.plain"),
+        ("https://book", "https://user:secret@book", "book.url must be"),
+        ("\ncert_file", "\n#cert_file", "mutual TLS needs"),
+        ("#connections = 128", "connections = 0", "book.connections"),
+        ("#timeout = \"5s\"", "timeout = '5ms'", "book.timeout"),
+        (
+            "[monitor]",
+            "[database]\nkind = 'mysql'\nhost = 'a'\nname = 'a'\nuser = 'a'\n[monitor]",
+            "either [book] or [database]",
+        ),
+    ];
+    for (old, new, words) in mistakes {
+        let error = read(example.replacen(old, new, 1)).expect_err(new).to_string();
+        assert!(error.contains(words) && !error.contains("secret"), "{error}");
+    }
+}
