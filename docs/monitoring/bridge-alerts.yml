@@ -14,7 +14,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The database of {{ $labels.instance }} does not answer, or a procedure fails"
+          summary: "The book of {{ $labels.instance }} does not answer"
           next: "See the bridge's log, then gongji-bridge check"
       - alert: GongjiBridgeLedgerDown
         expr: gongji_bridge_ledger_up == 0
@@ -29,14 +29,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is {{ $value }} s behind the ledger"
-          next: "Look for slow procedures and long locks in the database. Applications lapse if they wait too long."
+          next: "Look for slow calls and long locks in the book. Applications lapse if they wait too long."
       - alert: GongjiBridgeCallsRefused
         expr: gongji_bridge_refused_accounts > 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "The book has refused calls for {{ $value }} accounts, so their quotas may not be covered"
-          next: "SELECT * FROM gongji_waiting, then see Refused calls in docs/bridge.md"
+          next: "gongji-bridge compare names them. With procedures: SELECT * FROM gongji_waiting"
+      - alert: GongjiBridgeQuotasUncovered
+        expr: gongji_bridge_uncovered_accounts > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The book does not cover the quotas of {{ $value }} accounts, so they do not pay"
+          next: "See Uncovered quotas in docs/bridge.md"
+      - alert: GongjiBridgeAccountsWait
+        expr: gongji_bridge_waiting_accounts - gongji_bridge_refused_accounts > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The calls for {{ $value }} accounts keep failing"
+          next: "Look for locked accounts and for errors in the book's log"
       - alert: GongjiBridgeRequestsFail
         expr: increase(gongji_bridge_errors_total{source="outbox"}[5m]) > 0
         for: 10m

@@ -10,6 +10,8 @@ tests:
       - { series: 'gongji_bridge_ledger_up{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_lag_seconds{instance="a"}', values: '200x30' }
       - { series: 'gongji_bridge_refused_accounts{instance="a"}', values: '2x30' }
+      - { series: 'gongji_bridge_waiting_accounts{instance="a"}', values: '3x30' }
+      - { series: 'gongji_bridge_uncovered_accounts{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_errors_total{instance="a",source="outbox"}', values: '0+5x30' }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -20,6 +22,8 @@ tests:
           - { labels: '{alertname="GongjiBridgeLedgerDown"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeBehind"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeCallsRefused"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeQuotasUncovered"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeAccountsWait"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeRequestsFail"}', value: 1 }
   - name: no alert fires while all is well
     interval: 1m
@@ -29,6 +33,8 @@ tests:
       - { series: 'gongji_bridge_ledger_up{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_lag_seconds{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_refused_accounts{instance="a"}', values: '0x30' }
+      - { series: 'gongji_bridge_waiting_accounts{instance="a"}', values: '0 1 0x28' }
+      - { series: 'gongji_bridge_uncovered_accounts{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_errors_total{instance="a",source="outbox"}', values: '3x30' }
     promql_expr_test:
       - expr: ALERTS
