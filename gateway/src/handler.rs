@@ -15,15 +15,16 @@ use crate::refusal::Refusal;
 use crate::sandbox::{Fault, Reply, Sandbox};
 use crate::settings::{Member, Settings};
 use crate::tls::{Certificate, authorities};
-use crate::upstream::Upstream;
+use crate::upstream::{Handshake, Upstream};
 use axum::body::to_bytes;
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use client::Client;
+use language::tr;
 use parking_lot::RwLock;
-use program::CliError;
+use program::{CliError, Exit};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -107,13 +108,38 @@ impl Gateway {
         })
     }
 
-    /// Checks settings and their files.
+    /// Checks settings and their files, and tries TLS with the platform. Returns warnings. A platform that is down is only
+    /// one of those, because the service runs this check before each reload.
     ///
     /// # Errors
-    /// Those of [`Gateway::new`].
-    pub fn check(settings: &Settings) -> Result<(), CliError> {
-        Credentials::read(settings)?;
-        settings.upstream.iter().try_for_each(|_| settings.person_key().map(drop))
+    /// Those of [`Gateway::new`], and a failure of TLS.
+    pub async fn check(settings: &Settings) -> Result<Vec<String>, CliError> {
+        let credentials = Credentials::read(settings)?;
+        settings.upstream.iter().try_for_each(|_| settings.person_key().map(drop))?;
+        let mut warnings = Vec::new();
+        if credentials.certificate.is_some_and(|certificate| certificate.is_rsa) {
+            warnings.push(tr!(
+                "tls_cert_file has an RSA key: programs that use the TLS of Windows 7, 8 or Server 2012 R2 can connect only if it has an ECDSA key"
+            ));
+        }
+        let Some((address, authorities)) = settings.upstream.as_ref().zip(credentials.authorities) else {
+            return Ok(warnings);
+        };
+        match Upstream::new(address, Some(authorities), Arc::new(Monitor::new())).try_handshake().await {
+            Handshake::Works => {}
+            Handshake::NoAnswer(why) => {
+                warnings.push(tr!(
+                    "TLS with the platform is not checked, because it does not answer: {why}",
+                    why
+                ));
+            }
+            Handshake::Fails(why) => {
+                let error = CliError::new(Exit::Differs, tr!("TLS with the platform fails")).because(why);
+                return Err(error
+                    .next(tr!("the CA file is upstream_ca_file; see \"TLS\" in docs/gateway-operation.md")));
+            }
+        }
+        Ok(warnings)
     }
 
     /// Takes the institutions, secrets and certificates of the settings that `read` returns: all or none. Logs the result.

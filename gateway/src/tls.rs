@@ -3,13 +3,14 @@
 use crate::settings::{invalid, read_file};
 use language::tr;
 use program::CliError;
+use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use std::path::Path;
 use std::sync::Arc;
 use tls::provider;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
+use x509_parser::public_key::PublicKey;
 
 /// The certificate that the gateway shows to hospitals.
 #[derive(Clone)]
@@ -17,6 +18,8 @@ pub struct Certificate {
     pub acceptor: TlsAcceptor,
     /// The end of its validity, in seconds since 1970.
     pub expires: i64,
+    /// True for an RSA key. With it, Windows up to Server 2012 R2 offers none of the cipher suites that rustls has.
+    pub is_rsa: bool,
 }
 
 impl Certificate {
@@ -26,6 +29,7 @@ impl Certificate {
         let (_, own) =
             x509_parser::parse_x509_certificate(&chain[0]).map_err(|_| no_certificate(chain_file))?;
         let expires = own.validity().not_after.timestamp();
+        let is_rsa = matches!(own.public_key().parsed(), Ok(PublicKey::RSA(_)));
         let key = PrivateKeyDer::from_pem_slice(read_file(key_file)?.as_bytes())
             .map_err(|_| invalid(tr!("{} has no key in PEM without a password", key_file.display())))?;
         let config = ServerConfig::builder_with_provider(provider());
@@ -33,20 +37,14 @@ impl Certificate {
         let config = config.with_no_client_auth().with_single_cert(chain.clone(), key).map_err(|_| {
             invalid(tr!("{} is not the RSA, ECDSA or Ed25519 key of tls_cert_file", key_file.display()))
         })?;
-        Ok(Certificate { acceptor: Arc::new(config).into(), expires })
+        Ok(Certificate { acceptor: Arc::new(config).into(), expires, is_rsa })
     }
 }
 
-/// Reads the authorities that may have signed the platform's certificate.
+/// Reads the authorities that may have signed the platform's certificate, or that certificate itself.
 pub fn authorities(file: &Path) -> Result<TlsConnector, CliError> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(certificates(file)?);
-    if roots.is_empty() {
-        return Err(no_certificate(file));
-    }
-    let config = ClientConfig::builder_with_provider(provider());
-    let config = config.with_safe_default_protocol_versions().expect("ring supports TLS 1.2 and 1.3");
-    Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()).into())
+    let config = tls::client_config(file, None).map_err(|why| invalid(why.to_string()))?;
+    Ok(Arc::new(config).into())
 }
 
 /// The certificates in a file. There is at least one.

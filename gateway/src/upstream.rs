@@ -4,6 +4,7 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::message::Charset;
 use crate::monitor::Monitor;
+use crate::readiness::PROBE_TIMEOUT;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, Request, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -11,6 +12,7 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
+use language::Message;
 use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
@@ -69,10 +71,21 @@ fn is_proxy_error(status: StatusCode) -> bool {
     matches!(status.as_u16(), 502..=504)
 }
 
-/// An error with its causes.
+/// An error for the log: a failure of TLS with its cure, and any other with its causes.
 fn with_causes(error: &(dyn Error + 'static)) -> String {
+    if let Some(explanation) = tls::explain(error) {
+        return explanation.english().to_owned();
+    }
     let causes = std::iter::successors(Some(error), |&error| error.source());
     causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}
+
+/// The result of an attempt to reach the platform with TLS.
+pub enum Handshake {
+    Works,
+    Fails(Message),
+    /// Nothing is known about its TLS.
+    NoAnswer(String),
 }
 
 /// An answer of the platform.
@@ -96,12 +109,28 @@ impl Upstream {
         Upstream { client, connector, base: base.trim_end_matches('/').to_owned(), monitor }
     }
 
-    /// Checks that the platform answers. It has no page for this, so an error page will do.
+    /// Asks for the platform's first page, and returns the status. It has no page for checks, so an error page will do.
+    async fn first_page(&self) -> Result<StatusCode, Box<dyn Error + Send + Sync>> {
+        let request = Request::get(format!("{}/", self.base)).body(Full::default())?;
+        Ok(self.client.request(request).await?.status())
+    }
+
+    /// Checks that the platform answers.
     pub async fn probe(&self) -> Result<(), String> {
-        let request = Request::get(format!("{}/", self.base)).body(Full::default());
-        let request = request.map_err(|error| error.to_string())?;
-        let status = self.client.request(request).await.map_err(|error| with_causes(&error))?.status();
+        let status = self.first_page().await.map_err(|error| with_causes(&*error))?;
         if is_proxy_error(status) { Err(status.to_string()) } else { Ok(()) }
+    }
+
+    /// Tries TLS with a whole request, because with TLS 1.3 a server refuses a client only after the handshake.
+    pub async fn try_handshake(&self) -> Handshake {
+        match tokio::time::timeout(PROBE_TIMEOUT, self.first_page()).await {
+            Ok(Ok(_)) => Handshake::Works,
+            Ok(Err(error)) => match tls::explain(&*error) {
+                Some(explanation) => Handshake::Fails(explanation),
+                None => Handshake::NoAnswer(with_causes(&*error)),
+            },
+            Err(elapsed) => Handshake::NoAnswer(elapsed.to_string()),
+        }
     }
 
     /// Forwards a request with its headers, because the platform checks the signature, too. If no connection

@@ -40,8 +40,11 @@ pub fn client_config(ca_file: &Path, identity: Option<Identity<'_>>) -> Result<C
     })
 }
 
+/// Reads a file without the byte order mark with which Windows saves texts.
 fn read(file: &Path) -> Result<Vec<u8>, Message> {
-    std::fs::read(file).map_err(|error| message!("cannot read {file}: {error}", file.display(), error))
+    let bytes = std::fs::read(file)
+        .map_err(|error| message!("cannot read {file}: {error}", file.display(), error))?;
+    Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
 }
 
 /// The certificates in a file. There is at least one.

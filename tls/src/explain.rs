@@ -7,6 +7,8 @@ use std::error::Error;
 use std::io;
 use x509_parser::time::ASN1Time;
 
+/// The words of tokio-rustls for a connection that ends during the handshake. The error has no type of its own.
+const HANDSHAKE_EOF: &str = "tls handshake eof";
 /// The command that makes a certificate which is accepted once it is in the CA file.
 const NEW_CERTIFICATE: &str = "openssl req -x509 -newkey rsa:2048 -nodes -days 825 -subj /CN=HOST \
      -addext subjectAltName=DNS:HOST -keyout server.key -out server.crt";
@@ -18,7 +20,12 @@ pub fn explain(error: &(dyn Error + 'static)) -> Option<Message> {
         Some(error) => error.get_ref().map(|inner| inner as &(dyn Error + 'static)),
         None => error.source(),
     });
-    causes.find_map(|cause| cause.downcast_ref()).and_then(handshake_failure)
+    causes.find_map(|cause| match cause.downcast_ref() {
+        Some(error) => handshake_failure(error),
+        None => (cause.to_string() == HANDSHAKE_EOF).then(|| {
+            message!("the server has hung up during the handshake: check that it is running, and speaks TLS 1.2 or 1.3 at this port")
+        }),
+    })
 }
 
 fn handshake_failure(error: &rustls::Error) -> Option<Message> {

@@ -4,6 +4,8 @@
 mod config;
 mod connector;
 mod explain;
+#[cfg(test)]
+mod tests;
 mod verifier;
 
 pub use config::{Identity, client_config};

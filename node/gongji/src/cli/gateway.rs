@@ -22,7 +22,7 @@ pub struct GatewayArgs {
     nodes: Nodes,
     #[command(flatten)]
     source: SettingsSource,
-    /// Only check the settings file and the files that it names
+    /// Only check the settings file, the files that it names, and TLS with the platform
     #[arg(long, requires = "config")]
     check: bool,
 }
@@ -62,7 +62,9 @@ pub async fn run(args: GatewayArgs) -> Result<Exit> {
     let settings = args.source.read()?;
     let filter = log_filter::parse(&settings.log.level)?;
     if args.check {
-        Gateway::check(&settings)?;
+        for warning in Gateway::check(&settings).await? {
+            eprintln!("{}", tr!("warning: {}", warning));
+        }
         return Ok(Exit::Done);
     }
     let gateway = Arc::new(Gateway::new(args.nodes.client()?, &settings)?);

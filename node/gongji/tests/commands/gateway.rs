@@ -11,7 +11,7 @@ use process::{
 use rustix::process::Signal;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 
 const PHARMACY: &str = "P41010000001";
 const DONE: &[&str] = &[" 200 ", r#"{"infcode":0}"#];
@@ -45,18 +45,31 @@ async fn both_sides_have_tls_and_get_new_certificates_without_a_restart() {
     assert_eq!(gateway.send(signed(HOSPITAL, "a")).await, "");
     gateway.tls = Some(second.connector);
     gateway.assert_response(signed(HOSPITAL, "a"), &[r#""infcode":-1"#]).await;
-    gateway.wait_for_log(&["not_sent", "certificate"]).await;
+    gateway.wait_for_log(&["not_sent", "CA file"]).await;
     gateway
         .wait_for_page("/metrics", &["platform_up 0", r#"platform_errors_total{cause="not_sent"} 1"#])
         .await;
 
     let check = || command(folder, &["--check"]).output().expect("the program runs");
-    assert!(check().status.success());
-    configure(folder, &upstream, &TLS.replace("door.key", "platform.key"));
-    let checked = check();
-    assert!(
-        checked.status.code() == Some(2) && String::from_utf8_lossy(&checked.stderr).contains("platform.key")
-    );
+    let (renewed, _status) = platform(Some(Identity::new(folder, "platform").acceptor)).await;
+    let (plain, _status) = platform(None).await;
+    // This socket has a port, and refuses connections.
+    let closed = TcpSocket::new_v4().expect("a socket");
+    closed.bind(([127, 0, 0, 1], 0).into()).expect("a port");
+    let down = format!("https://{}", closed.local_addr().expect("an address"));
+    for (upstream, settings, code, words) in [
+        (&renewed, TLS, 0, ""),
+        (&upstream, TLS, 8, "CA file"),
+        (&plain.replace("http:", "https:"), TLS, 8, "at this port"),
+        (&down, TLS, 0, "is not checked"),
+        (&renewed, &TLS.replace("door.key", "platform.key"), 2, "platform.key"),
+    ] {
+        configure(folder, upstream, settings);
+        let checked = check();
+        let said = String::from_utf8_lossy(&checked.stderr);
+        assert!(checked.status.code() == Some(code) && said.contains(words), "{upstream}: {said}");
+        assert_eq!(said.is_empty(), words.is_empty(), "{said}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
