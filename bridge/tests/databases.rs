@@ -18,6 +18,8 @@ use tempfile::TempDir;
 use testbed::server::send_signal;
 
 pub const PASSWORD: &str = "made-up-password";
+/// The number of sessions that PgBouncer opens at most.
+pub const POOL_SIZE: usize = 2;
 const NOBODY: u32 = 65_534;
 /// The flags of a small MySQL 8 that starts quickly. It stays root, because `nobody` may have no way to its programs.
 const MYSQL8_FLAGS: &str = "--no-defaults --user=root --datadir=HERE/data --character-set-server=utf8mb4 --skip-log-bin --performance-schema=OFF \
@@ -90,6 +92,23 @@ pub struct Database {
     folder: TempDir,
 }
 
+/// PgBouncer in transaction mode. Dropping it ends it.
+pub struct Pooler {
+    /// The settings with which a client connects.
+    pub settings: DatabaseSettings,
+    process: Child,
+}
+
+impl Drop for Pooler {
+    fn drop(&mut self) {
+        self.process.kill().and_then(|()| self.process.wait()).expect("it is a child");
+    }
+}
+
+fn free_port(host: &str) -> u16 {
+    TcpListener::bind((host, 0)).and_then(|free| free.local_addr()).expect("a port").port()
+}
+
 fn chown_to_nobody(path: &Path) {
     if rustix::process::geteuid().is_root() {
         chown(path, Some(NOBODY), Some(NOBODY)).expect("root may");
@@ -105,7 +124,7 @@ impl Database {
         }
     }
 
-    /// The same in MySQL 8. Ask [`has_mysql8`] first.
+    /// The same in MySQL 8, with the certificates that it makes itself. Ask [`has_mysql8`] first.
     pub async fn start_mysql8() -> Database {
         Database::create(Product::Mysql8).await
     }
@@ -120,8 +139,7 @@ impl Database {
             process[0],
             STARTED.fetch_add(1, Ordering::Relaxed)
         );
-        let port =
-            TcpListener::bind((host.as_str(), 0)).and_then(|free| free.local_addr()).expect("a port").port();
+        let port = free_port(&host);
         let folder =
             tempfile::Builder::new().prefix("gongji-database-").tempdir().expect("a temporary folder");
         chown_to_nobody(folder.path());
@@ -151,7 +169,11 @@ impl Database {
             name: if kind == Dialect::Postgresql { "postgres" } else { "book" }.into(),
             user: "bridge".into(),
             password_file: Some(folder.path().join("password")),
-            ca_file: Some(folder.path().join("ca.crt")),
+            ca_file: Some(folder.path().join(if product == Product::Mysql8 {
+                "data/ca.pem"
+            } else {
+                "ca.crt"
+            })),
             plain: false,
             timeout: Some(Duration::from_secs(60)),
             timeout_seconds: None,
@@ -217,7 +239,7 @@ impl Database {
                 "mysqld",
                 format!(
                     "{MYSQL8_FLAGS} --socket=HERE/socket --bind-address={host} --port={port} --mysqlx=OFF \
-                     --skip-name-resolve --init-file=HERE/grants.sql --ssl-cert=HERE/server.crt --ssl-key=HERE/server.key"
+                     --skip-name-resolve --init-file=HERE/grants.sql"
                 ),
             ),
             Product::Mariadb => (
@@ -241,6 +263,33 @@ impl Database {
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
+    }
+
+    /// Starts PgBouncer in front of PostgreSQL, with the same certificate, and waits until it answers.
+    pub async fn start_pgbouncer(&self) -> Pooler {
+        let host = &self.settings.host;
+        let port = free_port(host);
+        let config = format!(
+            "[databases]\npostgres = host={host} port={}\n[pgbouncer]\nlisten_addr = {host}\nlisten_port = {port}\n\
+             unix_socket_dir =\npool_mode = transaction\ndefault_pool_size = {POOL_SIZE}\n\
+             auth_type = scram-sha-256\nauth_file = users\nclient_tls_sslmode = allow\n\
+             client_tls_cert_file = server.crt\nclient_tls_key_file = server.key\n",
+            self.settings.port()
+        );
+        for (name, text) in [("pgbouncer.ini", config), ("users", format!("\"bridge\" \"{PASSWORD}\"\n"))] {
+            let path = self.folder.path().join(name);
+            fs::write(&path, text).expect("written");
+            chown_to_nobody(&path);
+        }
+        let process = self.command("pgbouncer", "pgbouncer.ini").spawn().expect("it is installed");
+        let pooler =
+            Pooler { settings: DatabaseSettings { port: Some(port), ..self.settings.clone() }, process };
+        let started = Instant::now();
+        while let Err(error) = Connection::open(&pooler.settings).await {
+            assert!(started.elapsed() < WAIT_TIMEOUT, "{error}\n{}", self.log());
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        pooler
     }
 
     pub async fn connect(&self) -> Connection {

@@ -20,6 +20,7 @@ mod plan;
 mod province;
 mod releases;
 mod service;
+mod setups;
 mod slow;
 mod speed;
 

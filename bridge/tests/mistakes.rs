@@ -26,11 +26,11 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
         .map(|path| format!("{:?}", path.as_ref().expect("a file")));
     let other = format!("{file:?}");
     fs::write(&file, certificates("127.0.0.1").authority).expect("written");
-    with(&authority, &other, 10, "UnknownIssuer").await;
+    with(&authority, &other, 10, "not from a trusted authority").await;
     fs::write(&file, "wrong")
         .and_then(|()| fs::set_permissions(&file, Permissions::from_mode(0o644)))
         .expect("written");
-    with(&authority, &other, 2, "not a list of certificates").await;
+    with(&authority, &other, 2, "has no certificate in PEM").await;
     with(&password, &other, 2, "everybody may read").await;
     fs::set_permissions(&file, Permissions::from_mode(0o600)).expect("changed");
     with(&password, &other, 10, "cannot connect").await;
@@ -58,7 +58,7 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
         let mut far = TcpStream::connect(server).await?;
         tokio::io::copy_bidirectional(&mut near, &mut far).await
     });
-    with(&direct, &relayed, 10, "not valid for name").await;
+    with(&direct, &relayed, 10, "not for 127.0.0.1").await;
 
     let mut database = province.database.connect().await;
     let mut replace = async |postgresql: &str, mysql: &str| {

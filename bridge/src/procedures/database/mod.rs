@@ -1,19 +1,23 @@
-//! A connection to PostgreSQL or MySQL. Everything that it does has a timeout.
+//! A connection to PostgreSQL or MySQL. Everything that it does has a timeout. A statement that it gives up is cancelled at
+//! the server, so that it holds no locks.
 
 mod mysql;
+mod mysql_tunnel;
 mod postgresql;
 mod table;
 
 pub use table::{Column, Table};
 
-use crate::error::{BridgeError, Exit, Result};
-use crate::settings::{DatabaseSettings, Dialect, invalid_setting, read_text};
-use language::message;
-use rustls::RootCertStore;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
+use crate::error::{BridgeError, Exit, Result, with_causes};
+use crate::settings::{DatabaseSettings, Dialect, invalid_setting};
+use language::{Message, message};
+use mysql::{MysqlCanceller, MysqlDriver};
+use postgresql::{PostgresqlCanceller, PostgresqlDriver};
 use std::fmt::Display;
 use std::time::Duration;
+
+/// The timeout of an attempt to cancel a statement. It is short, because the server may be the one that hangs.
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The value for a `?` of a statement.
 #[derive(Clone, Copy, Debug)]
@@ -38,13 +42,43 @@ impl Row {
 }
 
 enum Driver {
-    Postgresql(Box<postgresql::PostgresqlDriver>),
-    Mysql(mysql::MysqlDriver),
+    Postgresql(Box<PostgresqlDriver>),
+    Mysql(MysqlDriver),
 }
+
+/// Cancels the statement of a connection through a second one.
+enum Canceller {
+    Postgresql(PostgresqlCanceller),
+    Mysql(MysqlCanceller),
+}
+
+/// Why a statement has no result.
+enum Failure {
+    /// The statement has ended at the server.
+    Answered(BridgeError),
+    /// The statement may still be running.
+    Unanswered(BridgeError),
+}
+
+impl From<Failure> for BridgeError {
+    fn from(failure: Failure) -> BridgeError {
+        let (Failure::Answered(error) | Failure::Unanswered(error)) = failure;
+        error
+    }
+}
+
+/// The result of a statement, as a driver returns it.
+type Outcome<T> = std::result::Result<T, Failure>;
 
 /// A connection. Drop it after an error, which rolls its transaction back.
 pub struct Connection {
-    driver: Driver,
+    /// None once a statement has been given up.
+    driver: Option<Driver>,
+    canceller: Canceller,
+    /// True from the start of a statement until it has ended or was cancelled.
+    is_running: bool,
+    /// True if the bridge's tables can store every character.
+    has_unicode: bool,
     timeout: Duration,
 }
 
@@ -53,80 +87,120 @@ fn database_error(cause: impl Display) -> BridgeError {
     BridgeError::new(Exit::InputOutput, message!("database: {}", cause))
 }
 
+/// The error of a connection.
+fn connection_error(error: &(dyn std::error::Error + 'static)) -> BridgeError {
+    database_error(tls::explain(error).unwrap_or_else(|| with_causes(error).into()))
+}
+
 /// The error of a database without the bridge's tables.
 pub fn no_tables() -> BridgeError {
     BridgeError::new(Exit::WrongState, message!("the database lacks a table or a view"))
         .next("gongji-bridge init")
 }
 
+/// The error of a server that cannot run the bridge's SQL.
+fn unsuitable_server(lack: Message) -> BridgeError {
+    BridgeError::new(Exit::Usage, lack).next(other_servers())
+}
+
+/// The advice for a server that may lack something.
+fn other_servers() -> Message {
+    message!(
+        "stored procedures need PostgreSQL 9.6, MySQL 8.0 or MariaDB 10.6, or a later version; with any other database, offer the book by HTTP: docs/bridge.md"
+    )
+}
+
+fn no_answer(limit: Duration) -> BridgeError {
+    database_error(message!("no answer within {} s", limit.as_secs_f64()))
+}
+
 async fn with_timeout<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
-    let timed_out = |_| Err(database_error(message!("no answer within {} s", limit.as_secs_f64())));
-    tokio::time::timeout(limit, work).await.unwrap_or_else(timed_out)
+    tokio::time::timeout(limit, work).await.unwrap_or_else(|_| Err(no_answer(limit)))
 }
 
-/// The authorities that may have signed the server's certificate, in the forms that the two drivers take.
-struct Authorities {
-    certificates: Vec<CertificateDer<'static>>,
-    store: RootCertStore,
-}
-
-/// Reads the authorities of the settings. Returns none for a plain connection.
-fn authorities(settings: &DatabaseSettings) -> Result<Option<Authorities>> {
-    let Some(path) = &settings.ca_file else { return Ok(None) };
-    let text = read_text(path)?;
-    let certificates: Vec<_> =
-        CertificateDer::pem_slice_iter(text.as_bytes()).map_while(|certificate| certificate.ok()).collect();
-    let mut store = RootCertStore::empty();
-    let (accepted, rejected) = store.add_parsable_certificates(certificates.clone());
-    if accepted == 0 || rejected > 0 {
-        return Err(invalid_setting(message!("{} is not a list of certificates in PEM", path.display())));
+impl Canceller {
+    /// Tries to cancel the statement. If that fails, the limits that the server has been given end it.
+    async fn cancel(&self) {
+        let cancelled = match self {
+            Canceller::Postgresql(canceller) => with_timeout(CANCEL_TIMEOUT, canceller.cancel()).await,
+            Canceller::Mysql(canceller) => with_timeout(CANCEL_TIMEOUT, canceller.cancel()).await,
+        };
+        if let Err(error) = cancelled {
+            tracing::debug!(why = error.for_log().summary(), "a statement could not be cancelled");
+        }
     }
-    Ok(Some(Authorities { certificates, store }))
+}
+
+impl Drop for Connection {
+    /// Cancels a statement whose caller has stopped waiting. That happens when the program ends, so a task would not run.
+    fn drop(&mut self) {
+        if !self.is_running {
+            return;
+        }
+        let canceller = &self.canceller;
+        let cancel = || match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+            Ok(runtime) => {
+                runtime.block_on(canceller.cancel());
+                // The look-up of a host's name may still hang.
+                runtime.shutdown_background();
+            }
+            Err(why) => tracing::debug!(%why, "a statement could not be cancelled"),
+        };
+        std::thread::scope(|scope| drop(scope.spawn(cancel)));
+    }
 }
 
 impl Connection {
     pub async fn open(settings: &DatabaseSettings) -> Result<Connection> {
         let password = settings.password()?;
         let timeout = settings.timeout();
-        let authorities = authorities(settings)?;
+        let tls = settings.ca_file.as_deref().map(|file| tls::client_config(file, None));
+        let tls = tls.transpose().map_err(invalid_setting)?;
         let open = async {
-            Ok(match settings.kind {
+            let (driver, canceller) = match settings.kind {
                 Dialect::Postgresql => {
-                    let store = authorities.map(|authorities| authorities.store);
-                    Driver::Postgresql(
-                        postgresql::PostgresqlDriver::open(settings, password, store).await?.into(),
-                    )
+                    let (driver, canceller) = PostgresqlDriver::open(settings, password, tls).await?;
+                    (Driver::Postgresql(driver.into()), Canceller::Postgresql(canceller))
                 }
                 Dialect::Mysql => {
-                    let certificates = authorities.map(|authorities| authorities.certificates);
-                    Driver::Mysql(mysql::MysqlDriver::open(settings, password, certificates).await?)
+                    let (driver, canceller) = MysqlDriver::open(settings, password, tls).await?;
+                    (Driver::Mysql(driver), Canceller::Mysql(canceller))
                 }
-            })
+            };
+            let has_unicode = match &driver {
+                Driver::Postgresql(driver) => driver.has_unicode,
+                // Each column has a character set of its own.
+                Driver::Mysql(_) => true,
+            };
+            Ok(Connection { driver: Some(driver), canceller, is_running: false, has_unicode, timeout })
         };
-        let driver = with_timeout(timeout, open).await.map_err(|error| {
+        with_timeout(timeout, open).await.map_err(|error| {
             error.context(message!("cannot connect to {host}:{port}", settings.host, settings.port()))
-        })?;
-        Ok(Connection { driver, timeout })
+        })
     }
 
     pub fn dialect(&self) -> Dialect {
-        match self.driver {
-            Driver::Postgresql(_) => Dialect::Postgresql,
-            Driver::Mysql(_) => Dialect::Mysql,
+        match self.canceller {
+            Canceller::Postgresql(_) => Dialect::Postgresql,
+            Canceller::Mysql(_) => Dialect::Mysql,
         }
     }
 
     /// Begins a transaction. Nothing is committed before [`Connection::commit`], even if the server rolls back meanwhile.
     pub async fn begin(&mut self) -> Result<()> {
         match self.dialect() {
-            Dialect::Postgresql => self.script("START TRANSACTION").await,
+            Dialect::Postgresql => self.script(postgresql::BEGIN).await,
             // After `START TRANSACTION` and a deadlock, each remaining statement of a procedure would commit by itself.
             Dialect::Mysql => self.script("SET autocommit = 0").await,
         }
     }
 
     pub async fn commit(&mut self) -> Result<()> {
-        self.end("COMMIT").await
+        match self.dialect() {
+            // After an error, `COMMIT` alone would roll back, and report success.
+            Dialect::Postgresql => self.end("SELECT 1; COMMIT").await,
+            Dialect::Mysql => self.end("COMMIT").await,
+        }
     }
 
     pub async fn roll_back(&mut self) -> Result<()> {
@@ -141,12 +215,14 @@ impl Connection {
         }
     }
 
-    /// Runs a prepared statement, with a parameter for each `?`.
+    /// Runs a statement, with a bound parameter for each `?`.
     pub async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>> {
-        match &mut self.driver {
-            Driver::Postgresql(driver) => with_timeout(self.timeout, driver.query(sql, parameters)).await,
-            Driver::Mysql(driver) => with_timeout(self.timeout, driver.query(sql, parameters)).await,
-        }
+        let limit = self.timeout;
+        let outcome = match self.start().await? {
+            Driver::Postgresql(driver) => tokio::time::timeout(limit, driver.query(sql, parameters)).await,
+            Driver::Mysql(driver) => tokio::time::timeout(limit, driver.query(sql, parameters)).await,
+        };
+        self.finish(outcome.ok()).await
     }
 
     /// Runs a statement that returns one row.
@@ -159,9 +235,39 @@ impl Connection {
 
     /// Runs a statement without parameters, or a whole file as the database's own client would.
     pub async fn script(&mut self, sql: &str) -> Result<()> {
-        match &mut self.driver {
-            Driver::Postgresql(driver) => with_timeout(self.timeout, driver.script(sql)).await,
-            Driver::Mysql(driver) => with_timeout(self.timeout, driver.script(sql)).await,
+        let limit = self.timeout;
+        let outcome = match self.start().await? {
+            Driver::Postgresql(driver) => tokio::time::timeout(limit, driver.script(sql)).await,
+            Driver::Mysql(driver) => tokio::time::timeout(limit, driver.script(sql)).await,
+        };
+        self.finish(outcome.ok()).await
+    }
+
+    /// Returns the driver for a new statement, unless the last one was left unfinished.
+    async fn start(&mut self) -> Result<&mut Driver> {
+        if self.is_running {
+            self.give_up().await;
         }
+        self.is_running = self.driver.is_some();
+        self.driver
+            .as_mut()
+            .ok_or_else(|| database_error(message!("the connection was closed after an error")))
+    }
+
+    /// Takes the outcome of a statement. There is none after a timeout.
+    async fn finish<T>(&mut self, outcome: Option<Outcome<T>>) -> Result<T> {
+        let outcome = outcome.unwrap_or_else(|| Err(Failure::Unanswered(no_answer(self.timeout))));
+        if matches!(outcome, Err(Failure::Unanswered(_))) {
+            self.give_up().await;
+        }
+        self.is_running = false;
+        Ok(outcome?)
+    }
+
+    /// Cancels the running statement, and closes the connection. A pooler forwards the cancellation only in this order.
+    async fn give_up(&mut self) {
+        self.canceller.cancel().await;
+        self.driver = None;
+        self.is_running = false;
     }
 }

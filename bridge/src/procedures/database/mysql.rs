@@ -1,15 +1,23 @@
 //! The driver for MariaDB and MySQL.
 
-use super::{Parameter, Row, database_error, no_tables};
-use crate::error::{BridgeError, Exit, Result, with_causes};
+use super::mysql_tunnel::Entrance;
+use super::{
+    Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, other_servers,
+    unsuitable_server,
+};
+use crate::error::{BridgeError, Exit, Result};
 use crate::settings::DatabaseSettings;
 use language::message;
 use mysql_async::prelude::Queryable;
-use mysql_async::{Conn, Error, OptsBuilder, Params, SslOpts, Value};
-use rustls::pki_types::CertificateDer;
+use mysql_async::{Conn, Error, Opts, OptsBuilder, Params, Value};
+use rustls::ClientConfig;
+use std::sync::Arc;
+use tokio::task::AbortHandle;
 
 /// The number of the error for a table that does not exist.
 const NO_SUCH_TABLE: u16 = 1146;
+/// The numbers of the errors for SQL that a server does not know, or does not support.
+const UNKNOWN_SQL: [u16; 2] = [1064, 1235];
 /// The words of `gongji_call` if the transaction has ended during a call. Either the procedure has ended it, or the server has
 /// rolled it back after a deadlock, and the procedure's handler has hidden the error.
 const TRANSACTION_ENDED: &str = "has ended the transaction";
@@ -20,17 +28,83 @@ const STATEMENT_CACHE_CAPACITY: usize = 64;
 
 pub(super) struct MysqlDriver(Conn);
 
-fn driver_error(error: Error) -> BridgeError {
-    match error {
-        Error::Server(error) if error.message.contains(TRANSACTION_ENDED) => {
-            BridgeError::new(Exit::Usage, error.message)
-                .next(message!("remove COMMIT, ROLLBACK and DDL from the procedures"))
+/// Where a server is, and how to log in.
+struct Address {
+    options: Opts,
+    tls: Option<Arc<ClientConfig>>,
+}
+
+pub(super) struct MysqlCanceller {
+    address: Address,
+    /// The id of the session, and the address and port from which the server sees it come. After a restart or a failover,
+    /// the id alone may be that of somebody else.
+    session: Option<(u64, String)>,
+    tunnel: Option<AbortHandle>,
+}
+
+fn failure(error: Error) -> Failure {
+    let Error::Server(answer) = error else { return Failure::Unanswered(connection_error(&error)) };
+    let error = database_error(format!("{} (error {})", answer.message, answer.code));
+    Failure::Answered(if answer.message.contains(TRANSACTION_ENDED) {
+        BridgeError::new(Exit::Usage, answer.message)
+            .next(message!("remove COMMIT, ROLLBACK and DDL from the procedures"))
+    } else if answer.code == NO_SUCH_TABLE && answer.message.starts_with("Table") {
+        no_tables()
+    } else if UNKNOWN_SQL.contains(&answer.code) && !answer.message.starts_with("gongji_") {
+        error.next(other_servers())
+    } else {
+        error
+    })
+}
+
+impl Address {
+    /// Returns a new connection, and the task of its tunnel if it has TLS.
+    async fn connect(&self) -> Result<(Conn, Option<AbortHandle>)> {
+        let options = OptsBuilder::from_opts(self.options.clone());
+        let Some(tls) = self.tls.clone() else {
+            return Ok((Conn::new(options).await.map_err(failure)?, None));
+        };
+        let entrance = Entrance::new()?;
+        let options = options.socket(Some(&entrance.name));
+        let connection = async { Ok(Conn::new(options).await.map_err(failure)?) };
+        let tunnel = entrance.connect(self.options.ip_or_hostname(), self.options.tcp_port(), tls);
+        tokio::try_join!(connection, tunnel)
+    }
+}
+
+impl MysqlCanceller {
+    /// Ends the whole session, because a procedure's handler could catch the end of a statement. That needs no privilege.
+    pub(super) async fn cancel(&self) -> Result<()> {
+        self.tunnel.iter().for_each(AbortHandle::abort);
+        let Some((id, origin)) = &self.session else { return Ok(()) };
+        let (mut connection, _) = self.address.connect().await?;
+        let sql = "SELECT id FROM information_schema.processlist WHERE id = ? AND host = ?";
+        if connection.exec_first::<u64, _, _>(sql, (id, origin)).await.map_err(failure)?.is_some() {
+            connection.query_drop(format!("KILL CONNECTION {id}")).await.map_err(failure)?;
         }
-        Error::Server(error) if error.code == NO_SUCH_TABLE && error.message.starts_with("Table") => {
-            no_tables()
+        Ok(connection.disconnect().await.map_err(failure)?)
+    }
+}
+
+/// Fails for a server without `JSON_TABLE`, such as MySQL 5.7. Servers that imitate MySQL may name any version.
+async fn check_sql(connection: &mut Conn) -> Result<()> {
+    let sql = "SELECT item FROM JSON_TABLE('[1]', '$[*]' COLUMNS (item BIGINT PATH '$')) AS given";
+    match connection.query_drop(sql).await {
+        Err(Error::Server(answer)) if UNKNOWN_SQL.contains(&answer.code) => {
+            let (major, minor, patch) = connection.server_version();
+            let version = format!("{major}.{minor}.{patch}");
+            Err(unsuitable_server(message!("the server, of version {version}, lacks JSON_TABLE", version)))
         }
-        Error::Server(error) => database_error(format!("{} (error {})", error.message, error.code)),
-        error => database_error(with_causes(&error)),
+        outcome => Ok(outcome.map_err(failure)?),
+    }
+}
+
+/// The session as the server lists it. None if it does not list it, or not to this user.
+async fn own_session(connection: &mut Conn) -> Result<Option<(u64, String)>> {
+    let sql = "SELECT id, host FROM information_schema.processlist WHERE id = CONNECTION_ID()";
+    match connection.query_first::<mysql_async::Row, _>(sql).await {
+        Err(Error::Server(_)) => Ok(None),
+        outcome => Ok(outcome.map_err(failure)?.and_then(|row| mysql_async::from_row_opt(row).ok())),
     }
 }
 
@@ -38,49 +112,51 @@ impl MysqlDriver {
     pub(super) async fn open(
         settings: &DatabaseSettings,
         password: Option<String>,
-        authorities: Option<Vec<CertificateDer<'static>>>,
-    ) -> Result<MysqlDriver> {
-        let tls = authorities.map(|authorities| {
-            let authorities = authorities.iter().map(|authority| authority.to_vec().into()).collect();
-            SslOpts::default().with_disable_built_in_roots(true).with_root_certs(authorities)
-        });
+        tls: Option<ClientConfig>,
+    ) -> Result<(MysqlDriver, MysqlCanceller)> {
         let options = OptsBuilder::default()
             .ip_or_hostname(&settings.host)
             .tcp_port(settings.port())
             .db_name(Some(&settings.name))
             .user(Some(&settings.user))
             .pass(password)
-            .ssl_opts(tls)
             .stmt_cache_size(STATEMENT_CACHE_CAPACITY)
             .prefer_socket(false);
-        let mut driver = MysqlDriver(Conn::new(options).await.map_err(driver_error)?);
+        let address = Address { options: options.into(), tls: tls.map(Arc::new) };
+        let (mut connection, tunnel) = address.connect().await?;
+        check_sql(&mut connection).await?;
+        let session = own_session(&mut connection).await?;
+        let canceller = MysqlCanceller { address, session, tunnel };
+        let mut driver = MysqlDriver(connection);
 
+        // The server may be set to ignore the character set of the login.
+        driver.script("SET NAMES utf8mb4 COLLATE utf8mb4_general_ci").await?;
         driver.script("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED").await?;
         // The server may have other defaults, under which a statement outside a transaction is never committed.
         driver.script("SET SESSION autocommit = 1, completion_type = 'NO_CHAIN'").await?;
         // The server ends the transaction of a bridge that hangs. A bridge that runs is never idle for so long.
-        let session = "SET SESSION innodb_lock_wait_timeout = ?, wait_timeout = ?";
+        let limits = "SET SESSION innodb_lock_wait_timeout = ?, lock_wait_timeout = ?, wait_timeout = ?";
         let seconds = settings.timeout().as_secs_f64().ceil() as i64;
         driver
-            .query(session, &[Parameter::Number(seconds), Parameter::Number(seconds + IDLE_MARGIN_SECONDS)])
+            .query(limits, &[seconds, seconds, seconds + IDLE_MARGIN_SECONDS].map(Parameter::Number))
             .await?;
-        Ok(driver)
+        Ok((driver, canceller))
     }
 
-    pub(super) async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>> {
+    pub(super) async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Outcome<Vec<Row>> {
         let values = parameters.iter().map(|parameter| match *parameter {
             Parameter::Text(text) => Value::from(text),
             Parameter::Number(number) => Value::Int(number),
         });
         let values = if parameters.is_empty() { Params::Empty } else { Params::Positional(values.collect()) };
-        let rows: Vec<mysql_async::Row> = self.0.exec(sql, values).await.map_err(driver_error)?;
+        let rows: Vec<mysql_async::Row> = self.0.exec(sql, values).await.map_err(failure)?;
         Ok(rows.into_iter().map(|row| Row(row.unwrap().into_iter().map(text).collect())).collect())
     }
 
-    pub(super) async fn script(&mut self, sql: &str) -> Result<()> {
+    pub(super) async fn script(&mut self, sql: &str) -> Outcome<()> {
         let statements = sql.split_once("DELIMITER //\n").map_or(sql, |(_, statements)| statements);
         for statement in statements.split(" //\n").filter(|statement| !statement.trim().is_empty()) {
-            self.0.query_drop(statement).await.map_err(driver_error)?;
+            self.0.query_drop(statement).await.map_err(failure)?;
         }
         Ok(())
     }

@@ -1,22 +1,37 @@
 //! The driver for PostgreSQL.
+//!
+//! A pooler such as PgBouncer may give each transaction another session. So statements have no names, and all settings end
+//! with their transaction.
 
-use super::{Parameter, Row, database_error, no_tables};
+use super::{
+    Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, other_servers,
+    unsuitable_server,
+};
 use crate::error::{BridgeError, Result, with_causes};
 use crate::settings::DatabaseSettings;
-use rustls::{ClientConfig, RootCertStore};
-use std::collections::HashMap;
+use language::message;
+use rustls::ClientConfig;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinHandle;
 use tokio_postgres::config::{SslMode, TargetSessionAttrs};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Client, Config, Statement};
+use tokio_postgres::{CancelToken, Client, Config, Connection, NoTls, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
+
+pub(super) const BEGIN: &str = "START TRANSACTION ISOLATION LEVEL READ COMMITTED";
+/// The first version with all that the bridge uses, as its major and minor number.
+const OLDEST_VERSION: [u32; 2] = [9, 6];
 
 pub(super) struct PostgresqlDriver {
     client: Client,
     /// The task that owns the socket.
     task: JoinHandle<()>,
-    prepared: HashMap<String, Statement>,
+    /// The statements that set the limits of a transaction.
+    limits: String,
+    in_transaction: bool,
+    pub(super) has_unicode: bool,
 }
 
 impl Drop for PostgresqlDriver {
@@ -25,77 +40,171 @@ impl Drop for PostgresqlDriver {
     }
 }
 
-/// Leaves out the details of an error, which quote rows.
-fn driver_error(error: tokio_postgres::Error) -> BridgeError {
-    match error.as_db_error() {
-        Some(error) if *error.code() == SqlState::UNDEFINED_TABLE && error.where_().is_none() => no_tables(),
-        Some(error) => database_error(format!("{} (SQLSTATE {})", error.message(), error.code().code())),
-        None => database_error(with_causes(&error)),
+pub(super) struct PostgresqlCanceller {
+    token: Box<CancelToken>,
+    tls: Option<MakeRustlsConnect>,
+}
+
+impl PostgresqlCanceller {
+    pub(super) async fn cancel(&self) -> Result<()> {
+        let cancelled = match &self.tls {
+            Some(tls) => self.token.cancel_query(tls.clone()).await,
+            None => self.token.cancel_query(NoTls).await,
+        };
+        Ok(cancelled.map_err(failure)?)
     }
+}
+
+/// Leaves out the details of an error, which quote rows.
+fn failure(error: tokio_postgres::Error) -> Failure {
+    let Some(answer) = error.as_db_error() else { return Failure::Unanswered(connection_error(&error)) };
+    let error = database_error(format!("{} (SQLSTATE {})", answer.message(), answer.code().code()));
+    Failure::Answered(match *answer.code() {
+        // It comes from a procedure.
+        _ if answer.where_().is_some() => error,
+        SqlState::UNDEFINED_TABLE => no_tables(),
+        SqlState::SYNTAX_ERROR | SqlState::FEATURE_NOT_SUPPORTED => error.next(other_servers()),
+        _ => error,
+    })
+}
+
+/// The error of an attempt to connect. The library tells these causes apart only by its words.
+fn connect_error(error: tokio_postgres::Error) -> BridgeError {
+    let words = with_causes(&error);
+    if words.ends_with("server does not support TLS") {
+        database_error(tls::no_tls())
+    } else if words.contains("authentication error: unsupported") {
+        database_error(words).next(other_servers())
+    } else {
+        failure(error).into()
+    }
+}
+
+/// The server ends the transaction of a bridge that hangs, and from version 14 on Linux, the statement of one that has died.
+/// A freeze is on disk before it is funded.
+fn limits(timeout: Duration) -> String {
+    let milliseconds = timeout.as_millis();
+    format!(
+        "SET LOCAL statement_timeout = {milliseconds}; SET LOCAL idle_in_transaction_session_timeout = {milliseconds}; \
+         SELECT set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true), \
+         CASE WHEN current_setting('client_connection_check_interval', true) = '0' AND version() LIKE '%linux%' \
+         THEN set_config('client_connection_check_interval', '500', true) END"
+    )
+}
+
+/// True if a transaction is open after a script. The library does not pass on what the server says about that.
+fn leaves_transaction_open(script: &str, was_open: bool) -> bool {
+    script.split(';').map(str::trim).fold(was_open, |is_open, statement| match statement {
+        "COMMIT" | "ROLLBACK" => false,
+        _ => is_open || statement == "BEGIN" || statement.starts_with("START TRANSACTION"),
+    })
 }
 
 impl PostgresqlDriver {
     pub(super) async fn open(
         settings: &DatabaseSettings,
         password: Option<String>,
-        authorities: Option<RootCertStore>,
-    ) -> Result<PostgresqlDriver> {
+        tls: Option<ClientConfig>,
+    ) -> Result<(PostgresqlDriver, PostgresqlCanceller)> {
         let mut config = Config::new();
         config.host(&settings.host).port(settings.port()).dbname(&settings.name).user(&settings.user);
         config.application_name("gongji-bridge").target_session_attrs(TargetSessionAttrs::ReadWrite);
-        config.ssl_mode(if authorities.is_some() { SslMode::Require } else { SslMode::Disable });
+        config.ssl_mode(if tls.is_some() { SslMode::Require } else { SslMode::Disable });
         if let Some(password) = password {
             config.password(password);
         }
-        // `ring` is the only provider of cryptography, as for the connections to the nodes.
-        #[expect(deprecated)]
-        let tls = ClientConfig::builder()
-            .with_root_certificates(authorities.unwrap_or_else(RootCertStore::empty))
-            .with_no_client_auth();
-        let (client, connection) = config.connect(MakeRustlsConnect::new(tls)).await.map_err(driver_error)?;
-        // The client reports the end of the connection, too.
-        let task = tokio::spawn(async move { _ = connection.await });
-        let mut driver = PostgresqlDriver { client, task, prepared: HashMap::new() };
-        // The server ends the transaction of a bridge that hangs. A freeze is on disk before it is funded.
-        let session = "SELECT set_config('statement_timeout', ?, false), \
-             set_config('idle_in_transaction_session_timeout', ?, false), \
-             set_config('default_transaction_isolation', 'read committed', false), \
-             set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), false)";
-        let limit = settings.timeout().as_millis().to_string();
-        driver.query(session, &[Parameter::Text(&limit); 2]).await?;
-        Ok(driver)
+        let tls = tls.map(MakeRustlsConnect::new);
+        let driver = match &tls {
+            Some(tls) => {
+                PostgresqlDriver::new(settings, config.connect(tls.clone()).await.map_err(connect_error)?)
+            }
+            None => PostgresqlDriver::new(settings, config.connect(NoTls).await.map_err(connect_error)?),
+        }?;
+        let token = driver.client.cancel_token().into();
+        Ok((driver, PostgresqlCanceller { token, tls }))
     }
 
-    pub(super) async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>> {
-        if !self.prepared.contains_key(sql) {
-            let mut parts = sql.split('?');
-            let first = parts.next().unwrap_or_default().to_owned();
-            let numbered =
-                parts.zip(1..).fold(first, |text, (part, number)| format!("{text}${number}{part}"));
-            self.prepared.insert(sql.to_owned(), self.client.prepare(&numbered).await.map_err(driver_error)?);
+    fn new<T: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+        settings: &DatabaseSettings,
+        (client, connection): (Client, Connection<Socket, T>),
+    ) -> Result<PostgresqlDriver> {
+        let version = connection.parameter("server_version").unwrap_or_default();
+        let numbers = version.split(|letter: char| !letter.is_ascii_digit());
+        let numbers: Vec<u32> = numbers.map_while(|number| number.parse().ok()).collect();
+        if !numbers.is_empty() && numbers[..] < OLDEST_VERSION[..] {
+            return Err(unsuitable_server(message!(
+                "the server has the SQL of PostgreSQL {version}",
+                version
+            )));
         }
+        let has_unicode = connection.parameter("server_encoding") == Some("UTF8");
+        // The client reports the end of the connection, too.
+        let task = tokio::spawn(async move { _ = connection.await });
+        Ok(PostgresqlDriver {
+            client,
+            task,
+            limits: limits(settings.timeout()),
+            in_transaction: false,
+            has_unicode,
+        })
+    }
+
+    /// Runs a statement. Outside a transaction it gets one of its own, which has the limits.
+    pub(super) async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Outcome<Vec<Row>> {
+        if self.in_transaction {
+            return self.execute(sql, parameters).await;
+        }
+        self.script(BEGIN).await?;
+        let outcome = self.execute(sql, parameters).await;
+        match outcome {
+            Ok(_) => self.script("COMMIT").await?,
+            // The server's own error says more than that of a connection which it has closed.
+            Err(Failure::Answered(error)) => {
+                let is_closed = self.script("ROLLBACK").await.is_err();
+                return Err(if is_closed { Failure::Unanswered(error) } else { Failure::Answered(error) });
+            }
+            Err(Failure::Unanswered(_)) => {}
+        }
+        outcome
+    }
+
+    async fn execute(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Outcome<Vec<Row>> {
+        let mut parts = sql.split('?');
+        let first = parts.next().unwrap_or_default().to_owned();
+        let numbered = parts.zip(1..).fold(first, |text, (part, number)| format!("{text}${number}{part}"));
         let values = parameters.iter().map(|parameter| match parameter {
-            Parameter::Text(text) => text as &(dyn ToSql + Sync),
-            Parameter::Number(number) => number,
+            // The server chooses among its types for texts, so that it can use the index of a column.
+            Parameter::Text(text) => (text as &(dyn ToSql + Sync), Type::UNKNOWN),
+            Parameter::Number(number) => (number as &(dyn ToSql + Sync), Type::INT8),
         });
-        let values: Vec<&(dyn ToSql + Sync)> = values.collect();
-        let rows = self.client.query(&self.prepared[sql], &values).await.map_err(driver_error)?;
+        let values: Vec<_> = values.collect();
+        let rows = self.client.query_typed(&numbered, &values).await.map_err(failure)?;
         rows.iter()
-            .map(|row| (0..row.len()).map(|column| text(row, column)).collect::<Result<_>>().map(Row))
+            .map(|row| (0..row.len()).map(|column| text(row, column)).collect::<Outcome<_>>().map(Row))
             .collect()
     }
 
-    pub(super) async fn script(&mut self, sql: &str) -> Result<()> {
-        self.client.batch_execute(sql).await.map_err(driver_error)
+    /// Runs statements. A transaction that they begin gets the limits.
+    pub(super) async fn script(&mut self, sql: &str) -> Outcome<()> {
+        let was_open = self.in_transaction;
+        self.in_transaction = leaves_transaction_open(sql, was_open);
+        let limits = &self.limits;
+        let sql = match (was_open, self.in_transaction) {
+            (false, true) => format!("{sql};\n{limits}"),
+            // The server runs several statements as one transaction. A single one may be of a kind that allows none.
+            (false, false) if sql.contains(';') => format!("{limits};\n{sql}"),
+            _ => sql.to_owned(),
+        };
+        self.client.batch_execute(&sql).await.map_err(failure)
     }
 }
 
-fn text(row: &tokio_postgres::Row, column: usize) -> Result<String> {
+fn text(row: &tokio_postgres::Row, column: usize) -> Outcome<String> {
     let value = match *row.columns()[column].type_() {
         Type::INT8 => {
             row.try_get::<_, Option<i64>>(column).map(|number| number.map(|number| number.to_string()))
         }
         _ => row.try_get::<_, Option<String>>(column),
     };
-    Ok(value.map_err(driver_error)?.unwrap_or_default())
+    Ok(value.map_err(|error| Failure::Answered(database_error(with_causes(&error))))?.unwrap_or_default())
 }

@@ -19,7 +19,7 @@ pub enum Column {
     Word,
     /// Written as milliseconds since 1970.
     Time,
-    /// Written as a text.
+    /// Written as a text. A database that is not in Unicode gets all characters beyond ASCII as escapes.
     Json,
 }
 
@@ -84,6 +84,18 @@ fn parameter(value: &Value) -> Result<Parameter<'_>> {
     parameter.ok_or_else(|| database_error(message!("a value is neither a text nor a number")))
 }
 
+/// The same JSON in ASCII. Other characters can only stand in its strings, where an escape means the same.
+fn escape_json(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
+    for unit in json.encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte) if byte.is_ascii() => escaped.push(byte.into()),
+            _ => escaped += &format!("\\u{unit:04x}"),
+        }
+    }
+    escaped
+}
+
 fn keys(keys: &[&str]) -> std::vec::IntoIter<Value> {
     keys.iter().map(|key| Value::Array(vec![(*key).into()])).collect::<Vec<_>>().into_iter()
 }
@@ -98,8 +110,20 @@ impl Table {
         self.columns.iter().map(|(name, _)| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
     }
 
+    /// Writes the JSON in a row in ASCII.
+    fn escape(&self, row: &mut Value) {
+        for (value, (_, column)) in row.as_array_mut().into_iter().flatten().zip(self.columns) {
+            if let (Value::String(json), Column::Json) = (value, column) {
+                *json = escape_json(json);
+            }
+        }
+    }
+
     /// Inserts rows by a statement that ends with the clause `end`. MariaDB takes `VALUES` faster than JSON.
-    async fn write(&self, database: &mut Connection, rows: Vec<Value>, end: &str) -> Result<()> {
+    async fn write(&self, database: &mut Connection, mut rows: Vec<Value>, end: &str) -> Result<()> {
+        if !database.has_unicode {
+            rows.iter_mut().for_each(|row| self.escape(row));
+        }
         let begin = format!("INSERT INTO {} ({})", self.name, self.names(""));
         if database.dialect() == Dialect::Postgresql {
             let values =
