@@ -3,12 +3,13 @@
 
 use crate::stage::{Stage, names::person};
 use ledger::audit::Invariant::{self, *};
-use ledger::command::{Insurance, InsuranceStatus, Premium};
+use ledger::command::{DirectLimits, Insurance, InsuranceStatus, Premium};
 use ledger::decision::ReleaseCause;
 use ledger::state::{
     Account, ApplicationRecord, ApplicationState, Booked, BookingRecord, CaseRecord, CaseState, Destination,
-    HoldRecord, HoldState, MergerRecord, MoveRecord, ObligationRecord, OfferRecord, OfferState, Payee,
-    PaymentRecord, PersonRecord, RefundRecord, RelationRecord, RelationState, Use,
+    Direct, DirectSweep, HoldRecord, HoldState, Life, MergerRecord, MoveRecord, ObligationRecord,
+    OfferRecord, OfferState, Payee, PaymentRecord, PersonRecord, RefundRecord, RelationRecord, RelationState,
+    Use,
 };
 use ledger::{
     ApplicationId, Area, Audit, CaseId, Fen, HoldId, Month, OfferId, PaymentId, Province, RefundId,
@@ -317,6 +318,25 @@ fn what_is_held_offered_or_given_back_wrongly_is_found() {
     assert_detected(Attributable, |state| refund(state, "F").legs[0].place = 9);
     assert_detected(Refunds, |state| {
         refund(state, "F").payment = state.payments.numbers().next().expect("paid")
+    });
+}
+
+#[test]
+fn a_mark_that_does_not_fit_its_record_is_found() {
+    let at = Some(CONSISTENT.named["R1"]);
+    assert_detected(OnePair, |state| {
+        insured(state, "M").life = Some(Box::new(Life { provisional: at, ..Life::default() }));
+    });
+    assert_detected(OnePair, |state| {
+        let resident = state.persons.numbers().find(|person| state.persons[*person].account.is_none());
+        state.persons[resident.expect("a resident")].life =
+            Some(Box::new(Life { uncovered: at, ..Life::default() }));
+    });
+    assert_detected(NoSurvivors, |state| {
+        let limits = DirectLimits::default();
+        relation(state, "R5").direct =
+            Some(Box::new(Direct { limits, month: state.month, spent: fen(0), others: None }));
+        state.provinces.get_or_default(area(410_100).province()).direct_sweep = Some(DirectSweep::Done);
     });
 }
 

@@ -13,12 +13,12 @@ use ledger::command::{
     Credential, CredentialKind, InstitutionKind, Insurance, InsuranceStatus, Keeping, KinshipScope, Spend,
     Termination,
 };
-use ledger::decision::Skipped;
+use ledger::decision::{Skipped, UnknownParty};
 use ledger::rules::*;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    Account, ClearingRecord, Counter, Death, End, GrantRecord, HoldRecord, Life, Lineage, PaymentRecord,
-    PersonRecord, ProvinceRecord, Recall, Recovery, RefundRecord, RelationRecord,
+    Account, ClearingRecord, Counter, Death, DirectSweep, End, GrantRecord, HoldRecord, Life, Lineage,
+    PaymentRecord, PersonRecord, ProvinceRecord, Recall, Recovery, RefundRecord, RelationRecord,
 };
 use ledger::{
     Area, At, Call, Caller, Event, Fen, FileNumber, Hint, Institution, MedType, Outcome, PaymentId, Policy,
@@ -81,6 +81,7 @@ fn all_bytes() -> String {
         Hint::From(AT),
         Hint::Earlier(vec![RELATION.0]),
         Hint::Frozen(fen(4), vec![RELATION]),
+        Hint::Unknown(UnknownParty::Beneficiary),
     ];
     for hint in hints {
         let refused = Outcome::Refused(Refusal::NotCovered, Some(hint.clone()));
@@ -153,7 +154,23 @@ fn later_fields() -> Vec<(String, Vec<u8>)> {
     .into_iter()
     .chain(correction_fields(&state))
     .chain(history_fields(&state))
+    .chain(book_fields(&state))
     .collect()
+}
+
+/// Encoded records with the later fields for provinces' own books, and for persons whom a binding has enrolled.
+fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
+    let (_, person) = state.persons.iter().next().expect("a person");
+    let with = |life| encode(&PersonRecord { life: Some(Box::new(life)), ..person.clone() });
+    let direct_sweep = Some(DirectSweep::Examined(1_000));
+    vec![
+        ("person.uncovered".into(), with(Life { uncovered: Some(RELATION.0), ..Life::default() })),
+        ("person.provisional".into(), with(Life { provisional: Some(RELATION.0), ..Life::default() })),
+        (
+            "province.direct_sweep".into(),
+            encode(&ProvinceRecord { direct_sweep, ..ProvinceRecord::default() }),
+        ),
+    ]
 }
 
 /// Encoded records with the later fields that link a person's history.
@@ -185,6 +202,7 @@ fn correction_fields(state: &State) -> Vec<(String, Vec<u8>)> {
         joined_to: Some((names::CASE.0, number)),
         termination: Some(Termination::Other),
         death: Some(Death { day: Day(4), before: InsuranceStatus::Terminated }),
+        ..Life::default()
     }));
     let mut institution = state.institutions.get(hospital()).expect("an institution").clone();
     institution.lineage = Some(Box::new(Lineage {

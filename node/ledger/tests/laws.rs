@@ -1,7 +1,8 @@
 //! Runs random histories through the rules and through a second, simple ledger (`model`).
 //!
 //! All answers and records must be the same, and the state must pass the audit. Accounts that are kept
-//! outside must keep their invariant (`checker/outside.rs`). A history with a difference is shrunk, and the failure
+//! outside must keep their invariant (`checker/outside.rs`), and their books must follow from the feed
+//! (`checker/books.rs`). A history with a difference is shrunk, and the failure
 //! prints the command that replays it. `LAWS_SEED` chooses the histories, or else `GONGJI_TEST_SEED`. `LAWS_CASES` sets
 //! their number.
 //!
@@ -9,8 +10,10 @@
 //! `LAWS_TRANSACTIONS=300000 cargo test --workspace --test ledger laws::long -- --nocapture`. Without a
 //! seed, it chooses a new one. World n of seed s is the first world of seed s + n.
 
-use crate::checker::{Checker, Coverage, Replica, Thoroughness, play, play_flood, play_world};
-use crate::random::{Start, Step, history};
+use crate::checker::{
+    Checker, Coverage, Replica, Thoroughness, play, play_flood, play_world, play_world_of_books,
+};
+use crate::random::{Start, Step, Verb, history};
 use ledger::codec::{decode, encode};
 use ledger::rules::*;
 use ledger::state::{PersonRecord, RelationRecord};
@@ -119,6 +122,40 @@ fn every_verb_and_every_refusal_happens() {
             .unwrap_or_else(|difference| panic!("flood {summary}: {difference}"));
     }
     assert_eq!(coverage.missed(), Vec::<String>::new(), "never happened in the whole run");
+}
+
+/// A list for a province's book and the feed behind it give every later list (rule `outside-book`).
+#[test]
+fn a_book_follows_from_one_list_and_the_feed() {
+    let seed = seed(SEED);
+    let cases = env_number("LAWS_CASES", 12);
+    let mut coverage = Coverage::new();
+    for world in (0..cases).map(|number| seed.wrapping_add(number)) {
+        println!(
+            "replay: LAWS_SEED={world} LAWS_CASES=1 cargo test --workspace --test ledger laws::a_book_follows"
+        );
+        coverage.begin_history();
+        play_world_of_books(world, 700, &mut coverage).unwrap_or_else(|difference| panic!("{difference}"));
+    }
+
+    // Other seeds may miss a rare case in so few transactions.
+    if seed == SEED {
+        let mut wanted = vec![
+            (Verb::EnrolPerson, "AccountDebited"),
+            (Verb::EnrolPerson, "CoverageSet"),
+            (Verb::ReceiveTransfer, "CoverageSet"),
+            (Verb::ReplaceId, "CoverageSet"),
+            (Verb::ReplaceId, "joined"),
+            (Verb::Reverse, "RefundUndone"),
+            (Verb::Refund, "after a merger"),
+            (Verb::RegisterDeath, "RelationReleased"),
+            (Verb::ReleaseRelation, "ReturnDelayed"),
+            (Verb::Settle, "skipped QuotaUncovered"),
+            (Verb::Tick, "RelationReleased"),
+        ];
+        wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
+        assert_eq!(wanted, [], "never happened in the whole run");
+    }
 }
 
 #[test]

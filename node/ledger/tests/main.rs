@@ -17,6 +17,7 @@ mod scripts;
 mod signatures;
 mod stamp;
 mod statistics;
+mod ticks;
 
 // Their tools. Tests of other crates include `random`, `fields`, `model` and `stage` by their paths.
 mod checker;

@@ -164,6 +164,8 @@ fn begin() -> Ledger {
                 beneficiary,
                 kinship: Kinship::Parent,
                 direct: None,
+                donor_enrolment: None,
+                beneficiary_enrolment: None,
             });
             let relation = RelationId(ledger.entry(january, vec![(Caller::Person(donor), propose)])[0]);
             let amount = Fen::new(plenty.get() / 2).expect("an amount");

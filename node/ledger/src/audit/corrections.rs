@@ -53,6 +53,18 @@ impl Auditor<'_, '_> {
             is_valid,
             "a death or a termination does not match the status",
         );
+
+        let is_valid = life.uncovered.is_none() || record.account.is_some() && life.joined_to.is_none();
+        self.audit.expect(
+            Invariant::OnePair,
+            id,
+            is_valid,
+            "the record is uncovered, but stands for no account",
+        );
+
+        let is_untouched = record.status == InsuranceStatus::Normal && !record.retired;
+        let message = "the enrolment is provisional, although an agency has set its status";
+        self.audit.expect(Invariant::OnePair, id, life.provisional.is_none() || is_untouched, message);
     }
 
     /// Checks invariant 9 for a range of institutions: successors and predecessors name each other.

@@ -5,7 +5,9 @@ use super::{Auditor, Invariant, signed};
 use crate::command::{Insurance, InsuranceStatus};
 use crate::id::{Area, Person};
 use crate::money::Fen;
-use crate::state::{Account, CaseState, OfferState, PersonNo, PersonRecord, RelationRecord, RelationState};
+use crate::state::{
+    Account, CaseState, DirectSweep, OfferState, PersonNo, PersonRecord, RelationRecord, RelationState,
+};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -146,6 +148,11 @@ impl Auditor<'_, '_> {
         let releasing = donor.releasing.is_some() || beneficiary.releasing.is_some();
         let eligible = donor.insurance == Insurance::Employee || donor.releasing.is_some();
         self.audit.expect(Invariant::OnePair, id, eligible, "the donor has no employee insurance (310)");
+
+        let province = self.state.provinces.get(donor.paying_area().province());
+        let is_swept = province.is_some_and(|province| province.direct_sweep == Some(DirectSweep::Done));
+        let is_left = record.direct.is_some() && is_swept && !releasing;
+        self.audit.expect(Invariant::NoSurvivors, id, !is_left, "direct aid has outlived a changeover");
 
         let Some(at) = record.raised else { return };
         // A party may have moved within its province since then.

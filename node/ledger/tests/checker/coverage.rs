@@ -8,7 +8,7 @@ use ledger::state::Payee;
 use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Cases of level 5 that no event, verb or refusal shows by itself. Each is a verb with one of its events,
+/// Cases of later levels that no event, verb or refusal shows by itself. Each is a verb with one of its events,
 /// or with a label from [`Coverage::note_cases`].
 const CASES: [(Verb, &str); 20] = [
     (Verb::EnrolPerson, "AccountDebited"),
@@ -138,6 +138,11 @@ impl Coverage {
         self.cases.extend(cases.into_iter().map(|case| (verb, case)));
     }
 
+    /// True if a verb has had this event, or this case of [`Coverage::note_cases`].
+    pub fn has_case(&self, verb: Verb, case: &str) -> bool {
+        self.cases.contains(&(verb, case.to_owned()))
+    }
+
     fn done(&self, verb: Verb) -> u64 {
         self.done.get(&verb).copied().unwrap_or(0)
     }
@@ -151,7 +156,12 @@ impl Coverage {
     pub fn missed(&self) -> Vec<String> {
         let verbs = Verb::ALL.iter().filter(|(verb, frequency)| *frequency > 0 && self.done(*verb) == 0);
         // These reasons only skip a donor, and never refuse a transaction.
-        let only_skips = [Refusal::QuotaClosed, Refusal::DirectLimitReached, Refusal::QuotaUsedUp];
+        let only_skips = [
+            Refusal::QuotaClosed,
+            Refusal::DirectLimitReached,
+            Refusal::QuotaUsedUp,
+            Refusal::QuotaUncovered,
+        ];
         let given = |refusal| {
             self.refused(refusal) > 0 || only_skips.contains(&refusal) && self.skipped.contains(&refusal)
         };
@@ -162,7 +172,7 @@ impl Coverage {
         let mut missed: Vec<String> = verbs.map(|(verb, _)| format!("{verb:?}")).collect();
         missed.extend(refusals.map(|refusal| refusal.name().to_string()));
         missed.extend(events.map(|event| event.to_string()));
-        let cases = CASES.iter().filter(|(verb, case)| !self.cases.contains(&(*verb, case.to_string())));
+        let cases = CASES.iter().filter(|(verb, case)| !self.has_case(*verb, case));
         missed.extend(cases.map(|(verb, case)| format!("{verb:?}: {case}")));
         if self.at_counter.len() < COUNTER_VERB_COUNT {
             missed.push(format!("other verbs at a counter than {:?}", self.at_counter));

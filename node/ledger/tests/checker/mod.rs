@@ -1,6 +1,7 @@
 //! Runs the rules and the simple model side by side. Both must give the same answers and hold the
 //! same records.
 
+mod books;
 mod coverage;
 mod outside;
 mod pairs;
@@ -11,7 +12,8 @@ pub use coverage::Coverage;
 pub use replica::Replica;
 
 use crate::model::Model;
-use crate::random::{Rng, Sender, Start, Step};
+use crate::random::{RequestPlan, Rng, Sender, Start, Step, Verb};
+use books::Books;
 use ledger::rules::{DisputeClearing, LiftSuspension, Suspend};
 use ledger::{Answer, At, Call, Position, Stamp, Transaction, apply, audit, forecast};
 use std::io::Write;
@@ -45,6 +47,7 @@ pub struct Checker {
     pub sender: Sender,
     pub log: Log,
     pub answers: Vec<Answer>,
+    books: Books,
     thoroughness: Thoroughness,
 }
 
@@ -56,7 +59,7 @@ impl Checker {
         let sender = Sender::new();
         let log = vec![];
         let answers = vec![];
-        Checker { plain, forecasting, model, sender, log, answers, thoroughness }
+        Checker { plain, forecasting, model, sender, log, answers, books: Books::default(), thoroughness }
     }
 
     /// Starts a history.
@@ -103,7 +106,16 @@ impl Checker {
         // The state between the transactions of one entry cannot be seen.
         let is_alone = transactions.len() == 1 && self.model.rule_level >= 5;
         let before = is_alone.then(|| outside::accounts(&self.plain.state));
+        let may_change_keeping = books::may_change_keeping(&self.plain.state, at, transactions);
+        if may_change_keeping || at.index.is_multiple_of(STORE_INTERVAL) {
+            self.books.follow(&self.plain.state)?;
+        }
         let answers = apply(&mut self.plain.state, at, transactions);
+        if may_change_keeping {
+            self.books = Books::listed(&self.plain.state);
+        } else {
+            self.books.note(&self.plain.state, transactions, &answers);
+        }
         if let Some(before) = before {
             outside::check(&before, &answers[0], &self.plain.state)?;
         }
@@ -124,7 +136,7 @@ impl Checker {
             {
                 return Err(format!("{position} {transaction:?} needs another level"));
             }
-            if transaction.call.level() >= 5 && self.model.rule_level < 5 {
+            if transaction.call.level() >= 5 && self.model.rule_level < transaction.call.level() {
                 return Err(format!("{position} {transaction:?} would not be let into the log"));
             }
             let expected = self.model.answer(position, transaction);
@@ -160,7 +172,8 @@ impl Checker {
     }
 
     /// Compares and audits everything.
-    fn compare(&self) -> CheckResult {
+    fn compare(&mut self) -> CheckResult {
+        self.books.follow(&self.plain.state)?;
         self.model.compare(&self.plain.state, true)?;
         self.compare_queries()?;
         let audit = audit(&self.plain.state);
@@ -207,6 +220,29 @@ pub fn play_world(seed: u64, report: &mut Coverage) -> Result<u64, String> {
     }
     match result.and_then(|()| checker.end()) {
         Ok(()) => Ok(checker.answers.len() as u64),
+        Err(difference) => Err(shrink(start, steps, difference)),
+    }
+}
+
+/// Plays a world in which provinces keep their accounts outside nearly all the time, and their persons often move,
+/// are joined, and are enrolled by bindings.
+pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> CheckResult {
+    use Verb::*;
+    let frequency = |&(verb, usual): &(Verb, u16)| match verb {
+        SetAccountKeeping | SetTimeBack => (verb, 1),
+        SetCoverage | FundQuota | EnrolPerson | ReplaceId | Settle | Refund | Reverse => (verb, 4 * usual),
+        ProposeRelation | ApplyTransfer | ReceiveTransfer | CompleteTransfer | MergeArea => (verb, 2 * usual),
+        _ => (verb, usual),
+    };
+    let mut rng = Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect());
+    // These starts have level 6, and one province outside. A second one follows it.
+    let start = Start { bare: false, policy: rng.next_start().policy | 0x83 };
+    let picks = [rng.next_u64() as u8 % 4, 0, 0, 5, 0, 0, 0, 0];
+    let changeover = RequestPlan { verb: SetAccountKeeping, picks, caller: 0, id: 0, deadline: 0 };
+    let mut steps = vec![Step::Entry(vec![changeover])];
+    steps.extend((0..length).map(|_| rng.next_step()));
+    match play(start, &steps, Thoroughness::Quick, report) {
+        Ok(_) => Ok(()),
         Err(difference) => Err(shrink(start, steps, difference)),
     }
 }

@@ -4,11 +4,11 @@
 use crate::model::Model;
 use crate::random::Verb;
 use ledger::command::Party;
-use ledger::decision::{LegPaid, LegRefunded};
+use ledger::decision::{LegPaid, LegRefunded, ReleaseCause};
 use ledger::rules::*;
 use ledger::{Call, Event, Person, RelationId};
 
-/// The verb as which a call counts in pairs. Those of level 5 do to a relation what an older one does, or count as none.
+/// The verb as which a call counts in pairs. Those of later levels do to a relation what an older one does, or count as none.
 pub fn equivalent_verb(call: &Call) -> Verb {
     match call {
         Call::BookCredit(_) | Call::DebitAccount(_) => Verb::CreditAccount,
@@ -19,6 +19,7 @@ pub fn equivalent_verb(call: &Call) -> Verb {
         Call::ImportRelation(_)
         | Call::DeclineApplication(_)
         | Call::ReplaceId(_)
+        | Call::SetCoverage(_)
         | Call::TrackCancellation(_) => Verb::Plain,
         _ => Verb::of(call),
     }
@@ -31,6 +32,12 @@ pub fn touched_relations(model: &Model, call: &Call, events: &[Event]) -> Vec<Re
     // A move may release an expired hold that has other donors, too. That does not count for their relations.
     for event in events.iter().filter(|event| !(moves && matches!(event, Event::HoldReleased { .. }))) {
         collect_relations(event, &mut found);
+    }
+    // Direct aid that a changeover has ended may go at any point of its life, so that counts for no pair.
+    for event in events {
+        if let Event::RelationReleased { relation, cause: ReleaseCause::Changeover, .. } = event {
+            found.retain(|other| other != relation);
+        }
     }
     if let Some(person) = person(model, call).map(|id| model.first_id(id)) {
         let relations = model
@@ -136,7 +143,7 @@ fn transition(verb: Verb) -> Option<Transition> {
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their equivalent verbs.
         BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
-        | ReplaceId | Recover | RecallImport | TrackCancellation => return None,
+        | ReplaceId | Recover | RecallImport | TrackCancellation | SetCoverage => return None,
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.
         ProposeRelation => (PROPOSED, PROPOSED | CLOSED | FRESH | UNDRAWN),
         AcceptRelation => (PROPOSED, FRESH | UNDRAWN),
@@ -161,8 +168,13 @@ fn transition(verb: Verb) -> Option<Transition> {
 }
 
 /// Possible pairs that a run may miss. A closed wallet opens by itself only under policies without
-/// offers. So the policy must change while an offer waits.
-pub const RARE: [(Verb, Verb); 1] = [(Verb::DeactivateWallet, Verb::AcceptOffer)];
+/// offers. So the policy must change while an offer waits. An enrolment passes an open hold only if it confirms a
+/// provisional one.
+pub const RARE: [(Verb, Verb); 3] = [
+    (Verb::DeactivateWallet, Verb::AcceptOffer),
+    (Verb::EnrolPerson, Verb::ConfirmSpend),
+    (Verb::EnrolPerson, Verb::VoidSpend),
+];
 
 /// True if the second verb can be the next one on a relation after the first.
 pub fn is_possible(first: Verb, second: Verb) -> bool {
@@ -180,7 +192,7 @@ pub fn is_possible(first: Verb, second: Verb) -> bool {
         // Proposals end with the insurance, so nobody can accept them any more.
         (_, ProposeRelation | AcceptRelation) if ends.contains(&first) => true,
         // Persons who move have no open hold.
-        (EnrolPerson | MoveWithinProvince | ApplyTransfer, _) if resolves.contains(&second) => true,
+        (MoveWithinProvince | ApplyTransfer, _) if resolves.contains(&second) => true,
         (_, ConfirmSpend | VoidSpend) if steps.contains(&first) => true,
         // A transfer begins with the end of all relations, so its other steps do not follow
         // on them directly.
@@ -189,6 +201,8 @@ pub fn is_possible(first: Verb, second: Verb) -> bool {
         // Once the balance is sent, there is nothing left to release or to answer.
         (SendTransfer, Tick | DeclineRelation) => true,
         (_, Tick) if late.contains(&first) => true,
+        // A party whom the proposal has enrolled has no wallet yet.
+        (ProposeRelation, ActivateWallet) => false,
         // A suspended party can agree to nothing and spend nothing. A closed wallet may open with
         // another relation, but nobody opens an active one.
         (Suspend, _) if by_free_parties.contains(&second) => true,

@@ -106,7 +106,13 @@ impl Model {
         same!(provinces, self.provinces.len(), |province| {
             let terms = self.province_terms.get(&province).map_or(vec![], |terms| by_date(terms));
             let keeping = self.account_keeping.get(&province).map(|keepers| by_date(keepers));
-            Some(ProvinceRecord { scopes: by_date(self.provinces.get(&province)?), terms, keeping })
+            let direct_sweep = self.direct_sweeps.get(&province).copied();
+            Some(ProvinceRecord {
+                scopes: by_date(self.provinces.get(&province)?),
+                terms,
+                keeping,
+                direct_sweep,
+            })
         });
         same!(areas, self.areas.len(), |area| {
             let terms = self.area_terms.get(&area).map_or(vec![], |terms| by_date(terms));
@@ -215,6 +221,8 @@ impl Model {
             joined_to: life_facts.joined_to.and_then(|(at, id)| Some((at, state.persons.find(id)?))),
             termination: life_facts.termination,
             death: life_facts.death,
+            uncovered: life_facts.uncovered,
+            provisional: life_facts.provisional,
         };
         let offers = self.offers.values().filter(|offer| offer.state == OfferState::Open);
         let offers = offers.filter(|offer| self.relations[&offer.relation].donor == id).count() as u16;

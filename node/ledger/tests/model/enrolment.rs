@@ -48,6 +48,9 @@ impl Model {
             self.persons.insert(person, fresh);
             return Ok(vec![enrolled]);
         };
+        if insured.life.provisional.is_some() {
+            return self.replace_provisional(at, person, insurance, area, retired);
+        }
         let moves = insured.area != area;
         let ended = insured.status == InsuranceStatus::Terminated;
         let money = insured.account.is_some() && self.has_money(person);
@@ -78,10 +81,12 @@ impl Model {
         if stranded {
             events.extend(self.return_to_province(at, person));
         }
+        let stays_frozen =
+            insured.status == InsuranceStatus::Frozen && self.rule_level >= level::FREEZE_OUTLASTS_CHANGE;
         let insured = self.insured_mut(person);
         insured.insurance = insurance;
         insured.area = area;
-        insured.status = InsuranceStatus::Normal;
+        insured.status = if stays_frozen { InsuranceStatus::Frozen } else { InsuranceStatus::Normal };
         insured.failed_transfer = None;
         insured.retired = retired;
         insured.account = new_account.or(insured.account);
@@ -90,6 +95,59 @@ impl Model {
         insured.life.termination = None;
         events.push(enrolled);
         Ok(events)
+    }
+
+    /// Replaces the enrolment of a binding by the word of the insuring province (rule `person-provisional`).
+    fn replace_provisional(
+        &mut self,
+        at: Position,
+        person: Person,
+        insurance: Insurance,
+        area: Area,
+        retired: bool,
+    ) -> RuleResult {
+        let insured = self.insured(person).clone();
+        let mut events = vec![];
+        if (insured.insurance, insured.area) != (insurance, area) {
+            let account_follows = insurance == Insurance::Employee || insured.account == Some(insured.area);
+            let changes_book = insured.account.is_some_and(|kept| kept.province() != area.province());
+            let stranded = account_follows && changes_book && self.has_money(person);
+            let relations = self.open_relations(person);
+            let mut reasons = Reasons::new();
+            reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
+            let money_stays_outside = self.is_outside(person) && relations.len() <= MAX_RELEASES_PER_STEP;
+            reasons.add_if(stranded && !money_stays_outside, Refusal::TransferNeeded);
+            reasons.check()?;
+
+            let gives = relations.iter().any(|id| self.relations[id].donor == person);
+            events = self.sweep_holds_of(person);
+            if insured.area.province() != area.province()
+                || insurance == Insurance::Resident && gives
+                || stranded
+            {
+                events.extend(self.release_all(person, ReleaseCause::InsuranceChange));
+            }
+            if stranded {
+                events.extend(self.return_to_province(at, person));
+            }
+            let insured = self.insured_mut(person);
+            insured.insurance = insurance;
+            insured.area = area;
+            insured.recorded_areas.insurance = area;
+            if account_follows {
+                insured.account = Some(area);
+                insured.recorded_areas.account = Some(area);
+            }
+        }
+        self.insured_mut(person).retired = retired;
+        self.confirm_enrolment(person);
+        events.push(Event::PersonEnrolled { person, insurance, area });
+        Ok(events)
+    }
+
+    /// Notes that the insuring province has spoken of a person.
+    pub(super) fn confirm_enrolment(&mut self, person: Person) {
+        self.insured_mut(person).life.provisional = None;
     }
 
     /// Returns the person, and the reasons for which the insurance cannot be changed.
@@ -106,8 +164,10 @@ impl Model {
 
     pub(super) fn set_status(&mut self, person: Person, status: InsuranceStatus) -> RuleResult {
         let (mut reasons, insured) = self.check_still_insured(person)?;
-        reasons.add_if(insured.status == status, Refusal::StatusUnchanged);
+        reasons
+            .add_if(insured.status == status && insured.life.provisional.is_none(), Refusal::StatusUnchanged);
         reasons.check()?;
+        self.confirm_enrolment(person);
         let insured = self.insured_mut(person);
         insured.status = status;
         if status == InsuranceStatus::Normal {
@@ -118,8 +178,12 @@ impl Model {
 
     pub(super) fn set_retired(&mut self, person: Person, retired: bool) -> RuleResult {
         let (mut reasons, insured) = self.check_still_insured(person)?;
-        reasons.add_if(insured.retired == retired, Refusal::StatusUnchanged);
+        reasons.add_if(
+            insured.retired == retired && insured.life.provisional.is_none(),
+            Refusal::StatusUnchanged,
+        );
         reasons.check()?;
+        self.confirm_enrolment(person);
         self.insured_mut(person).retired = retired;
         Ok(vec![Event::RetiredSet { person, retired }])
     }
@@ -131,6 +195,7 @@ impl Model {
         self.insured_mut(person).status = InsuranceStatus::Terminated;
         self.insured_mut(person).life.termination =
             (self.rule_level >= level::TERMINATION_REASONS).then_some(reason);
+        self.confirm_enrolment(person);
         events.push(Event::InsuranceTerminated { person });
         Ok(events)
     }
@@ -148,6 +213,7 @@ impl Model {
         let death = Death { day: self.now.day(), before: self.insured(person).status };
         self.insured_mut(person).life.death = (self.rule_level >= level::DEATH_DATES).then_some(death);
         self.insured_mut(person).status = InsuranceStatus::Deceased;
+        self.confirm_enrolment(person);
         events.push(Event::DeathRegistered { person });
         Ok(events)
     }

@@ -3,9 +3,9 @@
 use super::quotas::{is_closed, next_at};
 use super::refunds::refundable;
 use super::spending::{Demand, Split};
-use super::{Model, RelationPhase, fen, in_force};
+use super::{Model, RelationPhase, fen, in_force, level};
 use ledger::command::{PayoutReason, Spend, Tariff};
-use ledger::decision::Hint;
+use ledger::decision::{Hint, UnknownParty};
 use ledger::rules::*;
 use ledger::{Area, Call, Caller, Person, Position, Reference, Refusal, RelationId, Stamp};
 
@@ -83,6 +83,13 @@ impl Model {
                 });
                 standing.map(|(id, _)| Hint::Earlier(vec![id.0]))
             }
+            (Call::ProposeRelation(params), Refusal::PersonUnknown) => {
+                let lacks = |person, named: Option<_>| !self.persons.contains_key(person) && named.is_none();
+                let lacks_donor = lacks(&params.donor, params.donor_enrolment);
+                self.unknown_party(lacks_donor, lacks(&params.beneficiary, params.beneficiary_enrolment))
+            }
+            // The agency insures the donor.
+            (Call::ImportRelation(_), Refusal::PersonUnknown) => self.unknown_party(false, true),
             (Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)), _) => {
                 self.spend_hint(spend, refusal)
             }
@@ -154,6 +161,15 @@ impl Model {
             }
             _ => None,
         }
+    }
+
+    fn unknown_party(&self, lacks_donor: bool, lacks_beneficiary: bool) -> Option<Hint> {
+        let party = match (lacks_donor, lacks_beneficiary) {
+            (true, true) => UnknownParty::Both,
+            (true, false) => UnknownParty::Donor,
+            (false, _) => UnknownParty::Beneficiary,
+        };
+        (self.rule_level >= level::UNKNOWN_PARTY_HINTS).then_some(Hint::Unknown(party))
     }
 
     fn first_use(&self, person: Person, reference: Reference) -> Option<Hint> {

@@ -20,6 +20,8 @@ pub struct LifeFacts {
     pub joined_to: Option<(Position, Person)>,
     pub termination: Option<Termination>,
     pub death: Option<Death>,
+    pub uncovered: Option<Position>,
+    pub provisional: Option<Position>,
     /// The days before the last one with a raise, as far as the ledger keeps their counts.
     pub days: Vec<Day>,
 }
@@ -37,6 +39,7 @@ pub fn map_persons(caller: &mut Caller, call: &mut Call, replace: impl Fn(Person
         | Call::PayPremium(PayPremium { beneficiary: person, .. })
         | Call::SetInsuranceStatus(SetInsuranceStatus { person, .. })
         | Call::SetRetired(SetRetired { person, .. })
+        | Call::SetCoverage(SetCoverage { person, .. })
         | Call::TerminateInsurance(TerminateInsurance { person, .. })
         | Call::RegisterDeath(RegisterDeath { person })
         | Call::DateDeath(DateDeath { person, .. })
@@ -108,6 +111,7 @@ impl Model {
             WalletActivated { person } | WalletDeactivated { person } | ReleasesUnderWay { person } => {
                 vec![person]
             }
+            CoverageSet { person, .. } => vec![person],
             InsuranceStatusSet { person, .. } | InsuranceTerminated { person } => vec![person],
             DeathRegistered { person } | DeathDated { person, .. } | DeathRevoked { person, .. } => {
                 vec![person]

@@ -24,3 +24,7 @@ pub const SHORTFALL_REASONS: u16 = 5;
 pub const SUSPENSION_BLOCKS_MONEY: u16 = 5;
 pub const TERMINATION_REASONS: u16 = 5;
 pub const UNDO_AFTER_QUOTA_ENDED: u16 = 5;
+
+pub const DIRECT_AID_ENDS_OUTSIDE: u16 = 6;
+pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;
+pub const UNKNOWN_PARTY_HINTS: u16 = 6;

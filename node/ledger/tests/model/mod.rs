@@ -10,9 +10,11 @@
 
 mod applications;
 mod cancellations;
+mod changeover;
 mod clearing;
 mod compare;
 mod corrections;
+mod coverage;
 mod direct;
 mod enrolment;
 mod hints;
@@ -47,7 +49,7 @@ use ledger::decision::{First, ReleaseCause};
 use ledger::rules::SetTimeBack;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    Areas, CalendarRecord, ClearingRecord, Counter, InstitutionRecord, PastRecord, PeriodRecord,
+    Areas, CalendarRecord, ClearingRecord, Counter, DirectSweep, InstitutionRecord, PastRecord, PeriodRecord,
     PrepaymentRecord, Suspension,
 };
 use ledger::{
@@ -183,6 +185,7 @@ pub struct Model {
     pub area_terms: BTreeMap<Area, Vec<(Stamp, AreaTerms)>>,
     pub province_terms: BTreeMap<Province, Vec<(Stamp, ProvinceTerms)>>,
     pub account_keeping: BTreeMap<Province, Vec<(Stamp, Keeping)>>,
+    pub direct_sweeps: BTreeMap<Province, DirectSweep>,
     pub bookings: BTreeMap<Position, keeping::Booking>,
     pub applications: BTreeMap<ApplicationId, applications::Application>,
     /// Persons whose areas have changed, with the areas that they have left.
@@ -241,6 +244,7 @@ impl Model {
             area_terms: BTreeMap::new(),
             province_terms: BTreeMap::new(),
             account_keeping: BTreeMap::new(),
+            direct_sweeps: BTreeMap::new(),
             bookings: BTreeMap::new(),
             applications: BTreeMap::new(),
             moves: BTreeMap::new(),
@@ -345,6 +349,7 @@ impl Model {
         let answer = match self.decide(position, transaction) {
             Ok(mut events) => {
                 self.apply_mergers();
+                events.extend(self.settle_marks(&areas_before));
                 events.iter_mut().for_each(|event| self.use_current_ids(event));
                 events.iter().for_each(|event| self.note_grant(position, &transaction.caller, event));
                 self.note_moves(position, areas_before);

@@ -117,6 +117,7 @@ impl Model {
             insured.account = Some(to);
             insured.recorded_areas.account = Some(to);
         }
+        self.confirm_enrolment(person);
         events.push(Event::PersonMoved { person, from, to });
         Ok(events)
     }

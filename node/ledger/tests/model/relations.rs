@@ -72,7 +72,7 @@ impl Model {
         consent: Consent,
         itself: Option<RelationId>,
     ) -> Result<(), Refusal> {
-        let ProposeRelation { donor, beneficiary, kinship, direct } = *params;
+        let ProposeRelation { donor, beneficiary, kinship, direct, .. } = *params;
         let (Some(donor_record), Some(beneficiary_record)) =
             (self.persons.get(&donor), self.persons.get(&beneficiary))
         else {
@@ -109,7 +109,8 @@ impl Model {
                 reasons.add_if(!are_inverse(relation.kinship, kinship), Refusal::KinshipContradicts);
             }
             if relation.donor == donor && relation.beneficiary == beneficiary && Some(*id) != itself {
-                reasons.add_if(true, Refusal::RelationExists);
+                let gives_way = itself.is_none() && self.is_ended_by_changeover(relation);
+                reasons.add_if(!gives_way, Refusal::RelationExists);
             }
         }
         let full = self.donors(beneficiary).len() >= usize::from(self.policy().donors_max);
@@ -117,34 +118,70 @@ impl Model {
         Ok(())
     }
 
+    /// Enrols the unknown parties, and takes that back if the relation is refused (rule `relation-enrolment`).
     pub(super) fn propose_relation(
         &mut self,
         at: Position,
         caller: &Caller,
         params: &ProposeRelation,
     ) -> RuleResult {
-        let ProposeRelation { donor, beneficiary, .. } = *params;
-        let binds_alone = self.policy().donor_binds_alone && self.speaks_for(caller, donor);
+        let by_donor = self.speaks_for_party(caller, params.donor, params.donor_enrolment);
+        let mut unknown =
+            vec![(params.donor, params.donor_enrolment), (params.beneficiary, params.beneficiary_enrolment)];
+        unknown.retain(|(person, _)| !self.persons.contains_key(person));
         let mut reasons = Reasons::new();
-        self.check_relation(
-            &mut reasons,
-            params,
-            if binds_alone { Consent::Donor } else { Consent::Both },
-            None,
-        )?;
-        let waiting = self
-            .relations
-            .values()
-            .filter(|relation| relation.beneficiary == beneficiary && self.is_pending(relation));
-        reasons.add_if(!binds_alone && waiting.count() >= MAX_PROPOSALS, Refusal::DonorsFull);
+        for (_, named) in &unknown {
+            reasons.add_if(named.is_none(), Refusal::PersonUnknown);
+            reasons.add_if(
+                named.is_some_and(|named| !self.areas.contains_key(&named.area)),
+                Refusal::AreaUnknown,
+            );
+        }
         reasons.check()?;
-        let mut events = self.add_proposal(at, caller, params);
+        reasons.add_if(!unknown.is_empty() && params.donor == params.beneficiary, Refusal::SamePerson);
+        reasons.check()?;
+
+        let mut events = vec![];
+        let newcomers: Vec<Person> = unknown.iter().map(|(person, _)| *person).collect();
+        for (person, named) in unknown {
+            let named = named.expect("checked");
+            events.extend(self.enrol(at, person, named.insurance, self.counts_as(named.area), false)?);
+            events.push(Event::EnrolledProvisionally { person });
+            self.insured_mut(person).life.provisional = Some(at);
+            // A newcomer needs no active wallet yet.
+            self.insured_mut(person).wallet_active = true;
+        }
+        let binds_alone = self.policy().donor_binds_alone && by_donor;
+        if let Err(reason) = self.check_proposal(params, binds_alone) {
+            self.persons.retain(|person, _| !newcomers.contains(person));
+            return Err(reason);
+        }
+
+        let proposer = if by_donor { params.donor } else { params.beneficiary };
+        for person in newcomers {
+            let consents = person == proposer && !binds_alone;
+            self.insured_mut(person).wallet_active = consents;
+            events.extend(consents.then_some(Event::WalletActivated { person }));
+        }
+        events.extend(self.add_proposal(at, caller, params));
         if binds_alone {
-            self.insured_mut(donor).wallet_closed = false;
-            events.extend(self.open_wallets([donor, beneficiary]));
+            self.insured_mut(params.donor).wallet_closed = false;
+            events.extend(self.open_wallets([params.donor, params.beneficiary]));
             events.push(self.activate_relation(RelationId(at)));
         }
         Ok(events)
+    }
+
+    fn check_proposal(&self, params: &ProposeRelation, binds_alone: bool) -> Result<(), Refusal> {
+        let mut reasons = Reasons::new();
+        let consent = if binds_alone { Consent::Donor } else { Consent::Both };
+        self.check_relation(&mut reasons, params, consent, None)?;
+        let waiting = self
+            .relations
+            .values()
+            .filter(|relation| relation.beneficiary == params.beneficiary && self.is_pending(relation));
+        reasons.add_if(!binds_alone && waiting.count() >= MAX_PROPOSALS, Refusal::DonorsFull);
+        reasons.check()
     }
 
     pub(super) fn import_relation(
@@ -154,7 +191,14 @@ impl Model {
         params: &ImportRelation,
     ) -> RuleResult {
         let ImportRelation { donor, beneficiary, kinship, since, direct } = *params;
-        let params = ProposeRelation { donor, beneficiary, kinship, direct };
+        let params = ProposeRelation {
+            donor,
+            beneficiary,
+            kinship,
+            direct,
+            donor_enrolment: None,
+            beneficiary_enrolment: None,
+        };
         let relation = RelationId(at);
         let mut reasons = Reasons::new();
         reasons.add_if(since > self.now.day(), Refusal::DateInFuture);
@@ -180,18 +224,17 @@ impl Model {
         events
     }
 
-    /// Adds a proposal in the place of one that has lapsed.
+    /// Adds a proposal in the place of one that has lapsed, or of direct aid that a changeover has ended.
     fn add_proposal(&mut self, at: Position, caller: &Caller, params: &ProposeRelation) -> Vec<Event> {
-        let ProposeRelation { donor, beneficiary, kinship, direct } = *params;
+        let ProposeRelation { donor, beneficiary, kinship, direct, .. } = *params;
         let mut events = vec![];
-        for (id, relation) in &mut self.relations {
-            if relation.donor == donor
-                && relation.beneficiary == beneficiary
-                && relation.phase == RelationPhase::Proposed
-            {
-                relation.phase = RelationPhase::Closed;
-                events.push(Event::ProposalLapsed { relation: *id });
+        for id in self.open_relations(beneficiary) {
+            if self.relations[&id].donor == donor {
+                events.extend(self.end_or_lapse(id, ReleaseCause::Changeover, None));
             }
+        }
+        if direct.is_some() {
+            self.direct_sweeps.remove(&account_area(self.insured(donor)).province());
         }
         let relation = RelationId(at);
         let record = Relation {
@@ -224,7 +267,14 @@ impl Model {
         let donor = self.first_id(relation.donor);
         let beneficiary = self.first_id(relation.beneficiary);
         let direct = relation.direct.map(|aid| aid.limits);
-        let params = ProposeRelation { donor, beneficiary, kinship: relation.kinship, direct };
+        let params = ProposeRelation {
+            donor,
+            beneficiary,
+            kinship: relation.kinship,
+            direct,
+            donor_enrolment: None,
+            beneficiary_enrolment: None,
+        };
         self.check_relation(&mut reasons, &params, Consent::Both, Some(id))?;
         reasons.check()?;
         self.relation_mut(id).counter.accepted = as_agency(caller);
@@ -309,6 +359,20 @@ impl Model {
         events
     }
 
+    /// Ends a relation, or lets a proposal lapse.
+    pub(super) fn end_or_lapse(
+        &mut self,
+        id: RelationId,
+        cause: ReleaseCause,
+        leaver: Option<Person>,
+    ) -> Vec<Event> {
+        if self.relations[&id].phase == RelationPhase::Active {
+            return self.end_relation(id, cause, leaver);
+        }
+        self.relation_mut(id).phase = RelationPhase::Closed;
+        vec![Event::ProposalLapsed { relation: id }]
+    }
+
     /// Returns delayed quota to its donors, in the order of time and of enrolment.
     pub(super) fn return_delayed(&mut self, due: impl Fn(Stamp, Person) -> bool) -> Vec<Event> {
         let waiting = self.returning().filter(|(at, donor, _)| due(*at, *donor));
@@ -342,12 +406,7 @@ impl Model {
         let all = self.open_relations(person);
         let mut events = vec![];
         for id in all.iter().take(MAX_RELEASES_PER_STEP) {
-            if self.relations[id].phase == RelationPhase::Active {
-                events.extend(self.end_relation(*id, cause, Some(person)));
-            } else {
-                self.relation_mut(*id).phase = RelationPhase::Closed;
-                events.push(Event::ProposalLapsed { relation: *id });
-            }
+            events.extend(self.end_or_lapse(*id, cause, Some(person)));
         }
         (events, all.len() > MAX_RELEASES_PER_STEP)
     }

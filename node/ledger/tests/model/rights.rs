@@ -2,7 +2,7 @@
 
 use super::terms::account_area;
 use super::{Model, Relation, RelationPhase};
-use ledger::command::{InsuranceStatus, Party};
+use ledger::command::{Enrolment, InsuranceStatus, Party};
 use ledger::rules::*;
 use ledger::state::Payee;
 use ledger::{Area, Call, Caller, CaseId, HoldId, OfferId, PaymentId, Person, Position, RelationId};
@@ -95,6 +95,7 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
         Call::CreditAccount(_)
         | Call::BookCredit(_)
         | Call::DebitAccount(_)
+        | Call::SetCoverage(_)
         | Call::FundApplication(_)
         | Call::DeclineApplication(_)
         | Call::FundQuota(_)
@@ -163,6 +164,7 @@ impl Model {
             Call::CreditAccount(CreditAccount { person, .. })
             | Call::BookCredit(BookCredit { person, .. })
             | Call::DebitAccount(DebitAccount { person, .. })
+            | Call::SetCoverage(SetCoverage { person, .. })
             | Call::ReturnPayout(ReturnPayout { person, .. })
             | Call::Payout(Payout { person, .. }) => {
                 self.persons.get(person).is_some_and(|insured| acts_for(caller, account_area(insured)))
@@ -178,8 +180,9 @@ impl Model {
             Call::ActivateWallet(ActivateWallet { person })
             | Call::DeactivateWallet(DeactivateWallet { person })
             | Call::SetPriority(SetPriority { beneficiary: person, .. }) => self.speaks_for(caller, *person),
-            Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. }) => {
-                self.speaks_for(caller, *donor) || self.speaks_for(caller, *beneficiary)
+            Call::ProposeRelation(params) => {
+                self.speaks_for_party(caller, params.donor, params.donor_enrolment)
+                    || self.speaks_for_party(caller, params.beneficiary, params.beneficiary_enrolment)
             }
             Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
                 matches!(caller, Caller::Person(_)) || self.insures(caller, *person)
@@ -287,6 +290,13 @@ impl Model {
     pub(super) fn speaks_for(&self, caller: &Caller, person: Person) -> bool {
         let person = self.first_id(person);
         *caller == Caller::Person(person) || self.insures(caller, person)
+    }
+
+    /// The same for a party to a new relation. The request names the insurer of an unknown one.
+    pub(super) fn speaks_for_party(&self, caller: &Caller, person: Person, named: Option<Enrolment>) -> bool {
+        let named = named.filter(|_| !self.persons.contains_key(&person));
+        self.speaks_for(caller, person)
+            || named.is_some_and(|named| acts_for(caller, self.counts_as(named.area)))
     }
 
     fn keeps_donor(&self, at: Position, id: RelationId, caller: &Caller) -> bool {

@@ -129,6 +129,7 @@ impl Model {
             false => self.quota_pays(beneficiary.area, area, demand.area),
         };
         let reasons = [
+            (!direct && self.is_uncovered(donor), Refusal::QuotaUncovered),
             (direct && self.is_outside(relation.donor), Refusal::AccountOutside),
             (direct && !self.allows_direct_aid(donor, beneficiary), Refusal::DirectNotAllowed),
             (!self.are_open_between(area, demand.area), Refusal::AreaClosed),

@@ -46,6 +46,7 @@ impl Model {
         events.extend(self.sweep_holds());
         events.extend(self.sweep_transfers());
         events.extend(self.sweep_releases());
+        events.extend(self.sweep_direct_aid());
 
         events.push(Event::Ticked { forgotten: old.len() as u32 });
         events

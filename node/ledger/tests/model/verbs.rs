@@ -64,6 +64,7 @@ impl Model {
             }
             Call::BookCredit(params) => self.book_credit(at, &params),
             Call::DebitAccount(params) => self.debit(at, &params),
+            Call::SetCoverage(params) => self.set_coverage(at, &params),
             Call::SetAccountKeeping(params) => self.set_keeping(at, &params),
             Call::FundApplication(FundApplication { application, reference }) => {
                 self.fund_application(at, application, reference)

@@ -10,6 +10,9 @@ use ledger::{Call, Caller};
 impl Sender {
     pub(super) fn call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let mut plan = plan.clone();
+        if model.rule_level < 6 && plan.verb == Verb::SetCoverage {
+            plan.verb = Verb::DebitAccount;
+        }
         if model.rule_level < 5 {
             plan.verb = substitute_below_level_5(plan.verb);
         }
@@ -78,6 +81,7 @@ impl Sender {
             | Verb::FundApplication
             | Verb::DeclineApplication
             | Verb::FundQuota
+            | Verb::SetCoverage
             | Verb::ImportRelation => self.keeping_call(model, plan),
             Verb::ReplaceId
             | Verb::DateDeath

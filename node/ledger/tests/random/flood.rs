@@ -193,8 +193,14 @@ impl Sender {
                     Call::ActivateWallet(ActivateWallet { person: beneficiary }),
                 ));
             }
-            let propose =
-                Call::ProposeRelation(ProposeRelation { donor, beneficiary, kinship, direct: None });
+            let propose = Call::ProposeRelation(ProposeRelation {
+                donor,
+                beneficiary,
+                kinship,
+                direct: None,
+                donor_enrolment: None,
+                beneficiary_enrolment: None,
+            });
             sent.push(self.new_transaction(Caller::Person(donor), propose));
         }
         let agency = Caller::Agency(home_area);

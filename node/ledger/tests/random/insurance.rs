@@ -111,6 +111,7 @@ impl Sender {
             let insured = model.insured(id);
             matches!(insured.status, InsuranceStatus::Terminated | InsuranceStatus::Stopped)
                 || insured.insurance == Insurance::Resident
+                || insured.life.provisional.is_some()
         };
         let person = match person_kind_pick {
             0..60 if !strangers.is_empty() => strangers[usize::from(person_pick) % strangers.len()],

@@ -5,7 +5,7 @@ use super::{RequestPlan, Sender, Verb};
 use crate::model::{Model, RelationPhase};
 use ledger::rules::{
     BookCredit, DebitAccount, DeclineApplication, FundApplication, FundQuota, ImportRelation,
-    SetAccountKeeping,
+    SetAccountKeeping, SetCoverage,
 };
 use ledger::stamp::Day;
 use ledger::{ApplicationId, Call, Caller, Person, Position, Reference, RelationId};
@@ -34,6 +34,16 @@ impl Sender {
                     person,
                     DebitAccount { person, amount, reason: self.any(model, reason_pick), reference }.into(),
                 )
+            }
+            Verb::SetCoverage => {
+                let [_, covered_pick, person_kind_pick, ..] = plan.picks;
+                let preferred = match person_kind_pick {
+                    0..100 => self.funded_outside(model, subject_pick).map(|relation| donor(model, relation)),
+                    100..200 => self.pick_person_where(model, subject_pick, |model, id| model.is_outside(id)),
+                    200.. => None,
+                };
+                let person = preferred.unwrap_or_else(|| self.pick_person(model, subject_pick));
+                (person, SetCoverage { person, covered: covered_pick < 110 }.into())
             }
             Verb::FundQuota => {
                 let [_, amount_pick, expiry_pick, variation, ..] = plan.picks;
@@ -114,7 +124,11 @@ fn donor(model: &Model, relation: RelationId) -> Person {
 
 /// Usually a new reference, and otherwise one of a few that come again and again.
 fn reference(model: &Model, pick: u8) -> Reference {
-    let text = if pick < 190 { format!("N-{}", model.bookings.len()) } else { format!("F-{}", pick % 3) };
+    let text = match pick {
+        0..40 => format!("gongji:{}", model.bookings.len()),
+        40..190 => format!("N-{}", model.bookings.len()),
+        190.. => format!("F-{}", pick % 3),
+    };
     Reference::new(&text).expect("a reference")
 }
 

@@ -135,6 +135,7 @@ verbs! {
     4 RecallPrepayment,
     8 RecallImport,
     20 TrackCancellation,
+    10 SetCoverage,
 }
 
 /// The start of a history.
@@ -142,7 +143,7 @@ verbs! {
 pub struct Start {
     /// True for a ledger without genesis, in which hardly anything is possible.
     pub bare: bool,
-    /// The policy at the start. It also says if the history begins at level 5.
+    /// The policy at the start. It also says if the history begins at level 5 or 6.
     pub policy: u8,
 }
 

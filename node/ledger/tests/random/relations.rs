@@ -1,9 +1,9 @@
 //! Random calls about relations, quotas and offers.
 
-use super::world::{KINSHIPS, amount, area, person};
+use super::world::{KINSHIPS, PERSON_COUNT, amount, area, person};
 use super::{RequestPlan, Sender, Verb};
 use crate::model::{Model, Relation, RelationPhase};
-use ledger::command::{DirectLimits, Expiry, Insurance, Kinship};
+use ledger::command::{DirectLimits, Enrolment, Expiry, Insurance, Kinship};
 use ledger::rules::{
     AcceptOffer, AcceptRelation, DeclineOffer, DeclineRelation, ImportQuota, ProposeRelation, ReduceQuota,
     ReleaseRelation, SetDirectLimits, SetPriority, SetQuota,
@@ -15,6 +15,9 @@ use ledger::{Call, Caller, OfferId, Person, Position, RelationId};
 impl Sender {
     pub(super) fn relation_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         match plan.verb {
+            Verb::ProposeRelation if model.rule_level >= 6 && plan.picks[7] < 80 => {
+                return self.propose_with_enrolments(model, plan);
+            }
             Verb::ProposeRelation => return self.propose(model, plan),
             Verb::AcceptOffer | Verb::DeclineOffer => return self.offer(model, plan),
             Verb::SetPriority => {
@@ -162,7 +165,55 @@ impl Sender {
         let is_one_province = province(donor) == province(beneficiary);
         let direct =
             (direct_pick < if is_one_province { 130 } else { 12 }).then(|| limits(direct_pick, donor_pick));
-        (Caller::Person(by), Call::ProposeRelation(ProposeRelation { donor, beneficiary, kinship, direct }))
+        (
+            Caller::Person(by),
+            ProposeRelation {
+                donor,
+                beneficiary,
+                kinship,
+                direct,
+                donor_enrolment: None,
+                beneficiary_enrolment: None,
+            }
+            .into(),
+        )
+    }
+
+    /// A proposal that names insurances. One party or both are often unknown.
+    fn propose_with_enrolments(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
+        let (_, Call::ProposeRelation(mut proposal)) = self.propose(model, plan) else {
+            panic!("a proposal")
+        };
+        let [
+            donor_pick,
+            beneficiary_pick,
+            donor_area_pick,
+            beneficiary_area_pick,
+            variation,
+            ..,
+            unknown_pick,
+        ] = plan.picks;
+        let strangers: Vec<Person> = (0..PERSON_COUNT)
+            .map(person)
+            .filter(|id| !model.persons.contains_key(&model.first_id(*id)))
+            .collect();
+        let stranger = |pick: u8| strangers.get(usize::from(pick) % strangers.len().max(1)).copied();
+        if unknown_pick.is_multiple_of(2) {
+            proposal.donor = stranger(donor_pick).unwrap_or(proposal.donor);
+        }
+        if !unknown_pick.is_multiple_of(3) {
+            proposal.beneficiary = stranger(beneficiary_pick).unwrap_or(proposal.beneficiary);
+        }
+        let named = |insurance, pick: u8| (pick > 25).then(|| Enrolment { insurance, area: area(pick) });
+        let insurance = |is_employee| if is_employee { Insurance::Employee } else { Insurance::Resident };
+        proposal.donor_enrolment = named(insurance(variation < 240), donor_area_pick);
+        proposal.beneficiary_enrolment = named(insurance(variation < 80), beneficiary_area_pick);
+        let by = match variation % 4 {
+            0 => Caller::Person(proposal.beneficiary),
+            1 => Caller::Agency(area(donor_area_pick)),
+            _ => Caller::Person(proposal.donor),
+        };
+        (by, proposal.into())
     }
 
     fn offer(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {

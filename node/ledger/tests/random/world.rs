@@ -207,7 +207,14 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
         let relation = RelationId(Position { index, offset: calls.len() as u16 });
         calls.push((
             Caller::Person(donor),
-            Call::ProposeRelation(ProposeRelation { donor, beneficiary, kinship, direct }),
+            Call::ProposeRelation(ProposeRelation {
+                donor,
+                beneficiary,
+                kinship,
+                direct,
+                donor_enrolment: None,
+                beneficiary_enrolment: None,
+            }),
         ));
         calls.push((Caller::Person(beneficiary), Call::AcceptRelation(AcceptRelation { relation })));
         if direct.is_none() {
@@ -228,7 +235,7 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
     }
     // In every fourth history, a province with quotas and balances changes over at once.
     if first_policy % 4 == 3 {
-        calls.push((national, ActivateRules { level: 5 }.into()));
+        calls.push((national, ActivateRules { level: if first_policy < 128 { 5 } else { 6 } }.into()));
         let province = province(first_policy / 4 % 6);
         let outside = true;
         calls.push((

@@ -24,7 +24,7 @@ const SETUP: &[&str] = &[
     "set-quota as=O relation=R amount=10",
     "set-insurance-status person=mover status=stopped",
     "apply-transfer as=C person=mover to=jinan",
-    "activate-rules level=5",
+    "activate-rules level=6",
     "set-account-keeping province=32 outside=yes",
     "set-quota as=A relation=R amount=10",
 ];
@@ -192,6 +192,7 @@ fn commands() -> Vec<(String, Roles)> {
         ("set-direct-limits relation=R".into(), DONORS_SIDE),
         (of("book-credit", "amount=1 kind=interest reference=F"), KEEPER),
         (of("debit-account", "reason=correction reference=F"), KEEPER),
+        (of("set-coverage", ""), KEEPER),
         ("set-account-keeping province=32".into(), &[("32", ITS_OWN)]),
         ("fund-application application=A reference=F".into(), DONORS_AGENCY),
         ("decline-application application=A".into(), DONORS_AGENCY),

@@ -25,6 +25,7 @@
 //! calendar YEAR              the holidays and extra working days
 //! history NAME               the grants and payments of a person, the newest first
 //! feed NAME                  the parties and postings of the transaction with this name
+//! book PROVINCE              what the own book of a province must show
 //! movements MONTH            the changes of debts between areas
 //! areas NAME RECORD          the areas of a person before the transaction with this name
 //! report MONTH, positions MONTH, usage PROVINCE MONTH, reconcile AREA|INSTITUTION DATE    the queries

@@ -84,6 +84,7 @@ pub fn cause(cause: ReleaseCause) -> &'static str {
         ReleaseCause::Termination => "by a termination",
         ReleaseCause::Death => "by a death",
         ReleaseCause::InsuranceChange => "by a change of insurance",
+        ReleaseCause::Changeover => "by a changeover",
     }
 }
 
@@ -157,6 +158,7 @@ pub fn refusal(stage: &Stage, refusal: Refusal, hint: Option<&Hint>) -> String {
             let records: Vec<String> = records.iter().map(|position| record_name(stage, *position)).collect();
             format!(", see {}", records.join(" "))
         }
+        Some(Hint::Unknown(party)) => format!(", {}", lowercase(party)),
         Some(Hint::Frozen(amount, relations)) => {
             let frozen =
                 relations.iter().map(|relation| format!(", frozen for {}", record_name(stage, relation.0)));
@@ -449,6 +451,11 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         Event::RelationImported { relation, since } => {
             format!("{} imported, since {}", name_at(relation.0), date(*since))
         }
+        Event::CoverageSet { person, area, covered } => {
+            let coverage = if *covered { "covered" } else { "uncovered" };
+            format!("{} is {coverage} in {}", person_name(*person), area_name(*area))
+        }
+        Event::EnrolledProvisionally { person } => format!("{} is provisional", person_name(*person)),
         other => correction(stage, other),
     }
 }

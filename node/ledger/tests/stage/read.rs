@@ -273,6 +273,8 @@ impl Source for CommandReader<'_, '_> {
             // Its fields stand in the command like others.
             "invoice" => true,
             "direct" => self.args.remove(field) == Some("yes"),
+            // Its values are a list: `donor-enrolment=employee,suzhou`.
+            "donor_enrolment" | "beneficiary_enrolment" => self.length(&field.replace('_', "-")) > 0,
             _ => self.args.contains_key(field.replace('_', "-").as_str()),
         }
     }

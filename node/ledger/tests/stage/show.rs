@@ -43,6 +43,12 @@ fn insured_person(stage: &Stage, record: &PersonRecord) -> String {
     if let Some(death) = record.life().death {
         add(format!("since {}", date(death.day)));
     }
+    if record.is_provisional() {
+        add("provisional".to_string());
+    }
+    if stage.state.is_uncovered(record) {
+        add("uncovered".to_string());
+    }
     if record.retired {
         add("retired".to_string());
     }

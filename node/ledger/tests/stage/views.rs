@@ -4,6 +4,7 @@
 use super::Stage;
 use super::names::{Result, area, day, institution, month, person, province};
 use super::print::{acted_by, area_name, date_time, lowercase, month_name, person_name, record_name};
+use ledger::query::book;
 use ledger::query::clearing::{fund_usage, positions, recommended_fund};
 use ledger::query::feed::concerned;
 use ledger::query::history;
@@ -15,6 +16,7 @@ use std::fmt::Write;
 /// The commands of this module, with the number of their arguments.
 pub const VIEWS: &[(&str, usize)] = &[
     ("areas", 2),
+    ("book", 1),
     ("feed", 1),
     ("movements", 1),
     ("history", 1),
@@ -36,6 +38,7 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
                 .expect("text");
             Ok(())
         }
+        ["book", of] => book_accounts(stage, of, out),
         ["feed", of] => feed(stage, of, out),
         ["movements", of] => movements(stage, of, out),
         ["report", until] => statistics_report(stage, until, out),
@@ -75,6 +78,24 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
         }
         _ => Err("no such view".to_string()),
     }
+}
+
+/// What the own book of a province must show.
+fn book_accounts(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
+    let province = province(of)?;
+    let keeper = if book::is_outside(&stage.state, province) { "outside" } else { "in the ledger" };
+    writeln!(out, "accounts of {of} are kept {keeper}").expect("text");
+    for row in book::page(&stage.state, province, 0, usize::MAX).rows {
+        let mut line = person_name(row.person);
+        line.extend(row.former_ids.iter().map(|id| format!(" or {}", person_name(*id))));
+        line +=
+            &format!(": total {}, available {}, spent {}", row.total.get(), row.available.get(), row.spent);
+        line.extend(
+            row.applications.iter().map(|open| format!(", {} open", record_name(stage, open.application.0))),
+        );
+        writeln!(out, "{line}{}", if row.uncovered { ", uncovered" } else { "" }).expect("text");
+    }
+    Ok(())
 }
 
 /// The parties and the postings of each event of a transaction.
@@ -150,6 +171,9 @@ fn statistics_report(stage: &Stage, until: &str, out: &mut String) -> Result<()>
     let count = top(&report.top_by_count);
     let amount = top(&report.top_by_amount);
     writeln!(out, "top by count: {count}; by amount: {amount}").expect("text");
+    if !report.lacks_direct_aid_of.is_empty() {
+        writeln!(out, "without the direct aid of {}", top(&report.lacks_direct_aid_of)).expect("text");
+    }
     Ok(())
 }
 

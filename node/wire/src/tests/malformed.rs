@@ -242,7 +242,7 @@ fn malformed_calls_are_named() {
                 donor: somebody(),
                 beneficiary: somebody(),
                 kinship: 9,
-                direct: None,
+                ..Default::default()
             })),
             "propose_relation.kinship",
             "is unknown: 9",
