@@ -42,7 +42,7 @@ pub enum Command {
         /// The book has the ledger's payments up to this log index [default: up to the changeover]
         #[arg(long, value_name = "INDEX")]
         booked_until: Option<u64>,
-        /// Begin again from the ledger's accounts, because the feed is lost. Nothing is unfrozen
+        /// Begin again from the ledger's accounts, because the feed is lost
         #[arg(long, conflicts_with = "booked_until")]
         again: bool,
         /// Let the bridge change the balances of a book by HTTP by the money that the ledger has held
@@ -58,9 +58,9 @@ pub enum Command {
         /// The csv file, for `gongji accounts compare --theirs`
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
-        /// A view of your book with the columns person and amount, such as book_balances
-        #[arg(long, value_name = "NAME", default_value = "gongji_balances")]
-        view: String,
+        /// A view of your book with the columns person, amount and spent [default: book_balances]
+        #[arg(long, value_name = "NAME")]
+        view: Option<String>,
     },
     /// Take the frozen money out of the book, once the ledger keeps the accounts again
     HandBack,

@@ -59,3 +59,11 @@ pub fn reason_of(word: &str) -> Option<DeclineReason> {
 pub fn fen(yuan: &str) -> Result<i64> {
     yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unreadable(message!("an amount")))
 }
+
+/// Reads an amount that may be negative.
+pub fn signed_fen(yuan: &str) -> Result<i64> {
+    match yuan.strip_prefix('-') {
+        Some(magnitude) => Ok(-fen(magnitude)?),
+        None => fen(yuan),
+    }
+}

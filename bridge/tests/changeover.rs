@@ -23,10 +23,6 @@ struct Story<'a> {
 }
 
 impl Story<'_> {
-    async fn sql(&self, sql: &str) {
-        self.province.database.connect().await.script(sql).await.expect(sql);
-    }
-
     async fn is_declined(&self, family: &Family, fen: u64, reason: DeclineReason) {
         let everybody = &self.nation.everybody;
         let application = everybody.await_application(&everybody.apply(family, fen).await).await;
@@ -73,21 +69,33 @@ impl Story<'_> {
         let Story { nation, province, rich, poor, unknown } = *self;
         let everybody = &nation.everybody;
         let mut bridge = province.run().await;
-        // The refused freezes are put right: one quota ends after a payment, and the other account is opened.
+        // Quotas without cover do not pay.
+        until("two uncovered accounts", async || bridge.metric("uncovered_accounts").await == 2.0).await;
+        assert!(bridge.get("/readyz").await.contains("cover"));
         self.is_declined(poor, 100, DeclineReason::AccountBlocked).await;
-        everybody.pay(poor, 3_000).await;
+        let bill = country::settle(&poor.beneficiary, &country::hospital(poor.area), 3_000);
+        let outcome = everybody.ask(bill).await;
+        assert_eq!(
+            accounts(&everybody.client, province.code).await[&poor.donor].reserved,
+            "400.00",
+            "{outcome:?}"
+        );
+
+        // The refused freezes are put right: one quota ends, and the other account is opened.
         everybody.done(country::release(&poor.donor, &poor.relation)).await;
-        province.await_balance(&poor.donor, 7_000, 0).await;
+        province.await_balance(&poor.donor, 10_000, 0).await;
+        province.await_row("SELECT COUNT(*) FROM gongji_accounts WHERE waiting > 0", &["1"]).await;
         province.open([&unknown.donor], 50_000).await;
         assert!(province.succeeds("take-over").await.contains("750.00 yuan of 2 accounts"));
         province.await_balance(&unknown.donor, 50_000, 40_000).await;
+        province.await_idle(&everybody.client).await;
 
         // The owner spends all that is not frozen, and not a fen more.
         let mut database = province.database.connect().await;
         assert_eq!(book(&mut database, "book_pay", &unknown.donor, 10_001).await, Ok(false));
         assert_eq!(book(&mut database, "book_pay", &unknown.donor, 10_000).await, Ok(true));
         self.is_declined(unknown, 1, DeclineReason::BalanceExceeded).await;
-        self.sql("UPDATE book_accounts SET minimum = 40000").await;
+        province.sql("UPDATE book_accounts SET minimum = 40000").await;
         self.is_declined(rich, 20_001, DeclineReason::BelowFloor).await;
         assert_eq!(
             everybody.await_application(&everybody.apply(rich, 5_000).await).await.state(),
@@ -120,7 +128,8 @@ impl Story<'_> {
         let everybody = &nation.everybody;
         let agency = Caller::province(province.code);
         let application = everybody.apply(rich, 1_000).await;
-        self.sql(&format!("UPDATE book_accounts SET frozen = frozen + 3000 WHERE person = '{}'", rich.donor))
+        province
+            .sql(&format!("UPDATE book_accounts SET frozen = frozen + 3000 WHERE person = '{}'", rich.donor))
             .await;
         let fund = v1::FundApplication { application, reference: "counter-1".into() };
         everybody.done((agency.clone(), Call::FundApplication(fund))).await;
@@ -148,20 +157,17 @@ impl Story<'_> {
         assert_eq!(body["event"]["quota_funded"]["amount"], "20.00");
     }
 
-    /// The feed cannot go on, and a payment is lost with it.
+    /// The feed cannot go on, and a payment is lost with it. The list of accounts shows it.
     async fn recover(&self) {
         let Story { nation, province, rich, .. } = *self;
         nation.everybody.pay(rich, 5_000).await;
-        self.sql("UPDATE gongji_cursor SET next_index = next_index + 1000000").await;
+        province.sql("UPDATE gongji_cursor SET next_index = next_index + 1000000").await;
         province.fails("run", 9, "but the ledger ends at").await;
-        self.sql("UPDATE gongji_cursor SET cluster = 'another'").await;
+        province.sql("UPDATE gongji_cursor SET cluster = 'another'").await;
         province.fails("run", 9, "another cluster").await;
         province.fails("take-over", 9, "another cluster").await;
         province.succeeds("take-over --again").await;
-        // The money that has left the ledger stays frozen until the province books it.
-        province.await_balance(&rich.donor, 95_000, 45_000).await;
-        let sql = "UPDATE book_accounts SET balance = balance - 5000, frozen = frozen - 5000";
-        self.sql(&format!("{sql} WHERE person = '{}'", rich.donor)).await;
+        province.await_balance(&rich.donor, 90_000, 40_000).await;
         assert_eq!(province.assert_reconciled(nation).await, 80_000);
     }
 
@@ -195,6 +201,14 @@ impl Story<'_> {
         assert_eq!(accounts(&everybody.client, province.code).await[&rich.donor].reserved, "290.00");
         let exit = bridge.server.wait(WAIT_TIMEOUT).await;
         assert!(exit.code == Some(9) && exit.stderr.contains("handed back"), "{exit}");
+
+        // The book takes the account over again, with what the ledger still holds.
+        province
+            .sql(&format!("UPDATE book_accounts SET balance = 89000 WHERE person = '{}'", rich.donor))
+            .await;
+        everybody.set_account_keeping(province.code, true, 600).await;
+        province.succeeds("take-over").await;
+        assert_eq!(province.assert_reconciled(nation).await, 29_000);
     }
 }
 

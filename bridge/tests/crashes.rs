@@ -195,6 +195,8 @@ enum Fault {
     KillDatabase(usize),
     /// Stops a database for longer than its bridges wait.
     PauseDatabase(usize),
+    /// Locks half of the accounts of a book for longer than its bridges wait for a lock.
+    LockAccounts(usize),
     KillLeader,
     KillNode,
 }
@@ -233,6 +235,14 @@ impl World {
                 self.provinces[index].database.signal(Signal::STOP);
                 sleep(long).await;
                 self.provinces[index].database.signal(Signal::CONT);
+            }
+            Fault::LockAccounts(index) => {
+                let mut job = self.provinces[index].database.connect().await;
+                job.script("START TRANSACTION").await.expect("a transaction");
+                // The job may lose a deadlock, which is a fault, too.
+                if job.script("UPDATE book_accounts SET blocked = false WHERE person < '8'").await.is_ok() {
+                    sleep(Duration::from_secs(1) + downtime).await;
+                }
             }
             Fault::KillLeader | Fault::KillNode => {
                 let cluster = &mut self.nation.cluster;
@@ -336,13 +346,7 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
             everybody.set_account_keeping(province.code, true, TIMEOUT_SECONDS).await;
             province.succeeds("take-over").await;
             province.set("[database]", &format!("[database]\ntimeout_seconds = {TIMEOUT_SECONDS}"));
-            let mut database = province.database.connect().await;
-            for table in ["book_entries", "gongji_postings"] {
-                database
-                    .script(&format!("CREATE INDEX {table}_person ON {table} (person)"))
-                    .await
-                    .expect("an index");
-            }
+            province.sql("CREATE INDEX gongji_postings_person ON gongji_postings (person)").await;
             programs.spawn(spend_at_home(settings.clone(), donors.clone(), rng(seed, part), shared.clone()));
             programs.spawn(check_coverage(everybody.clone(), settings.clone(), donors, shared.clone()));
         }
@@ -365,6 +369,7 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
                 Fault::KillNode,
                 Fault::PauseBridge(paused),
                 Fault::PauseDatabase(1 - paused),
+                Fault::LockAccounts(rng.random_range(0..2)),
             ];
             round.extend((0..2).flat_map(|index| [Fault::KillBridges(index), Fault::KillDatabase(index)]));
             round.shuffle(&mut rng);

@@ -91,7 +91,23 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
     let kind = if settings.kind == Dialect::Mysql { "PROCEDURE" } else { "FUNCTION" };
     database.script(&format!("DROP {kind} gongji_spend")).await.expect("dropped");
     province.fails("check", 10, "gongji_spend").await;
+    let outdated = match settings.kind {
+        Dialect::Postgresql => {
+            "CREATE OR REPLACE FUNCTION gongji_call(calls jsonb) RETURNS text LANGUAGE sql AS $$ SELECT '' $$"
+        }
+        Dialect::Mysql => "CREATE OR REPLACE PROCEDURE gongji_call(calls MEDIUMTEXT) SELECT NULL",
+    };
+    database.script(outdated).await.expect("a routine");
+    province.fails("check", 9, "gongji_call is outdated").await;
     province.succeeds("init --example-book").await;
+
+    let (unsafe_kind, cure) = match settings.kind {
+        Dialect::Postgresql => ("SET UNLOGGED", "ALTER TABLE book_entries SET LOGGED"),
+        Dialect::Mysql => ("ENGINE = MyISAM", "ALTER TABLE book_entries ENGINE = InnoDB"),
+    };
+    database.script(&format!("ALTER TABLE book_entries {unsafe_kind}")).await.expect("changed");
+    province.fails("check", 8, cure).await;
+    database.script(cure).await.expect("changed");
 
     assert!(province.succeeds("check").await.contains("with TLS"));
     let secured = format!("ca_file = {authority}");
@@ -136,17 +152,17 @@ fn the_example_and_the_page_have_every_setting() {
     let example = tempfile::NamedTempFile::new().expect("a file");
     fs::write(&example, EXAMPLE).expect("written");
     let settings = format!("{:#?}", Settings::read(example.path()).expect("the example is right"));
+    let pages =
+        [include_str!("../../docs/bridge.md"), include_str!("../../docs/bridge-procedures.md")].concat();
     for (name, _) in settings.lines().filter_map(|line| line.trim().split_once(": ")) {
-        let is_section = EXAMPLE.contains(&format!("[{name}]"));
+        // The example for a book by HTTP has the table `book`.
+        let is_section = name == "book" || EXAMPLE.contains(&format!("[{name}]"));
         let is_older_spelling = name.ends_with("_seconds");
         assert!(
             is_section || is_older_spelling || EXAMPLE.contains(&format!("{name} = ")),
             "the example lacks {name}"
         );
-        assert!(
-            is_section || include_str!("../../docs/bridge.md").contains(&format!("{name}`")),
-            "the page lacks {name}"
-        );
+        assert!(is_section || pages.contains(&format!("{name}`")), "the page lacks {name}");
     }
 }
 

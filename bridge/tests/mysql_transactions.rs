@@ -52,6 +52,7 @@ impl Backlog {
                {before}
                UPDATE book_accounts SET balance = balance - fen, frozen = frozen - fen WHERE person = who;
                SET answer = IF(ROW_COUNT() = 1, 'OK', 'ACCOUNT_UNKNOWN');
+               INSERT INTO book_entries (person, action, amount, reference) VALUES (who, 'spend', fen, why);
                {after}
              END"
         );
@@ -71,10 +72,18 @@ fn a_deadlock_that_a_procedure_hides_is_tried_again_and_books_nothing_twice() {
     run(async |seed| {
         let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
         let Backlog { nation, province, donors } = &backlog;
-        backlog.replace_spend(HANDLER, "").await;
+        let touch = |donor: &str| format!("UPDATE book_accounts SET minimum = 1 WHERE person = '{donor}'");
+        // The first call holds the first account, waits for a signal, and then wants the second account, too.
+        let crossing = format!(
+            "IF who = '{}' THEN DO GET_LOCK('signal', 100); {}; END IF;",
+            donors[0],
+            touch(&donors[1])
+        );
+        backlog.replace_spend(HANDLER, &crossing).await;
+        let mut signal = province.database.connect().await;
+        signal.script("DO GET_LOCK('signal', 0)").await.expect("the signal is free");
 
         // A job of the province holds the second account. It has written more than the bridge, which is rolled back.
-        let touch = |donor: &str| format!("UPDATE book_accounts SET minimum = 1 WHERE person = '{donor}'");
         let many_rows = "INSERT INTO book_entries (person, action, amount, reference) \
              SELECT 'nobody', 'note', 0, seq FROM seq_1_to_500";
         let mut job = province.database.connect().await;
@@ -82,13 +91,18 @@ fn a_deadlock_that_a_procedure_hides_is_tried_again_and_books_nothing_twice() {
             job.script(sql).await.expect(sql);
         }
         let mut bridge = province.run().await;
-        let waiting = "SELECT id FROM information_schema.processlist \
-             WHERE info LIKE 'UPDATE book_accounts%' AND time_ms > 200";
-        until("the bridge to wait for the second account", async || {
-            !job.query(waiting, &[]).await.expect("the sessions").is_empty()
-        })
-        .await;
-        job.script(&touch(&donors[0])).await.expect("the job wins the deadlock");
+        let running = |statement: &str| {
+            format!(
+                "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE '{statement}%' AND time_ms > 100"
+            )
+        };
+        province.await_row(&running("DO GET_LOCK"), &["1"]).await;
+        let first = touch(&donors[0]);
+        let (won, ()) = tokio::join!(job.script(&first), async {
+            province.await_row(&running("UPDATE book_accounts"), &["1"]).await;
+            drop(signal);
+        });
+        won.expect("the job wins the deadlock");
         job.script("COMMIT").await.expect("the job ends");
 
         until("the bridge to meet the deadlock", async || {
@@ -117,14 +131,15 @@ fn calls_that_a_procedure_has_committed_are_never_repeated() {
         }
 
         // The province follows the page. Only the first call was booked.
-        let steps = sql_of_the_steps(include_str!("../../docs/bridge.md"));
-        assert_eq!(steps, sql_of_the_steps(include_str!("../../docs/zh/bridge.md")));
+        let steps = sql_of_the_steps(include_str!("../../docs/bridge-procedures.md"));
+        assert_eq!(steps, sql_of_the_steps(include_str!("../../docs/zh/bridge-procedures.md")));
         let undo = format!(
             "UPDATE book_accounts SET balance = balance + {PAYMENT}, frozen = frozen + {PAYMENT} WHERE person = '{}'",
             backlog.donors[0]
         );
         let mut database = province.database.connect().await;
-        for sql in steps.into_iter().chain([undo.as_str()]) {
+        for sql in steps.into_iter().chain([undo.as_str(), "DELETE FROM book_entries WHERE action = 'spend'"])
+        {
             database.script(sql).await.expect(sql);
         }
         let _bridge = province.run().await;

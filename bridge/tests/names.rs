@@ -6,8 +6,9 @@ use bridge::arguments::Arguments;
 use bridge::call::{self, Action};
 use bridge::error::Exit;
 use bridge::monitor::{BookKind, Monitor};
+use bridge::procedures::account::{Coverage, Trouble};
 use bridge::procedures::plan::{Phase, Stage};
-use bridge::procedures::store;
+use bridge::procedures::schema;
 use bridge::settings::{Dialect, Settings};
 use clap::{CommandFactory, ValueEnum};
 use client::v1::DeclineReason;
@@ -53,7 +54,7 @@ fn metrics_are_published() {
 async fn schema(kind: Dialect) -> Vec<String> {
     let server = Database::start(kind).await;
     let mut database = server.connect().await;
-    store::create(&mut database, "32", true).await.expect("the tables");
+    schema::create(&mut database, "32", true).await.expect("the tables");
     let columns = "SELECT CONCAT(table_name, '.', column_name, ' ', data_type) FROM information_schema.columns \
          WHERE table_name LIKE 'gongji%'";
     let parameters = "SELECT CONCAT(r.routine_name, ' ', p.ordinal_position, ' ', p.parameter_mode, ' ', p.data_type) \
@@ -73,8 +74,15 @@ fn tables_and_procedures_are_published() {
         let (mut names, of_mysql) = tokio::join!(schema(Dialect::Postgresql), schema(Dialect::Mysql));
         names.extend(of_mysql);
         names.extend(Phase::ALL.iter().map(|phase| format!("value gongji_cursor.state {}", phase.word())));
-        let stored = Stage::ALL.iter().filter(|stage| **stage != Stage::New);
-        names.extend(stored.map(|stage| format!("value gongji_applications.state {}", stage.word())));
+        names.extend(
+            Coverage::ALL.iter().map(|state| format!("value gongji_accounts.coverage {}", state.word())),
+        );
+        names.extend(
+            Trouble::ALL.iter().map(|trouble| format!("value gongji_waiting.answer {}", trouble.word())),
+        );
+        names.extend(
+            Stage::ALL.iter().map(|stage| format!("value gongji_applications.state {}", stage.word())),
+        );
         names.extend(
             Action::ALL.iter().map(|action| format!("value gongji_waiting.action {}", action.word())),
         );

@@ -2,9 +2,11 @@
 
 use bridge::call::Action;
 use bridge::call::Action::{Freeze, GiveBack, Spend, Unfreeze};
-use bridge::procedures::plan::{Account, Application, Call, Context, Phase, Plan, Stage};
+use bridge::procedures::account::{Account, Call, Coverage, ListedAccount, Obstacle, Trouble};
+use bridge::procedures::plan::{Application, Context, Phase, Plan, Stage, owners};
 use client::v1::event::Kind;
 use client::v1::{self, DeclineReason, FeedEvent, Posting, PostingKind};
+use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 
 /// Reads an event with a posting for the person "p", and returns the calls that it adds.
@@ -30,7 +32,18 @@ fn read(
     let mut context =
         Context { province: "32", taken_index: 5, phase: Phase::Following, now: SystemTime::now() };
     plan.read(&event, &mut context).expect("a known event");
-    plan.account("p").calls.drain(..).map(|call| (call.action, call.amount)).collect()
+    take_calls(plan.account("p"))
+}
+
+/// Takes the calls out of an account. Their references must differ.
+fn take_calls(account: &mut Account) -> Vec<(Action, i64)> {
+    let references: BTreeSet<&String> = account.calls.iter().map(|call| &call.reference).collect();
+    assert_eq!(references.len(), account.calls.len(), "{account:?}");
+    account.calls.drain(..).map(|call| (call.action, call.amount)).collect()
+}
+
+fn listed(total: i64, available: i64, spent: i64) -> ListedAccount {
+    ListedAccount { total, available, spent, is_uncovered: false }
 }
 
 fn debit(plan: &mut Plan, amount: &str, outside: bool) -> Vec<(Action, i64)> {
@@ -42,7 +55,7 @@ fn debit(plan: &mut Plan, amount: &str, outside: bool) -> Vec<(Action, i64)> {
 /// An account with 6.00 available and a quota of 4.00 at the take-over.
 fn taken_over() -> Plan {
     let mut plan = Plan::default();
-    plan.account("p").apply_listing(5, 600, 400);
+    plan.account("p").take_over(5, listed(1_000, 600, -1_000), "gongji:T:5:0-1");
     assert_eq!(plan.account("p").calls.pop().map(|call| (call.action, call.amount)), Some((Freeze, 400)));
     plan
 }
@@ -108,18 +121,82 @@ fn a_late_application_needs_no_freeze_and_one_that_others_fund_loses_its_own() {
     assert_eq!((plan.account("p").amount, plan.account("p").pending), (100, 0));
 }
 
+/// An account whose first call the book has refused.
+fn refused(calls: &[(Action, i64)]) -> Account {
+    let mut account = Account::default();
+    for (number, (action, amount)) in calls.iter().enumerate() {
+        account.call(*action, *amount, &number.to_string());
+    }
+    account.calls[0].obstacle = Some(Obstacle::Refused(DeclineReason::BalanceExceeded));
+    account
+}
+
 #[test]
 fn a_refused_freeze_shrinks_only_by_money_that_no_call_needs() {
     let offset = |calls: &[(Action, i64)]| {
-        let refusal = Some(DeclineReason::BalanceExceeded);
-        let calls =
-            calls.iter().map(|&(action, amount)| Call { action, amount, reference: String::new(), refusal });
-        let mut account = Account { calls: calls.collect(), ..Account::default() };
-        account.net_refused_freeze();
-        account.calls.iter().map(|call| (call.action, call.amount)).collect::<Vec<_>>()
+        let mut account = refused(calls);
+        account.net_refused_freeze(|| "new".into());
+        let is_smaller = account.calls.first().is_some_and(|call| call.amount < 400);
+        assert_eq!(account.calls.iter().any(|call| call.reference == "new"), is_smaller);
+        take_calls(&mut account)
     };
     assert_eq!(offset(&[(Freeze, 400), (Unfreeze, 100), (Unfreeze, 300)]), []);
     assert_eq!(offset(&[(Freeze, 400), (Spend, 100), (Unfreeze, 300)]), [(Freeze, 100), (Spend, 100)]);
     let needed = [(Freeze, 400), (Spend, 400), (GiveBack, 400), (Unfreeze, 400)];
     assert_eq!(offset(&needed), needed);
+}
+
+#[test]
+fn quotas_are_uncovered_from_a_refusal_until_all_calls_are_done() {
+    let mut account = refused(&[(Unfreeze, 100)]);
+    account.update_coverage();
+    assert_eq!(account.coverage, Coverage::Covered);
+
+    let mut account = refused(&[(Freeze, 400), (Spend, 100)]);
+    account.update_coverage();
+    assert_eq!(account.coverage.due(), Some(false));
+    account.coverage = account.coverage.with_ledger(false);
+    account.calls.remove(0);
+    account.calls[0].obstacle = Some(Obstacle::Trouble(Trouble::Locked));
+    account.update_coverage();
+    assert_eq!(account.coverage, Coverage::Stopped);
+    account.calls =
+        vec![Call { action: Freeze, amount: 1, reference: "gongji:A:7-0".into(), obstacle: None }];
+    account.update_coverage();
+    assert_eq!(account.coverage.due(), Some(true));
+}
+
+#[test]
+fn a_correction_books_the_difference_to_the_ledger() {
+    let corrected = |listed| {
+        let mut account = Account { amount: 400, spent: 100, ..Account::default() };
+        account.correct(9, listed, "gongji:R:9:0-1");
+        assert_eq!((account.amount, account.spent, account.opening), (listed.total, listed.spent, 0));
+        take_calls(&mut account)
+    };
+    assert_eq!(corrected(listed(400, 0, 100)), []);
+    // The ledger has lost a payment, a refund, a funding, a debit, or a release with its debit.
+    assert_eq!(corrected(listed(500, 0, 0)), [(GiveBack, 100)]);
+    assert_eq!(corrected(listed(350, 0, 150)), [(Spend, 50)]);
+    assert_eq!(corrected(listed(100, 0, 100)), [(Unfreeze, 300)]);
+    assert_eq!(corrected(listed(600, 200, 100)), []);
+    assert_eq!(corrected(listed(600, 0, 100)), [(Freeze, 200)]);
+    // The bridge has missed a funding and a payment from it.
+    assert_eq!(corrected(listed(50, 0, 700)), [(Freeze, 200), (Spend, 600), (Freeze, 50)]);
+}
+
+#[test]
+fn frozen_money_follows_a_new_id() {
+    let ids = v1::IdReplaced { former: "old".into(), person: "p".into(), ..Default::default() };
+    let change = Some(Kind::IdReplaced(ids));
+    let event = FeedEvent { event: Some(v1::Event { kind: change.clone() }), ..Default::default() };
+    assert_eq!(owners(&event, "32").collect::<Vec<_>>(), ["old", "p"]);
+
+    let mut plan = Plan::default();
+    *plan.account("old") =
+        Account { amount: 1_000, pending: 200, spent: 50, debit_index: 4, ..Account::default() };
+    assert_eq!(read(&mut plan, change, None), []);
+    assert_eq!(read(&mut plan, None, Some((PostingKind::Spent, "3.00", true))), [(Spend, 300)]);
+    assert_eq!(plan.accounts["old"], Account { pending: 200, ..Account::default() });
+    assert_eq!(plan.accounts["p"], Account { amount: 700, spent: 350, debit_index: 4, ..Account::default() });
 }

@@ -200,7 +200,8 @@ impl Province {
     /// Waits until the bridge has booked everything, and has nothing left to send.
     pub async fn await_idle(&self, client: &Client) {
         let mut database = self.database.connect().await;
-        let sql = "SELECT next_index, (SELECT COUNT(*) FROM gongji_accounts WHERE debit_index + waiting + pending > 0), \
+        let sql = "SELECT next_index, (SELECT COUNT(*) FROM gongji_accounts WHERE debit_index + waiting + pending > 0 \
+             OR coverage <> 'covered'), \
              (SELECT COUNT(*) FROM gongji_applications WHERE state IN ('frozen', 'declining', 'late')) FROM gongji_cursor";
         let index = client.province(self.code).await.expect("the province").index;
         until(&format!("the bridge of {} to finish its work", self.code), async || {
@@ -210,7 +211,8 @@ impl Province {
         .await;
     }
 
-    /// Checks that the book has frozen exactly the quotas, and that both views say so. Returns the sum.
+    /// Checks that the book has frozen exactly the quotas, that both views agree with the ledger, and that no two
+    /// calls had the same reference. Returns the sum.
     pub async fn assert_reconciled(&self, nation: &Nation) -> i64 {
         let ledger = accounts(&nation.everybody.client, self.code).await;
         assert!(ledger.values().all(|row| row.available == "0.00"), "money waits in the ledger: {ledger:?}");
@@ -230,14 +232,37 @@ impl Province {
             "the quotas in the ledger, and the frozen money in the book of {}",
             self.code
         );
-        let file = self.config.with_extension("csv");
-        let lines =
-            quotas.iter().map(|(person, fen)| format!("{person},{}\n", country::yuan(fen.cast_unsigned())));
-        let wanted = "person,amount\n".to_owned() + &lines.collect::<String>();
-        for view in ["gongji_balances", "book_balances"] {
-            self.succeeds(&format!("balances --view {view} --out {}", file.display())).await;
-            assert_eq!(std::fs::read_to_string(&file).expect("a file"), wanted, "{view} of {}", self.code);
-        }
+        // Only the book's own view is a proof, and it is the default.
+        self.assert_view_agrees(nation, "", 0).await;
+        self.assert_view_agrees(nation, " --view gongji_balances", 8).await;
+        let sql = "SELECT reference FROM book_entries WHERE reference LIKE 'gongji:%' GROUP BY reference \
+             HAVING COUNT(*) > 1 OR LENGTH(reference) > 64 \
+             OR (reference LIKE 'gongji:A:%' AND MAX(action) <> 'freeze')";
+        assert_eq!(self.database.connect().await.query(sql, &[]).await, Ok(Vec::new()));
         quotas.values().sum()
+    }
+
+    /// Runs the daily comparison, with further arguments for `balances`, which must end with an exit code.
+    async fn assert_view_agrees(&self, nation: &Nation, arguments: &str, code: i32) {
+        let file = self.config.with_extension("csv").display().to_string();
+        let output = self.finish(&format!("balances --out {file}{arguments}")).await;
+        assert!(output.code == Some(code) && output.stdout.trim().parse::<u64>().is_ok(), "{output:?}");
+        assert!(std::fs::read_to_string(&file).expect("a file").starts_with("person,amount,spent\n"));
+        nation.gongji(&nation.certs(self.code), &["accounts", "compare", "--theirs", &file]);
+    }
+
+    /// Runs a statement in the database.
+    pub async fn sql(&self, sql: &str) {
+        self.database.connect().await.script(sql).await.expect(sql);
+    }
+
+    /// Waits until a query returns one row with these values.
+    pub async fn await_row(&self, sql: &str, wanted: &[&str]) {
+        let mut database = self.database.connect().await;
+        until(
+            &format!("{wanted:?} from {sql} in {}", self.code),
+            async || matches!(&database.query(sql, &[]).await.expect(sql)[..], [row] if row.0 == wanted),
+        )
+        .await;
     }
 }

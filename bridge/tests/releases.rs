@@ -35,16 +35,22 @@ fn tar(action: &str, archive: &Path, folder: &Path) {
     program::tool("tar", &[action, "--gzip", "--file", archive, "-C", folder, "."]).expect("tar");
 }
 
-/// Starts a province from the files of an archive, without `init`, and lets it work.
+/// Starts a province from the files of an archive, and lets it work.
 async fn continue_from_archive(nation: &Nation, province: Province, files: &Path) {
     let files = files.join(province.code);
     province.database.restore(&files.with_extension("sql"));
     let persons = fs::read(files.with_extension("json")).expect("the persons");
     let persons: Persons = serde_json::from_slice(&persons).expect("JSON");
+    province.fails("check", 9, "gongji-bridge init").await;
+    // The example's view has a new column, too.
+    province.succeeds("init --example-book").await;
     assert!(province.succeeds("check").await.contains("goes on at the cursor"));
 
     let _bridge = province.run().await;
     province.await_balance(&persons.donor, 92_000, 37_000).await;
+    province
+        .await_row("SELECT COUNT(*) FROM gongji_waiting WHERE reference LIKE 'gongji:T:%:%-%'", &["1"])
+        .await;
     province.open([&persons.unknown_donor], 100_000).await;
     province.await_balance(&persons.unknown_donor, 100_000, 40_000).await;
 

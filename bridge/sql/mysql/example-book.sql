@@ -19,7 +19,8 @@ CREATE TABLE IF NOT EXISTS book_entries (
   person    VARCHAR(36) NOT NULL,
   action    VARCHAR(16) NOT NULL,
   amount    BIGINT NOT NULL,
-  reference VARCHAR(64) NOT NULL
+  reference VARCHAR(64) NOT NULL,
+  INDEX book_entries_person (person)
 ) ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin //
 
 -- Finds the reason why a change was not made.
@@ -117,10 +118,13 @@ BEGIN
   END IF;
 END //
 
--- The money that the ledger should hold at the index `as_of`, by this book, in yuan.
+-- The money that the ledger should hold at the index `as_of`, and that should have been spent until then, by this book,
+-- in yuan. The ledger counts what it held at the changeover as given back, so `opening` is taken off.
 CREATE OR REPLACE SQL SECURITY INVOKER VIEW book_balances AS
 SELECT b.person,
        (b.frozen + COALESCE(a.not_frozen - a.pending, 0)) * 0.01 AS amount,
-       GREATEST(c.next_index - 1, c.taken_index) AS as_of
+       GREATEST(c.next_index - 1, c.taken_index) AS as_of,
+       ((SELECT COALESCE(SUM(CASE e.action WHEN 'spend' THEN e.amount WHEN 'give_back' THEN -e.amount END), 0)
+         FROM book_entries e WHERE e.person = b.person) - COALESCE(a.opening, 0)) * 0.01 AS spent
 FROM book_accounts b LEFT JOIN gongji_accounts a ON a.person = b.person JOIN gongji_cursor c ON c.id = 1
-WHERE b.frozen + COALESCE(a.not_frozen - a.pending, 0) <> 0 //
+WHERE b.frozen <> 0 OR a.person IS NOT NULL //

@@ -7,7 +7,7 @@ CREATE TABLE IF NOT EXISTS book_accounts (
   person  text COLLATE "C" PRIMARY KEY, -- the ledger's id of the owner
   balance bigint NOT NULL,              -- with the frozen part
   frozen  bigint NOT NULL DEFAULT 0,    -- for the ledger
-  minimum bigint NOT NULL DEFAULT 0,    -- that an application must leave (安全保障基线)
+  minimum bigint NOT NULL DEFAULT 0,    -- the floor that an application must leave
   blocked boolean NOT NULL DEFAULT false,
   CHECK (frozen BETWEEN 0 AND balance)
 ) WITH (fillfactor = 80);
@@ -19,6 +19,7 @@ CREATE TABLE IF NOT EXISTS book_entries (
   amount    bigint NOT NULL,
   reference text NOT NULL
 );
+CREATE INDEX IF NOT EXISTS book_entries_person ON book_entries (person);
 
 -- Notes a change that was made, or finds the reason why it was not.
 CREATE OR REPLACE FUNCTION book_answer(changed boolean, who text, what text, fen bigint, why text) RETURNS text
@@ -78,10 +79,13 @@ BEGIN
   RETURN book_answer(FOUND, who, 'credit', fen, why);
 END $$;
 
--- The money that the ledger should hold at the index `as_of`, by this book, in yuan.
+-- The money that the ledger should hold at the index `as_of`, and that should have been spent until then, by this book,
+-- in yuan. The ledger counts what it held at the changeover as given back, so `opening` is taken off.
 CREATE OR REPLACE VIEW book_balances AS
 SELECT b.person,
        ((b.frozen + COALESCE(a.not_frozen - a.pending, 0)) * 0.01)::numeric(18, 2) AS amount,
-       GREATEST(c.next_index - 1, c.taken_index) AS as_of
+       GREATEST(c.next_index - 1, c.taken_index) AS as_of,
+       (((SELECT COALESCE(SUM(CASE e.action WHEN 'spend' THEN e.amount WHEN 'give_back' THEN -e.amount END), 0)
+          FROM book_entries e WHERE e.person = b.person) - COALESCE(a.opening, 0)) * 0.01)::numeric(18, 2) AS spent
 FROM book_accounts b LEFT JOIN gongji_accounts a ON a.person = b.person CROSS JOIN gongji_cursor c
-WHERE b.frozen + COALESCE(a.not_frozen - a.pending, 0) <> 0;
+WHERE b.frozen <> 0 OR a.person IS NOT NULL;

@@ -1,7 +1,7 @@
 //! An account as the ledger has it, and the targets that follow for the book.
 
 use super::version::Position;
-use crate::call::{Action, fen};
+use crate::call::{Action, fen, signed_fen};
 use crate::error::{Result, unreadable};
 use crate::ledger::time_of;
 use client::v1::{BookAccount, PostingKind};
@@ -59,14 +59,6 @@ pub struct Target {
     /// The application for which the book may have frozen more than the total.
     pub application: Option<Application>,
     pub entry: Option<Entry>,
-}
-
-/// Reads an amount that may be negative.
-fn signed_fen(yuan: &str) -> Result<i64> {
-    match yuan.strip_prefix('-') {
-        Some(magnitude) => Ok(-fen(magnitude)?),
-        None => fen(yuan),
-    }
 }
 
 impl LedgerAccount {

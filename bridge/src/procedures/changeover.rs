@@ -1,24 +1,22 @@
 //! Takes the accounts over from the ledger, and hands them back. Each command may be killed, and run again.
 
-use super::database::{Connection, Parameter};
-use super::follow::{Bridge, check_cursor};
+use super::bridge::{Bridge, with_keep_alive};
+use super::cursor::{Cursor, outside_since, partly_booked};
+use super::database::Connection;
+use super::follow::follow;
+use super::listing::{self, Purpose};
 use super::plan::{Phase, missed_hand_back};
-use super::store::{self, Batch, Cursor};
-use crate::call::fen;
+use super::restore;
+use super::store::{self, Batch, Waiting};
 use crate::error::{BridgeError, Exit, Result};
 use crate::keeping::{AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, release, wait_for_keeping};
-use crate::ledger::{LedgerStatus, ledger_error};
+use crate::ledger::LedgerStatus;
 use crate::monitor::Progress;
 use crate::request::DEBIT_WINDOW;
-use client::Keeper;
 use futures::{StreamExt, TryStreamExt, stream};
 use language::{message, tr};
-use std::pin::pin;
-use std::time::Duration;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
-/// The interval of keep-alive statements to the database while the ledger works.
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
 /// A page of the persons of whom the ledger holds money.
 const HOLDERS_QUERY: &str =
     "SELECT person FROM gongji_accounts WHERE person > ? AND amount > 0 ORDER BY person LIMIT 1000";
@@ -34,28 +32,15 @@ pub enum StartingPoint {
     Again,
 }
 
-/// Waits for the ledger, and keeps the database from ending an idle transaction meanwhile.
-async fn with_keep_alive<T>(database: &mut Connection, work: impl Future<Output = Result<T>>) -> Result<T> {
-    let mut work = pin!(work);
-    loop {
-        match timeout(KEEP_ALIVE_INTERVAL, &mut work).await {
-            Ok(done) => return done,
-            Err(_) => database.script("SELECT 1").await?,
-        }
-    }
-}
-
-/// Fails if the book has refused calls.
-fn check_none_refused(refused: i64) -> Result<()> {
-    if refused == 0 {
-        return Ok(());
-    }
-    let error = BridgeError::new(
-        Exit::Differs,
-        message!("the book has refused calls for {refused} accounts", refused),
-    );
-    Err(error.next(message!(
-        "SELECT * FROM gongji_waiting; docs/bridge.md says what to do, under \"Refused calls\""
+/// Fails if the book has refused calls, or has not been able to do them.
+fn check_none_waiting(progress: &Progress) -> Result<()> {
+    let what = match (progress.refused, progress.waiting) {
+        (_, 0) => return Ok(()),
+        (0, waiting) => message!("the book has not done the calls for {waiting} accounts", waiting),
+        (refused, _) => message!("the book has refused calls for {refused} accounts", refused),
+    };
+    Err(BridgeError::new(Exit::Differs, what).next(message!(
+        "SELECT * FROM gongji_waiting; docs/bridge-procedures.md says what to do, under \"Calls that wait\""
     )))
 }
 
@@ -78,28 +63,32 @@ async fn catch_up(bridge: &Bridge, index: i64, condition: impl Fn(&Progress) -> 
         let is_debited = progress.oldest_debit.is_none_or(|oldest| oldest > index);
         progress.next_index > index && is_debited && progress.has_tried_all && condition(progress)
     };
-    bridge.follow(TICK_INTERVAL, is_done).await
+    follow(bridge, TICK_INTERVAL, is_done).await
 }
 
 /// Freezes the quotas in force in the book, and debits what is available in the ledger.
 pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> {
     Cursor::read(&mut bridge.database().await?, &bridge.ledger.province).await?;
-    let status = wait_for_keeping(&bridge.ledger, AccountKeeping::Outside).await?;
+    let mut status = wait_for_keeping(&bridge.ledger, AccountKeeping::Outside).await?;
     let mut database = bridge.database().await?;
     let mut cursor = Cursor::lock(&mut database, &bridge.ledger.province).await?;
-    if start == StartingPoint::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
-        cursor = import_accounts(bridge, &mut database, &status, start).await?;
-    } else if cursor.phase == Phase::Leaving {
-        cursor.phase = Phase::Following;
+    // A running bridge may have moved the cursor since the status was read.
+    status.index = with_keep_alive(&mut database, bridge.ledger.status()).await?.index;
+    if start == StartingPoint::Again && restore::can_correct(&cursor, &status) {
+        restore::correct_again(&bridge.ledger, &mut database, &mut cursor, &status).await?;
+    } else if start == StartingPoint::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
+        import_accounts(bridge, &mut database, &mut cursor, &status, start).await?;
     } else if cursor.phase == Phase::Inside {
         return Err(missed_hand_back());
+    } else {
+        cursor.check_ledger(&status)?;
+        cursor.phase = Phase::Following;
     }
-    cursor.check_usable(&status.cluster)?;
     cursor.commit(&mut database).await?;
     drop(database);
 
     tracing::info!(index = cursor.taken_index, "the accounts are listed; freezing and debiting");
-    check_none_refused(catch_up(bridge, cursor.taken_index, |_| true).await?.refused)?;
+    check_none_waiting(&catch_up(bridge, cursor.taken_index, |_| true).await?)?;
     let HeldTotal { accounts, sum } = held_total(bridge).await?;
     Ok(tr!(
         "taken over at index {}: {sum} yuan of {accounts} accounts are frozen for the ledger",
@@ -113,45 +102,14 @@ pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> 
 async fn import_accounts(
     bridge: &Bridge,
     database: &mut Connection,
+    cursor: &mut Cursor,
     status: &LedgerStatus,
     start: StartingPoint,
-) -> Result<Cursor> {
+) -> Result<()> {
     let ledger = &bridge.ledger;
-    let opened = async {
-        ledger.client.accounts(Keeper::Province(ledger.province.clone())).await.map_err(ledger_error)
-    };
-    let mut accounts = with_keep_alive(database, opened).await?;
-    let last = accounts.index();
-    let index = accounts.index().cast_signed();
-    while let Some(rows) =
-        with_keep_alive(database, async { accounts.next().await.map_err(ledger_error) }).await?
-    {
-        let mut with_money = Vec::new();
-        for row in &rows {
-            let available = fen(&row.available)?;
-            let in_force = fen(&row.reserved)? + fen(&row.held)?;
-            if available + in_force > 0 {
-                with_money.push((row.person.as_str(), available, in_force));
-            }
-        }
-        let persons: Vec<&str> = with_money.iter().map(|(person, ..)| *person).collect();
-        let mut batch = Batch::load(database, &[], &persons).await?;
-        for (person, available, in_force) in with_money {
-            batch.plan.account(person).apply_listing(index, available, in_force);
-        }
-        batch.save(database).await?;
-        database.script("SELECT 1").await?;
-    }
-
-    if start == StartingPoint::Again {
-        // Money that the ledger no longer holds stays frozen, and so do the freezes of open applications.
-        let sql = "UPDATE gongji_accounts SET amount = 0, not_frozen = 0, pending = 0, debit_index = 0 \
-             WHERE listed_index <> ? AND amount + pending + debit_index > 0";
-        database.query(sql, &[Parameter::Number(index)]).await?;
-        database
-            .script("UPDATE gongji_applications SET state = 'lost' WHERE state IN ('frozen', 'declining')")
-            .await?;
-    }
+    let purpose = if start == StartingPoint::Again { Purpose::TakeOverAgain } else { Purpose::TakeOver };
+    let index = listing::apply(ledger, database, cursor, status, purpose).await?;
+    let last = index.cast_unsigned();
 
     let next = match start {
         StartingPoint::Changeover => with_keep_alive(database, ledger.index_at(status.since(), last)).await?,
@@ -164,22 +122,15 @@ async fn import_accounts(
         }
         StartingPoint::Again => last + 1,
     };
-    let sql = "SELECT log_index FROM gongji_events WHERE log_index >= ? LIMIT 1";
-    if !database.query(sql, &[Parameter::Number(next.cast_signed())]).await?.is_empty() {
-        let error = BridgeError::new(
-            Exit::WrongState,
-            message!("gongji_events has events from index {next} on already", next),
-        );
-        return Err(error.next(message!(
-            "if the ledger has lost them, move these rows out of gongji_events and gongji_postings"
-        )));
-    }
-    Ok(Cursor {
-        cluster: status.cluster.clone(),
-        phase: Phase::Following,
-        taken_index: index,
-        next_index: next.cast_signed(),
-    })
+    let next = next.cast_signed();
+    store::check_no_events_from(database, next).await?;
+    cursor.join(status);
+    cursor.phase = Phase::Following;
+    cursor.outside_since = outside_since(status);
+    cursor.taken_index = index;
+    cursor.next_index = next;
+    cursor.corrected_index = 0;
+    Ok(())
 }
 
 /// Takes the frozen money out of the book, once the ledger keeps the accounts again. The ledger has it already.
@@ -199,33 +150,47 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     let is_done = |progress: &Progress| {
         progress.next_index > status.index && progress.applications == 0 && progress.has_tried_all
     };
-    bridge.follow(TICK_INTERVAL, is_done).await?;
+    follow(bridge, TICK_INTERVAL, is_done).await?;
 
     let mut database = bridge.database().await?;
     let mut after = String::new();
     loop {
         let mut cursor = Cursor::lock(&mut database, province).await?;
         if cursor.phase == Phase::PartlyBooked {
-            return Err(store::partly_booked());
+            return Err(partly_booked());
         }
         let persons = store::persons(&mut database, HOLDERS_QUERY, &after).await?;
         let mut batch =
             Batch::load(&mut database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;
         for account in batch.plan.accounts.values_mut() {
-            account.spend(account.amount, &format!("gongji:H:{}", cursor.as_of()));
-            account.debit_index = 0;
+            account.spend(account.amount, &cursor.new_reference("gongji:H", cursor.as_of()));
         }
-        batch.call_book(&mut database).await?;
         batch.save(&mut database).await?;
-        let refused = store::refused(&mut database).await?;
-        let is_over = cursor.phase == Phase::HandedBack || (persons.is_empty() && refused == 0);
-        cursor.phase = if is_over { Phase::HandedBack } else { Phase::Inside };
-        cursor.commit(&mut database).await?;
-        match persons.last() {
-            Some(last) => after.clone_from(last),
-            None => return check_none_refused(refused).map(|()| done),
+        if cursor.phase != Phase::HandedBack {
+            cursor.phase = Phase::Inside;
         }
+        cursor.commit(&mut database).await?;
+        let Some(last) = persons.last() else { break };
+        after.clone_from(last);
     }
+    drop(database);
+    check_none_waiting(&follow(bridge, TICK_INTERVAL, is_done).await?)?;
+
+    let mut database = bridge.database().await?;
+    let mut cursor = Cursor::lock(&mut database, province).await?;
+    if cursor.phase == Phase::PartlyBooked {
+        return Err(partly_booked());
+    }
+    // A restore of the ledger may have changed the accounts meanwhile.
+    let has_holders = !store::persons(&mut database, HOLDERS_QUERY, "").await?.is_empty();
+    if cursor.phase == Phase::Following || has_holders || Waiting::count(&mut database).await?.all() > 0 {
+        let error =
+            BridgeError::new(Exit::Differs, message!("the accounts have changed during the hand-back"));
+        return Err(error.next(message!("run the command again: it goes on")));
+    }
+    cursor.phase = Phase::HandedBack;
+    cursor.commit(&mut database).await?;
+    Ok(done)
 }
 
 /// Declines all applications from now on, and ends the relations of all donors of whom the ledger holds money.
@@ -234,7 +199,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
     let mut database = bridge.database().await?;
     let mut cursor = Cursor::lock(&mut database, &ledger.province).await?;
     let status = with_keep_alive(&mut database, ledger.status()).await?;
-    check_cursor(&cursor, &status)?;
+    cursor.check_ledger(&status)?;
     if !status.is_outside() || cursor.phase == Phase::Inside {
         return Err(BridgeError::new(Exit::WrongState, message!("the ledger keeps the accounts"))
             .next("gongji-bridge hand-back"));
@@ -256,7 +221,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
         released +=
             with_keep_alive(&mut database, releases.try_collect::<Vec<usize>>()).await?.iter().sum::<usize>();
     }
-    check_none_refused(catch_up(bridge, ledger.status().await?.index, |_| true).await?.refused)?;
+    check_none_waiting(&catch_up(bridge, ledger.status().await?.index, |_| true).await?)?;
 
     let HeldTotal { accounts, sum } = held_total(bridge).await?;
     if accounts == 0 {

@@ -1,387 +1,383 @@
 //! Follows the feed into the database, and retries after errors.
 //!
-//! Each transaction books the events that have arrived. Once a tick, it also reads what still waits in the tables: the
-//! requests of a bridge that has died, and calls that the book has refused.
+//! A transaction books the events that have arrived, and makes the calls that are due. Once a tick, another one retries
+//! accounts that are in trouble, and a third reads what still waits in the tables, such as the requests of a bridge that
+//! has died.
 
-use super::database::{Connection, Parameter};
-use super::outbox::{EmptyAccount, MAX_PENDING_REQUESTS, Outbox};
-use super::plan::{self, Context, Stage, take_over_reference};
-use super::store::{self, AccountChange, Batch, Cursor};
-use crate::call::reason_of;
-use crate::error::{BridgeError, Exit, Result};
-use crate::ledger::{self, Ledger, LedgerStatus, time_of};
-use crate::monitor::{BookKind, Monitor, Progress, poll_ledger};
-use crate::request::LedgerRequest;
-use crate::settings::{DatabaseSettings, Settings};
-use client::v1::{DeclineReason, FeedEvent};
-use client::{Client, FeedPage};
-use language::message;
-use std::sync::Arc;
+use super::account::{Account, Obstacle, Trouble};
+use super::agenda::Agenda;
+use super::bridge::Bridge;
+use super::calls::{self, Made, Outcome};
+use super::cursor::Cursor;
+use super::database::Connection;
+use super::inbox::{Inbox, MAX_BATCH_EVENTS};
+use super::outbox::{self, EmptyAccount, Outbox};
+use super::plan::{self, Context, Stage};
+use super::restore;
+use super::store::{self, Batch, Waiting};
+use crate::error::{Exit, Result};
+use crate::ledger::{LedgerStatus, time_of};
+use crate::monitor::{Monitor, Progress, poll_ledger};
+use std::collections::HashSet;
 use std::time::{Duration, Instant};
-use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
-/// The limit of events in one transaction, unless one log entry has more. It also limits the accounts whose waiting calls
-/// a transaction retries. The book's rows stay locked until the transaction ends.
-const MAX_BATCH_EVENTS: usize = 1_000;
-/// The capacity of the queue of pages that wait for the database.
-const MAX_QUEUED_PAGES: usize = 16;
-/// The number of ticks between two rounds over all waiting calls.
-const RETRY_TICKS: u32 = 5;
+/// The number of accounts with due calls from which no further events are booked.
+const MAX_DUE_ACCOUNTS: usize = 2 * MAX_BATCH_EVENTS;
+/// The size below which only errors make a transaction smaller.
+const SMALL_BATCH: usize = 64;
 /// The backoff after an error. It doubles with each further one.
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
-/// The settings, with the connection to the ledger.
-pub struct Bridge {
-    pub settings: Settings,
-    pub server: DatabaseSettings,
-    pub ledger: Ledger,
-    pub monitor: Arc<Monitor>,
-}
-
-impl Bridge {
-    pub fn new(settings: Settings, server: DatabaseSettings) -> Result<Bridge> {
-        let ledger = Ledger::open(&settings)?;
-        let monitor =
-            Arc::new(Monitor::new(&ledger.province, BookKind::Procedures, settings.monitor.max_lag()));
-        Ok(Bridge { settings, server, ledger, monitor })
-    }
-
-    pub async fn database(&self) -> Result<Connection> {
-        Connection::open(&self.server).await
-    }
-
-    /// Follows the feed until `is_done` says so. Fails only if the operator must act.
-    pub async fn follow(&self, tick: Duration, is_done: impl Fn(&Progress) -> bool) -> Result<Progress> {
-        let mut probe = JoinSet::new();
-        probe.spawn(poll_ledger(self.ledger.clone(), self.monitor.clone(), tick));
-        let mut follower = Follower {
-            bridge: self,
-            tick,
-            outbox: Outbox::new(&self.ledger, &self.monitor),
-            progress: Progress::default(),
-            retry_after: Some(String::new()),
-            retried_at: Instant::now(),
-            failures: 0,
-            batch_size: MAX_BATCH_EVENTS,
-            last_batch_size: MAX_BATCH_EVENTS,
-        };
-        loop {
-            match follower.session(&is_done).await {
-                Ok(()) => return Ok(follower.progress),
-                Err(error) if error.exit == Exit::Unreachable => {
-                    self.monitor.record_error("ledger", &error.for_log().summary())
-                }
-                Err(error) if error.is_transient() => {
-                    follower.batch_size = follower.last_batch_size.clamp(1, follower.batch_size).div_ceil(2);
-                    self.monitor.state.lock().database_up = false;
-                    self.monitor.record_error("database", &error.for_log().summary());
-                }
-                Err(error) => return Err(error),
+/// Follows the feed until `is_done` says so. Fails only if the operator must act.
+pub async fn follow(
+    bridge: &Bridge,
+    tick: Duration,
+    is_done: impl Fn(&Progress) -> bool,
+) -> Result<Progress> {
+    let Bridge { ledger, monitor, .. } = bridge;
+    let mut probe = JoinSet::new();
+    probe.spawn(poll_ledger(ledger.clone(), monitor.clone(), tick));
+    let mut follower = Follower {
+        bridge,
+        tick,
+        cluster: String::new(),
+        outbox: Outbox::new(ledger, monitor),
+        agenda: Agenda::default(),
+        progress: Progress::default(),
+        called: Vec::new(),
+        suspects: Vec::new(),
+        idle_since: None,
+        failures: 0,
+        batch_size: MAX_BATCH_EVENTS,
+        last_batch_size: MAX_BATCH_EVENTS,
+    };
+    loop {
+        match follower.session(&is_done).await {
+            Ok(SessionEnd::Done) => return Ok(follower.progress),
+            Ok(SessionEnd::OtherCluster) => {}
+            Err(error) if error.exit == Exit::Unreachable => {
+                monitor.record_error("ledger", &error.for_log().summary())
             }
-            sleep(MIN_BACKOFF.saturating_mul(2_u32.saturating_pow(follower.failures)).min(MAX_BACKOFF)).await;
-            follower.failures = follower.failures.saturating_add(1);
+            Err(error) if error.is_transient() => {
+                follower.narrow_down();
+                monitor.state.lock().database_up = false;
+                monitor.record_error("database", &error.for_log().summary());
+            }
+            Err(error) => return Err(error),
         }
+        sleep(MIN_BACKOFF.saturating_mul(2_u32.saturating_pow(follower.failures)).min(MAX_BACKOFF)).await;
+        follower.failures = follower.failures.saturating_add(1);
     }
 }
 
-/// The part of the feed that has arrived, and is not booked. A task of its own reads on while the database works.
-struct Inbox {
-    pages: mpsc::Receiver<Result<FeedPage>>,
-    _reader: JoinSet<()>,
-    /// The events of the entries from `from` on, and before `next`.
-    events: Vec<FeedEvent>,
-    from: i64,
-    next: i64,
-}
-
-impl Inbox {
-    fn open(client: &Client, from: i64) -> Inbox {
-        let (sender, pages) = mpsc::channel(MAX_QUEUED_PAGES);
-        let mut feed = client.feed(Some(from.cast_unsigned()));
-        let mut reader = JoinSet::new();
-        reader.spawn(async move {
-            loop {
-                let page = feed.next().await.map_err(ledger::ledger_error);
-                let has_failed = page.is_err();
-                if sender.send(page).await.is_err() || has_failed {
-                    return;
-                }
-            }
-        });
-        Inbox { pages, _reader: reader, events: Vec::new(), from, next: from }
-    }
-
-    /// Takes the pages that have arrived. Without events, it waits for some until a deadline.
-    async fn fill(&mut self, deadline: Instant) -> Result<()> {
-        while self.events.len() < MAX_BATCH_EVENTS {
-            let page = match self.pages.try_recv() {
-                Ok(page) => Some(page),
-                Err(_) if !self.events.is_empty() => None,
-                Err(_) => timeout(deadline.saturating_duration_since(Instant::now()), self.pages.recv())
-                    .await
-                    .ok()
-                    .flatten(),
-            };
-            let Some(page) = page.transpose()? else { break };
-            self.events.extend(page.events);
-            self.next = self.next.max(page.next.cast_signed());
-            if Instant::now() >= deadline {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Takes the events of whole entries from the cursor on. Afterwards, `from` is the index after them.
-    fn take(&mut self, cursor: i64, batch_size: usize) -> Vec<FeedEvent> {
-        self.events.retain(|event| event.index.cast_signed() >= cursor);
-        let last = self.events.get(batch_size - 1).map_or(u64::MAX, |event| event.index);
-        let later_events = self.events.split_off(self.events.partition_point(|event| event.index <= last));
-        self.from = later_events.first().map_or(self.next, |event| event.index.cast_signed()).max(cursor);
-        std::mem::replace(&mut self.events, later_events)
-    }
+enum SessionEnd {
+    Done,
+    /// The nodes belong to another cluster than at the beginning of the session.
+    OtherCluster,
 }
 
 struct Follower<'a> {
     bridge: &'a Bridge,
     tick: Duration,
+    /// The cluster of the session. It is empty before the first one.
+    cluster: String,
     outbox: Outbox,
+    agenda: Agenda,
     progress: Progress,
-    /// The last person of the round over the waiting calls. None between two rounds.
-    retry_after: Option<String>,
-    retried_at: Instant,
+    /// The persons whose calls the open transaction has made.
+    called: Vec<String>,
+    /// The persons for whose calls a transaction has failed. The next one marks these calls instead of making them.
+    suspects: Vec<String>,
+    /// The time since which only accounts in trouble are left.
+    idle_since: Option<Instant>,
     /// The number of errors in a row.
     failures: u32,
-    /// The size of the next transaction. An error halves it, which gets past deadlocks and timeouts. Quick work
-    /// doubles it.
+    /// The limit of events, and of persons with calls, in the next transaction. An error halves it, which gets past
+    /// timeouts, and finds the account that causes them. Quick work doubles it.
     batch_size: usize,
     /// The size of the last transaction.
     last_batch_size: usize,
 }
 
 impl Follower<'_> {
-    /// Works on one connection to the database, until the first error.
-    async fn session(&mut self, is_done: &impl Fn(&Progress) -> bool) -> Result<()> {
+    /// Lets the next transaction do less than the one that has failed.
+    fn narrow_down(&mut self) {
+        self.batch_size = self.last_batch_size.clamp(1, self.batch_size).div_ceil(2);
+        if let [person] = &std::mem::take(&mut self.called)[..] {
+            self.suspects.push(person.clone());
+        }
+    }
+
+    /// Connects, and follows a restore if there was one. Returns the connection, the status and the next index.
+    async fn connect(&mut self) -> Result<(Connection, LedgerStatus, i64)> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         let mut database = self.bridge.database().await?;
-        let cursor = Cursor::read(&mut database, &ledger.province).await?;
+        let mut cursor = Cursor::read(&mut database, &ledger.province).await?;
         monitor.state.lock().database_up |= self.failures == 0;
         let status = ledger.status().await.inspect_err(|_| monitor.state.lock().database_up = true)?;
-        check_cursor(&cursor, &status)?;
+        if self.cluster != status.cluster {
+            // The answers of one cluster say nothing about another one.
+            self.outbox = Outbox::new(ledger, monitor);
+            self.cluster.clone_from(&status.cluster);
+        }
+        cursor.check_ledger(&status)?;
+        if cursor.cluster != status.cluster {
+            cursor = restore::follow(ledger, &mut database, &status).await?;
+        }
+        self.agenda.start_again();
         monitor.state.lock().ledger_status = Some(status.clone());
+        Ok((database, status, cursor.next_index))
+    }
 
-        let mut inbox = Inbox::open(&ledger.client, cursor.next_index);
+    /// Works on one connection to the database, and with one cluster, until the first error.
+    async fn session(&mut self, is_done: &impl Fn(&Progress) -> bool) -> Result<SessionEnd> {
+        let (database, status, next_index) = self.connect().await?;
+        match self.work(database, status, next_index, is_done).await {
+            // The feed of a restored ledger ends with an error. The next session follows the restore.
+            Err(error) if error.exit == Exit::WrongState => {
+                let has_moved = self.bridge.ledger.identify().await?.cluster != self.cluster;
+                if has_moved { Ok(SessionEnd::OtherCluster) } else { Err(error) }
+            }
+            end => end,
+        }
+    }
+
+    async fn work(
+        &mut self,
+        mut database: Connection,
+        first_status: LedgerStatus,
+        next_index: i64,
+        is_done: &impl Fn(&Progress) -> bool,
+    ) -> Result<SessionEnd> {
+        let Bridge { ledger, monitor, .. } = self.bridge;
+        let mut inbox = Inbox::open(&ledger.client, next_index);
         // After a failure, an empty transaction before the feed's first page would pass for a recovery.
         inbox.fill(Instant::now() + self.tick * u32::from(self.failures > 0)).await?;
         let mut next_tick = Instant::now();
         loop {
-            inbox.fill(next_tick).await?;
-            let mut status = {
+            let has_calls = self.agenda.due.count() > 0 || !self.suspects.is_empty();
+            inbox.fill(if has_calls { Instant::now() } else { next_tick }).await?;
+            let status = {
                 let state = monitor.state.lock();
                 if let Some(error) = &state.fatal {
                     return Err(error.clone());
                 }
-                state.ledger_status.as_ref().unwrap_or(&status).clone()
+                state.ledger_status.as_ref().unwrap_or(&first_status).clone()
             };
-            if inbox.next > inbox.from {
-                // The feed may have moved to a node of another cluster since the status was read.
-                status.cluster = ledger.identify().await?.cluster;
+            // The feed may have moved to a node of another cluster since the status was read.
+            if status.cluster != self.cluster
+                || (inbox.has_entries() && ledger.identify().await?.cluster != self.cluster)
+            {
+                return Ok(SessionEnd::OtherCluster);
+            }
+
+            self.outbox.collect();
+            if inbox.has_entries() || has_calls || !self.outbox.emptied.is_empty() {
+                self.book(&mut database, &mut inbox, &status).await?;
             }
             let is_tick = Instant::now() >= next_tick;
-            self.transact(&mut database, &mut inbox, &status, is_tick).await?;
+            if is_tick {
+                if self.agenda.is_retry_due() && self.suspects.is_empty() {
+                    let started = Instant::now();
+                    let retried = self.retry(&mut database, &status).await;
+                    if retried != Ok(true) {
+                        self.agenda.pause_retries(started.elapsed());
+                    }
+                    retried?;
+                }
+                self.survey(&mut database, &status).await?;
+                next_tick = Instant::now() + self.tick;
+            }
+
             self.failures = 0;
             monitor.record_recovery("database");
-            if is_tick {
-                next_tick = Instant::now() + self.tick;
-                if is_done(&self.progress) {
-                    return Ok(());
-                }
+            let mut state = monitor.state.lock();
+            state.database_up = true;
+            state.progress = self.progress.clone();
+            if is_tick && is_done(&self.progress) {
+                return Ok(SessionEnd::Done);
             }
         }
     }
 
-    /// Books the events that have arrived in one transaction, and then sends the requests that follow from it.
-    async fn transact(
+    /// Begins a transaction.
+    async fn lock(&mut self, database: &mut Connection, status: &LedgerStatus) -> Result<Cursor> {
+        let mut cursor = Cursor::lock(database, &self.bridge.ledger.province).await?;
+        cursor.check_cluster(&status.cluster)?;
+        cursor.join(status);
+        Ok(cursor)
+    }
+
+    /// Books the events that have arrived, and makes the calls that are due, in one transaction.
+    async fn book(
         &mut self,
         database: &mut Connection,
         inbox: &mut Inbox,
         status: &LedgerStatus,
-        is_tick: bool,
     ) -> Result<()> {
         let Bridge { ledger, monitor, .. } = self.bridge;
+        let province = ledger.province.as_str();
         let started = Instant::now();
-        let mut cursor = Cursor::lock(database, &ledger.province).await?;
-        cursor.check_usable(&status.cluster)?;
-        if cursor.next_index < inbox.from {
-            return Err(BridgeError::new(Exit::InputOutput, message!("database: the cursor has gone back")));
-        }
-        // Another bridge may have booked some of the events.
-        let events = inbox.take(cursor.next_index, self.batch_size);
-        let next = inbox.from;
-        self.outbox.collect();
+        let mut cursor = self.lock(database, status).await?;
+        let count = if self.agenda.due.count() < MAX_DUE_ACCOUNTS { self.batch_size } else { 0 };
+        let (events, next) = inbox.peek(cursor.next_index, count)?;
+        let corrected = events.partition_point(|event| event.index.cast_signed() <= cursor.corrected_index);
+        let unbooked = &events[corrected..];
         let emptied: Vec<EmptyAccount> =
             self.outbox.emptied.iter().filter(|account| account.index < next).cloned().collect();
-        let retried = if is_tick { self.next_retries(database).await? } else { None };
+        let due = self.agenda.due.take(self.batch_size);
 
         let mut persons: Vec<&str> =
-            events.iter().flat_map(|event| plan::owners(event, &ledger.province)).collect();
-        persons.extend(
-            emptied.iter().map(|account| &account.person).chain(retried.iter().flatten()).map(String::as_str),
-        );
-        self.last_batch_size = events.len().max(retried.as_ref().map_or(0, Vec::len));
-        let has_worked = !persons.is_empty();
-        let ended: Vec<&str> = events.iter().filter_map(plan::ended_application).collect();
+            unbooked.iter().flat_map(|event| plan::owners(event, province)).collect();
+        let others = emptied.iter().map(|account| &account.person).chain(&due).chain(&self.suspects);
+        persons.extend(others.map(String::as_str));
+        self.last_batch_size = events.len().max(due.len());
+        let ended: Vec<&str> = unbooked.iter().filter_map(plan::ended_application).collect();
         let mut batch = Batch::load(database, &ended, &persons).await?;
 
-        let province = ledger.province.as_str();
-        let taken_index = cursor.taken_index;
-        let phase = cursor.phase;
-        let mut context = Context { province, taken_index, phase, now: status.now() };
-        for event in &events {
+        let mut context =
+            Context { province, taken_index: cursor.taken_index, phase: cursor.phase, now: status.now() };
+        for event in unbooked {
             batch.plan.read(event, &mut context)?;
         }
         for EmptyAccount { person, index } in &emptied {
             let account = batch.plan.account(person);
             if (1..*index).contains(&account.debit_index) {
-                account.mark_emptied(&take_over_reference(*index));
+                account.mark_emptied(&cursor.new_reference("gongji:T", *index));
             }
         }
-
-        store::record(database, &events).await?;
-        batch.call_book(database).await?;
-        batch.save(database).await?;
-        let open = if is_tick { Some(self.read_pending_requests(database).await?) } else { None };
         cursor.next_index = next;
         cursor.phase = context.phase;
-        cursor.commit(database).await?;
+        store::record(database, events).await?;
 
-        // Only now may the ledger hear of a freeze.
-        self.outbox.send(new_requests(&batch), status);
-        if let Some(open) = open {
-            self.outbox.retain_answered(&open);
-            self.outbox.send(open, status);
+        calls::prune(&mut batch.plan, &mut cursor);
+        for person in &self.suspects {
+            if let Some(call) = batch.plan.account(person).calls.first_mut() {
+                call.obstacle = Some(Obstacle::Trouble(Trouble::Aborted));
+            }
         }
+        // Somebody waits for an application. Otherwise the calls go in the order of the ids, which keeps deadlocks rare.
+        let due: HashSet<&String> = due.iter().collect();
+        let accounts = batch.plan.accounts.iter();
+        let mut ready: Vec<_> =
+            accounts.filter(|(_, account)| !account.calls.is_empty() && !account.is_troubled()).collect();
+        ready.sort_by_key(|(person, account)| (!account.has_application(), !due.contains(person)));
+        let candidates: Vec<String> = ready.into_iter().map(|(person, _)| person.clone()).collect();
+        let Some(made) = self.call_and_commit(database, &cursor, &mut batch, &candidates, status).await?
+        else {
+            return Ok(());
+        };
+
+        self.suspects.clear();
         self.outbox.emptied.retain(|account| account.index >= next);
-        if let Some(retried) = retried {
-            self.retry_after = retried.get(self.batch_size - 1).cloned();
-            self.retried_at = Instant::now();
-            self.progress.has_tried_all |= self.retry_after.is_none();
-        }
-        if has_worked && started.elapsed() < self.bridge.server.timeout() / 4 {
+        self.progress.next_index = next;
+        if made.is_out_of_time {
+            self.batch_size = (self.batch_size / 2).max(self.batch_size.min(SMALL_BATCH));
+        } else if self.last_batch_size > 0 && started.elapsed() < self.bridge.server.timeout() / 4 {
             self.batch_size = (2 * self.batch_size).min(MAX_BATCH_EVENTS);
         }
-        self.progress.next_index = next;
-
-        report(monitor, &batch, events.len(), started);
+        if !events.is_empty() {
+            monitor.events.inc_by(events.len() as u64);
+            monitor.transactions.observe(started.elapsed().as_secs_f64());
+        }
+        let booked_until = events.last().map(|event| time_of(event.at));
+        inbox.advance(next);
         let mut state = monitor.state.lock();
-        state.database_up = true;
-        state.progress = self.progress.clone();
-        let has_more = !inbox.events.is_empty() || !inbox.pages.is_empty();
-        state.booked_until = events.last().filter(|_| has_more).map(|event| time_of(event.at));
+        state.booked_until = booked_until.or(state.booked_until).filter(|_| inbox.has_more());
         Ok(())
     }
 
-    /// The next persons with waiting calls, unless the next round is not due.
-    async fn next_retries(&mut self, database: &mut Connection) -> Result<Option<Vec<String>>> {
-        let is_due = self.retried_at.elapsed() >= RETRY_TICKS * self.tick;
-        let Some(after) = self.retry_after.as_deref().or(is_due.then_some("")) else { return Ok(None) };
-        let sql = format!(
-            "SELECT person FROM gongji_waiting WHERE person > ? AND place = 0 ORDER BY person LIMIT {}",
-            self.batch_size
-        );
-        store::persons(database, &sql, after).await.map(Some)
+    /// Makes the calls of accounts that were in trouble. Returns true if the book has answered all that were made.
+    async fn retry(&mut self, database: &mut Connection, status: &LedgerStatus) -> Result<bool> {
+        let mut cursor = self.lock(database, status).await?;
+        let mut candidates = self.agenda.troubled.take(self.batch_size);
+        self.last_batch_size = candidates.len();
+        let persons: Vec<&str> = candidates.iter().map(String::as_str).collect();
+        let mut batch = Batch::load(database, &[], &persons).await?;
+        calls::prune(&mut batch.plan, &mut cursor);
+        candidates.retain(|person| {
+            batch.plan.accounts.get(person).is_some_and(|account| !account.calls.is_empty())
+        });
+        let made = self.call_and_commit(database, &cursor, &mut batch, &candidates, status).await?;
+        Ok(made.is_some_and(|made| made.troubles.is_empty()))
     }
 
-    /// Reads the oldest requests that are due, and records their numbers.
-    async fn read_pending_requests(&mut self, database: &mut Connection) -> Result<Vec<LedgerRequest>> {
-        let limit = [Parameter::Number(MAX_PENDING_REQUESTS as i64)];
-        let sql = "SELECT application, state, reason FROM gongji_applications WHERE state IN ('frozen', 'declining') \
-             ORDER BY log_index LIMIT ?";
-        let mut open = Vec::new();
-        for row in database.query(sql, &limit).await? {
-            open.extend(request_for_application(
-                &row.text(0),
-                Stage::of(&row.text(1))?,
-                reason_of(&row.text(2)),
-            ));
-        }
-        self.progress.applications = open.len();
-        let sql = "SELECT person, debit_index FROM gongji_accounts WHERE debit_index > 0 ORDER BY debit_index LIMIT ?";
-        let debits = database.query(sql, &limit).await?;
-        self.progress.debits = debits.len();
-        self.progress.oldest_debit = debits.first().map(|row| row.number(1)).transpose()?;
-        for row in debits {
-            open.push(LedgerRequest::Debit { person: row.text(0), since: row.number(1)? });
-        }
-        self.progress.refused = store::refused(database).await?;
-        Ok(open)
-    }
-}
+    /// Makes the calls of the first candidates, commits, and sends the requests that follow. Returns none if a call has
+    /// ended the transaction. The next one then stops the bridge if that was a commit.
+    async fn call_and_commit(
+        &mut self,
+        database: &mut Connection,
+        cursor: &Cursor,
+        batch: &mut Batch,
+        candidates: &[String],
+        status: &LedgerStatus,
+    ) -> Result<Option<Made>> {
+        let Bridge { server, monitor, .. } = self.bridge;
+        self.called = calls::choose(&batch.plan, candidates, self.batch_size);
+        self.last_batch_size = self.last_batch_size.max(self.called.len());
+        let made = match calls::make(database, &mut batch.plan, &self.called, server.timeout()).await? {
+            Outcome::Made(made) => made,
+            Outcome::TransactionEnded(person) => {
+                self.called.clear();
+                database.roll_back().await?;
+                monitor.errors.get_or_create(&[("source", "database")]).inc();
+                self.agenda.note_rollback(candidates.iter().filter(|other| **other != person), batch);
+                self.suspects.push(person);
+                return Ok(None);
+            }
+        };
+        batch.plan.accounts.values_mut().for_each(Account::update_coverage);
+        batch.save(database).await?;
+        cursor.commit(database).await?;
+        self.called.clear();
 
-/// Fails unless the feed of this ledger can go on at the cursor. The cursor must have been read first.
-pub fn check_cursor(cursor: &Cursor, status: &LedgerStatus) -> Result<()> {
-    cursor.check_usable(&status.cluster)?;
-    if cursor.as_of() > status.index {
-        let what =
-            message!("the tables are at index {}, but the ledger ends at {}", cursor.as_of(), status.index);
-        return Err(
-            BridgeError::new(Exit::WrongState, what).next(message!("see \"Recover\" in docs/bridge.md"))
-        );
+        self.outbox.send_new(batch, status);
+        self.agenda.note(batch, candidates, &made);
+        report(monitor, batch, &made);
+        Ok(Some(made))
     }
-    Ok(())
-}
 
-fn request_for_application(
-    application: &str,
-    stage: Stage,
-    reason: Option<DeclineReason>,
-) -> Option<LedgerRequest> {
-    match stage {
-        Stage::Frozen => Some(LedgerRequest::Fund(application.into())),
-        Stage::Declining => {
-            Some(LedgerRequest::Decline(application.into(), reason.unwrap_or(DeclineReason::Other)))
-        }
-        _ => None,
-    }
-}
+    /// Reads what waits in the tables, and sends the requests among it.
+    async fn survey(&mut self, database: &mut Connection, status: &LedgerStatus) -> Result<()> {
+        let cursor = self.lock(database, status).await?;
+        let pending = outbox::read_pending(database, &mut self.progress).await?;
+        let waiting = Waiting::count(database).await?;
+        self.agenda.continue_round(database, self.tick).await?;
+        cursor.commit(database).await?;
+        self.outbox.send_pending(pending, status);
 
-/// The requests that a transaction has made due: first those for applications, in their order, then the debits.
-fn new_requests(batch: &Batch) -> Vec<LedgerRequest> {
-    let mut applications: Vec<_> = batch.plan.applications.iter().collect();
-    applications.sort_by_key(|(_, application)| application.index);
-    let mut requests = Vec::new();
-    for (id, application) in applications {
-        requests.extend(request_for_application(id, application.stage, application.reason));
+        self.progress.next_index = cursor.next_index;
+        self.progress.refused = waiting.refused;
+        self.progress.waiting = waiting.refused + waiting.troubled;
+        // A command gives locked accounts, and the ledger's answers for uncovered ones, the time of a statement.
+        let is_idle = self.agenda.has_made_round() && waiting.untried == 0;
+        self.idle_since = self.idle_since.or(Some(Instant::now())).filter(|_| is_idle);
+        let is_settled = waiting.troubled == 0 && !self.outbox.is_sending_coverage();
+        self.progress.has_tried_all = self
+            .idle_since
+            .is_some_and(|since| is_settled || since.elapsed() >= self.bridge.server.timeout());
+        Ok(())
     }
-    for AccountChange { person, previous, current } in batch.changed() {
-        if current.debit_index > previous.debit_index {
-            requests.push(LedgerRequest::Debit { person: person.clone(), since: current.debit_index });
-        }
-    }
-    requests
 }
 
 /// Counts and logs what a transaction has done.
-fn report(monitor: &Monitor, batch: &Batch, events: usize, started: Instant) {
-    if events > 0 {
-        monitor.events.inc_by(events as u64);
-        monitor.transactions.observe(started.elapsed().as_secs_f64());
-    }
-    for action in &batch.done {
+fn report(monitor: &Monitor, batch: &Batch, made: &Made) {
+    for action in &made.done {
         monitor.calls.get_or_create(&[("procedure", action.word())]).inc();
+    }
+    if made.troubles.iter().any(|trouble| *trouble != Trouble::Locked) {
+        monitor.errors.get_or_create(&[("source", "database")]).inc();
     }
     for application in batch.plan.applications.values() {
         if matches!(application.stage, Stage::Funded | Stage::Declined | Stage::Lapsed) {
             monitor.applications.get_or_create(&[("end", application.stage.word())]).inc();
         }
     }
-    let is_refused =
-        |account: &plan::Account| account.calls.first().is_some_and(|call| call.refusal.is_some());
     let accounts =
-        batch.changed().filter(|change| is_refused(change.current) && !is_refused(change.previous)).count();
+        batch.changed().filter(|change| change.current.is_refused() && !change.previous.is_refused()).count();
     if accounts > 0 {
         tracing::warn!(accounts, "the book has refused calls, which now wait: see the table gongji_waiting");
     }

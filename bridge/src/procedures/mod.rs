@@ -1,28 +1,46 @@
 //! A book that the bridge reaches through stored procedures in the province's database.
 //!
-//! * [`follow`] reads the feed. For each batch of events, [`plan`] decides what the book must do, and [`store`] does it
-//!   in one transaction, with the rows and the cursor. Only the feed changes the book. An answer of the ledger never
-//!   does, so it does not matter if one is lost.
-//! * [`outbox`] sends what a committed transaction asks of the ledger.
-//! * [`changeover`] takes the accounts over and hands them back, and [`inspect`] has the commands that change nothing.
+//! * [`follow`] books the events of the [`inbox`]. For each batch, [`plan`] and [`account`] decide what the book must do,
+//!   and [`calls`] does it in one transaction with the rows of [`store`] and the [`cursor`]. Only the feed and the ledger's
+//!   lists change the book. An answer of the ledger never does, so it does not matter if one is lost.
+//! * [`agenda`] knows whose calls are still to be made, and [`outbox`] sends what a committed transaction asks of the ledger.
+//! * [`changeover`] takes the accounts over and hands them back, and [`restore`] follows a restored ledger. Both use
+//!   [`listing`].
+//! * [`inspect`] has the commands that change nothing. [`schema`] and [`upgrade`] are the command `init`.
 //! * [`database`] is the connection.
 
+pub mod account;
+pub mod agenda;
+pub mod bridge;
+pub mod calls;
 pub mod changeover;
+pub mod cursor;
 pub mod database;
+mod durability;
 pub mod follow;
+pub mod inbox;
 pub mod inspect;
+pub mod listing;
 pub mod outbox;
 pub mod plan;
+pub mod restore;
+pub mod schema;
 pub mod store;
+pub mod upgrade;
+mod words;
 
+use self::bridge::Bridge;
 use crate::arguments::Command;
 use crate::error::{BridgeError, Exit, Result};
 use crate::service::{self, print};
 use crate::settings::{DatabaseSettings, Settings};
 use changeover::StartingPoint;
 use database::Connection;
-use follow::Bridge;
 use language::{message, tr};
+use std::time::Duration;
+
+/// The timeout of the statements of `init`, which may index and fill large tables.
+const INIT_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The error for a command or an option that only a book by HTTP has.
 fn only_by_http(what: &str, next: &str) -> BridgeError {
@@ -33,8 +51,12 @@ fn only_by_http(what: &str, next: &str) -> BridgeError {
 pub async fn execute(settings: Settings, server: DatabaseSettings, command: Command) -> Result<()> {
     match command {
         Command::Init { example_book } => {
-            let mut database = Connection::open(&server).await?;
-            store::create(&mut database, &settings.province.to_string(), example_book).await?;
+            // The server must answer within the usual time.
+            Connection::open(&server).await?;
+            let mut database =
+                Connection::open(&DatabaseSettings { timeout: Some(INIT_TIMEOUT), ..server }).await?;
+            schema::create(&mut database, &settings.province.to_string(), example_book).await?;
+            upgrade::fill_new_columns(&settings, &mut database).await?;
             print(tr!("the tables are there; next: gongji-bridge check"));
         }
         Command::Compare => return Err(only_by_http("compare", "gongji-bridge balances --help")),
@@ -56,10 +78,10 @@ pub async fn execute(settings: Settings, server: DatabaseSettings, command: Comm
         Command::Run => {
             let bridge = Bridge::new(settings, server)?;
             service::start(&bridge.settings, &bridge.monitor).await?;
-            bridge.follow(service::TICK_INTERVAL, |_| false).await?;
+            follow::follow(&bridge, service::TICK_INTERVAL, |_| false).await?;
         }
         Command::Balances { out, view } => {
-            print(inspect::balances(&settings, &server, &view, &out).await?.to_string())
+            inspect::balances(&settings, &server, view.as_deref(), &out, print).await?
         }
         Command::HandBack => print(changeover::hand_back(&Bridge::new(settings, server)?).await?),
         Command::Leave { .. } => print(changeover::leave(&Bridge::new(settings, server)?).await?),

@@ -1,25 +1,17 @@
-//! The bridge's tables, and the calls of the province's procedures.
-//!
-//! Every transaction that writes begins with [`Cursor::lock`] and ends with [`Cursor::commit`]. The lock serializes the
-//! transactions of all bridges, so each sees what the previous one has done.
+//! Reads and writes the rows of the bridge's tables.
 
+use super::account::{Account, Call, Coverage, Obstacle};
 use super::database::Column::{Json, Number, Time, Word};
-use super::database::{Connection, Parameter, Table, no_tables};
-use super::plan::{Account, Application, Call, Phase, Plan, Stage};
-use crate::call::{Action, fen, funding_reference, reason_of, reason_word};
+use super::database::{Connection, Parameter, Table};
+use super::plan::{Application, Plan, Stage};
+use crate::call::{Action, fen, reason_of, reason_word};
 use crate::error::{BridgeError, Exit, Result, unreadable};
-use crate::settings::Dialect;
-use client::v1::{DeclineReason, FeedEvent};
+use client::v1::FeedEvent;
 use language::message;
 use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
-
-/// The version of the tables.
-const VERSION: i64 = 1;
-/// The limit of calls in one round trip, unless one person has more.
-const MAX_BATCH_CALLS: usize = 1_000;
 
 const EVENTS: Table = Table {
     name: "gongji_events",
@@ -70,6 +62,9 @@ const ACCOUNTS: Table = Table {
         ("debit_index", Number),
         ("listed_index", Number),
         ("waiting", Number),
+        ("spent", Number),
+        ("opening", Number),
+        ("coverage", Word),
     ],
 };
 const WAITING: Table = Table {
@@ -83,143 +78,6 @@ const WAITING: Table = Table {
         ("answer", Word),
     ],
 };
-
-/// Creates the tables that are missing, and the example book if it is wanted.
-pub async fn create(database: &mut Connection, province: &str, example_book: bool) -> Result<()> {
-    let (tables, book) = match database.dialect() {
-        Dialect::Postgresql => (
-            include_str!("../../sql/postgresql/tables.sql"),
-            include_str!("../../sql/postgresql/example-book.sql"),
-        ),
-        Dialect::Mysql => {
-            (include_str!("../../sql/mysql/tables.sql"), include_str!("../../sql/mysql/example-book.sql"))
-        }
-    };
-    database.script(tables).await?;
-    if database.query("SELECT id FROM gongji_cursor", &[]).await?.is_empty() {
-        let sql = "INSERT INTO gongji_cursor VALUES (1, ?, ?, '', 'new', 0, 0, 0)";
-        database.query(sql, &[Parameter::Number(VERSION), Parameter::Text(province)]).await?;
-    }
-    Cursor::read(database, province).await?;
-    if example_book {
-        // The example must never replace the procedures of a real book.
-        let sql = match database.dialect() {
-            Dialect::Postgresql => {
-                "SELECT count(*) FROM pg_proc WHERE proname IN ('gongji_freeze', 'gongji_spend', 'gongji_give_back', \
-                 'gongji_unfreeze') AND pg_function_is_visible(oid) AND prosrc NOT LIKE '%book_answer%'"
-            }
-            Dialect::Mysql => {
-                "SELECT COUNT(*) FROM information_schema.routines WHERE routine_name IN ('gongji_freeze', 'gongji_spend', \
-                 'gongji_give_back', 'gongji_unfreeze') AND routine_schema = DATABASE() \
-                 AND COALESCE(routine_definition, '') NOT LIKE '%book_reason%'"
-            }
-        };
-        if database.row(sql, &[]).await?.number(0)? > 0 {
-            let error = BridgeError::new(
-                Exit::WrongState,
-                message!("the database has procedures of its own, which the example would replace"),
-            );
-            return Err(error.next(message!("try the example in another database")));
-        }
-        database.script(book).await?;
-    }
-    Ok(())
-}
-
-/// The row that says how far the tables and the book are.
-#[derive(Clone, Debug)]
-pub struct Cursor {
-    /// The id of the ledger's cluster. Indexes mean nothing in another one.
-    pub cluster: String,
-    pub phase: Phase,
-    /// The index at which the accounts were taken over.
-    pub taken_index: i64,
-    /// All entries before this one are booked.
-    pub next_index: i64,
-}
-
-impl Cursor {
-    const SELECT: &str =
-        "SELECT version, province, cluster, state, taken_index, next_index FROM gongji_cursor WHERE id = 1";
-
-    pub async fn read(database: &mut Connection, province: &str) -> Result<Cursor> {
-        Cursor::select(database, province, Cursor::SELECT).await
-    }
-
-    /// Begins a transaction, and waits for the lock on the row.
-    pub async fn lock(database: &mut Connection, province: &str) -> Result<Cursor> {
-        database.begin().await?;
-        let cursor = Cursor::select(database, province, &format!("{} FOR UPDATE", Cursor::SELECT)).await?;
-        if database.dialect() == Dialect::Mysql {
-            // `commit` replaces this state. So others see it only if a procedure commits, which PostgreSQL forbids.
-            let sql = "UPDATE gongji_cursor SET state = ? WHERE id = 1";
-            database.query(sql, &[Parameter::Text(Phase::PartlyBooked.word())]).await?;
-        }
-        Ok(cursor)
-    }
-
-    async fn select(database: &mut Connection, province: &str, sql: &str) -> Result<Cursor> {
-        let row = database.query(sql, &[]).await?.pop().ok_or_else(no_tables)?;
-        if row.number(0)? != VERSION {
-            return Err(unreadable(message!("the version of the bridge's tables")));
-        }
-        if row.text(1) != province {
-            let what = message!("the tables belong to province {}, not to {province}", row.text(1), province);
-            return Err(BridgeError::new(Exit::WrongState, what)
-                .next(message!("correct `province` or [database] in the settings")));
-        }
-        let phase = Phase::of(&row.text(3))?;
-        Ok(Cursor { cluster: row.text(2), phase, taken_index: row.number(4)?, next_index: row.number(5)? })
-    }
-
-    /// Ends the transaction. It always changes the row, so everything that it has read is on disk afterwards.
-    pub async fn commit(&self, database: &mut Connection) -> Result<()> {
-        let sql = "UPDATE gongji_cursor SET cluster = ?, state = ?, taken_index = ?, next_index = ?, commits = commits + 1 \
-             WHERE id = 1";
-        let cluster = Parameter::Text(&self.cluster);
-        let phase = Parameter::Text(self.phase.word());
-        let taken = Parameter::Number(self.taken_index);
-        let next = Parameter::Number(self.next_index);
-        database.query(sql, &[cluster, phase, taken, next]).await?;
-        database.commit().await
-    }
-
-    /// Fails unless the bridge may follow the feed of this cluster.
-    pub fn check_usable(&self, cluster: &str) -> Result<()> {
-        let wrong_state = |what| BridgeError::new(Exit::WrongState, what);
-        Err(match self.phase {
-            Phase::PartlyBooked => partly_booked(),
-            Phase::New => {
-                wrong_state(message!("the accounts were not taken over yet")).next("gongji-bridge take-over")
-            }
-            Phase::HandedBack => wrong_state(message!("the accounts were handed back to the ledger"))
-                .next("systemctl disable --now gongji-bridge"),
-            _ if self.cluster != cluster => wrong_state(message!(
-                "the nodes belong to another cluster than the tables do"
-            ))
-            .next(message!(
-                "correct ledger.nodes; if the ledger was restored, see \"Recover\" in docs/bridge.md"
-            )),
-            _ => return Ok(()),
-        })
-    }
-
-    /// The index at which `gongji_accounts` is true.
-    pub fn as_of(&self) -> i64 {
-        (self.next_index - 1).max(self.taken_index)
-    }
-}
-
-/// The error of tables in the state [`Phase::PartlyBooked`].
-pub fn partly_booked() -> BridgeError {
-    BridgeError::new(
-        Exit::Usage,
-        message!("a procedure has ended the transaction with a commit, so a part of its calls is booked"),
-    )
-    .next(message!(
-        "remove COMMIT and DDL from the procedures, then see \"A procedure has committed\" in docs/bridge.md"
-    ))
-}
 
 /// An event as `gongji_events` stores it.
 struct EncodedEvent {
@@ -282,66 +140,32 @@ pub async fn record(database: &mut Connection, events: &[FeedEvent]) -> Result<(
     POSTINGS.insert(database, postings).await
 }
 
-/// The answer to a call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Answer {
-    Done,
-    Refused(DeclineReason),
-    /// It was not called, because an earlier call for the person was refused.
-    Waits,
-}
-
-/// What the later calls for a person do if a call is refused. `gongji_call` knows this as `is_binding`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OnRefusal {
-    /// They are not made, and get [`Answer::Waits`].
-    Wait,
-    /// They are made all the same.
-    Continue,
-}
-
-/// A call as `gongji_call` takes it.
-pub fn call_row(person: &str, action: Action, amount: i64, reference: &str, on_refusal: OnRefusal) -> Value {
-    let is_binding = on_refusal == OnRefusal::Wait;
-    json!([person, action.word(), amount, reference, u8::from(is_binding)])
-}
-
-/// Calls procedures in one round trip.
-pub async fn call(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answer>> {
-    let sql = match database.dialect() {
-        Dialect::Postgresql => "SELECT gongji_call(?::text::jsonb)",
-        Dialect::Mysql => "CALL gongji_call(?)",
-    };
-    let text = serde_json::to_string(calls).expect("JSON values can always be serialised");
-    let answers = database.row(sql, &[Parameter::Text(&text)]).await?.text(0);
-    // If there are more answers than calls, the last word contains a comma, and fails as an unknown answer.
-    let answers = answers.splitn(calls.len(), ',').zip(calls).map(|(word, call)| match word {
-        "OK" => Ok(Answer::Done),
-        "WAITS" => Ok(Answer::Waits),
-        word => reason_of(word).map(Answer::Refused).ok_or_else(|| {
-            let [action, reference] = [1, 3].map(|column| call[column].as_str().unwrap_or_default());
-            let what = message!(
-                "gongji_{action} has answered {reference} with neither OK nor a known reason",
-                action,
-                reference
-            );
-            BridgeError::new(Exit::InputOutput, what).next(message!("docs/bridge.md lists the answers"))
-        }),
-    });
-    answers.collect()
-}
-
-/// Lets a transaction that has ended during its calls be tried again. The next one stops at [`Phase::PartlyBooked`] if a
-/// part of it was committed.
-fn as_deadlock(error: BridgeError) -> BridgeError {
-    match error.exit {
-        // The driver blames the procedures for nothing else.
-        Exit::Usage => BridgeError::new(
-            Exit::InputOutput,
-            message!("database: {}, or a deadlock has", error.for_user().summary()),
-        ),
-        _ => error,
+/// Fails if the feed cannot be recorded from an index on.
+pub async fn check_no_events_from(database: &mut Connection, next: i64) -> Result<()> {
+    let sql = "SELECT log_index FROM gongji_events WHERE log_index >= ? LIMIT 1";
+    if database.query(sql, &[Parameter::Number(next)]).await?.is_empty() {
+        return Ok(());
     }
+    let what = message!("gongji_events has events from index {next} on already", next);
+    Err(BridgeError::new(Exit::WrongState, what).next(message!(
+        "if the ledger has lost them, move these rows out of gongji_events and gongji_postings"
+    )))
+}
+
+async fn read_applications(database: &mut Connection, ids: &[&str]) -> Result<BTreeMap<String, Application>> {
+    let mut applications = BTreeMap::new();
+    for row in APPLICATIONS.get(database, ids).await? {
+        let application = Application {
+            person: row.text(1),
+            relation: row.text(2),
+            amount: row.number(3)?,
+            index: row.number(4)?,
+            stage: Stage::of(&row.text(5))?,
+            reason: reason_of(&row.text(6)),
+        };
+        applications.insert(row.text(0), application);
+    }
+    Ok(applications)
 }
 
 /// An account that a transaction has changed.
@@ -356,25 +180,13 @@ pub struct AccountChange<'a> {
 pub struct Batch {
     pub plan: Plan,
     before: BTreeMap<String, Account>,
-    /// The procedure of each call that was done.
-    pub done: Vec<Action>,
 }
 
 impl Batch {
-    /// Reads applications, and the accounts of their donors and of some more persons.
+    /// Reads applications, and the accounts of their donors and of some more persons, with their waiting calls.
     pub async fn load(database: &mut Connection, applications: &[&str], persons: &[&str]) -> Result<Batch> {
-        let mut plan = Plan::default();
-        for row in APPLICATIONS.get(database, applications).await? {
-            let application = Application {
-                person: row.text(1),
-                relation: row.text(2),
-                amount: row.number(3)?,
-                index: row.number(4)?,
-                stage: Stage::of(&row.text(5))?,
-                reason: reason_of(&row.text(6)),
-            };
-            plan.applications.insert(row.text(0), application);
-        }
+        let mut plan =
+            Plan { applications: read_applications(database, applications).await?, ..Plan::default() };
         let donors = plan.applications.values().map(|application| application.person.as_str());
         let persons: BTreeSet<&str> = donors.chain(persons.iter().copied()).collect();
         let rows = ACCOUNTS.get(database, &Vec::from_iter(persons)).await?;
@@ -386,6 +198,9 @@ impl Batch {
                 pending: row.number(3)?,
                 debit_index: row.number(4)?,
                 listed_index: row.number(5)?,
+                spent: row.number(7)?,
+                opening: row.number(8)?,
+                coverage: Coverage::of(&row.text(9))?,
                 calls: Vec::new(),
             };
             plan.accounts.insert(row.text(0), account);
@@ -397,72 +212,19 @@ impl Batch {
         calls.sort_by_cached_key(|row| row.number(1).ok());
         for row in calls {
             let action = Action::of(&row.text(2))?;
-            let refusal = reason_of(&row.text(5));
-            let call = Call { action, amount: row.number(3)?, reference: row.text(4), refusal };
+            let obstacle = Obstacle::of(&row.text(5));
+            let call = Call { action, amount: row.number(3)?, reference: row.text(4), obstacle };
             plan.account(&row.text(0)).calls.push(call);
         }
-        Ok(Batch { before: plan.accounts.clone(), plan, done: Vec::new() })
+        let calls = plan.accounts.values().flat_map(|account| &account.calls);
+        let waiting_applications: Vec<&str> = calls.filter_map(Call::application).collect();
+        plan.applications.extend(read_applications(database, &waiting_applications).await?);
+        Ok(Batch { before: plan.accounts.clone(), plan })
     }
 
-    /// Makes the calls of all accounts, and the freezes of new applications. The calls go in the order of the
-    /// persons' ids, which keeps deadlocks rare.
-    pub async fn call_book(&mut self, database: &mut Connection) -> Result<()> {
-        let mut new_applications: BTreeMap<String, Vec<(&String, &mut Application)>> = BTreeMap::new();
-        for (id, application) in
-            self.plan.applications.iter_mut().filter(|(_, item)| item.stage == Stage::New)
-        {
-            self.plan.accounts.entry(application.person.clone()).or_default();
-            new_applications.entry(application.person.clone()).or_default().push((id, application));
-        }
-        let mut accounts = self.plan.accounts.iter_mut();
-        loop {
-            let mut rows = Vec::new();
-            let mut part = Vec::new();
-            for (person, account) in accounts.by_ref() {
-                account.net_refused_freeze();
-                rows.extend(account.calls.iter().map(|item| {
-                    call_row(person, item.action, item.amount, &item.reference, OnRefusal::Wait)
-                }));
-                let mut new = new_applications.remove(person).unwrap_or_default();
-                new.sort_by_key(|(_, application)| application.index);
-                rows.extend(new.iter().map(|(id, item)| {
-                    call_row(person, Action::Freeze, item.amount, &funding_reference(id), OnRefusal::Continue)
-                }));
-                part.push((account, new));
-                if rows.len() >= MAX_BATCH_CALLS {
-                    break;
-                }
-            }
-            if rows.is_empty() {
-                return Ok(());
-            }
-            let mut answers = call(database, &rows).await.map_err(as_deadlock)?.into_iter();
-            let mut answer =
-                || answers.next().ok_or_else(|| unreadable(message!("the answer of gongji_call")));
-            for (account, new) in part {
-                for item in std::mem::take(&mut account.calls) {
-                    match answer()? {
-                        Answer::Done => self.done.push(item.action),
-                        Answer::Refused(reason) => account.calls.push(Call { refusal: Some(reason), ..item }),
-                        Answer::Waits => account.calls.push(item),
-                    }
-                }
-                for (_, application) in new {
-                    application.reason = match answer()? {
-                        Answer::Done => None,
-                        Answer::Refused(reason) => Some(reason),
-                        Answer::Waits => Some(DeclineReason::AccountBlocked),
-                    };
-                    if application.reason.is_some() {
-                        application.stage = Stage::Declining;
-                    } else {
-                        application.stage = Stage::Frozen;
-                        account.pending += application.amount;
-                        self.done.push(Action::Freeze);
-                    }
-                }
-            }
-        }
+    /// True if an account was in trouble when it was read.
+    pub fn was_troubled(&self, person: &str) -> bool {
+        self.before.get(person).is_some_and(Account::is_troubled)
     }
 
     /// The accounts that have changed.
@@ -495,7 +257,17 @@ impl Batch {
         let mut waited = Vec::new();
         let mut waiting = Vec::new();
         for AccountChange { person, previous, current } in self.changed() {
-            let Account { amount, not_frozen, pending, debit_index, listed_index, calls } = current;
+            let Account {
+                amount,
+                not_frozen,
+                pending,
+                debit_index,
+                listed_index,
+                spent,
+                opening,
+                coverage,
+                calls,
+            } = current;
             accounts.push(json!([
                 person,
                 amount,
@@ -503,7 +275,10 @@ impl Batch {
                 pending,
                 debit_index,
                 listed_index,
-                calls.len()
+                calls.len(),
+                spent,
+                opening,
+                coverage.word()
             ]));
             if !previous.calls.is_empty() {
                 waited.push(person.as_str());
@@ -515,7 +290,7 @@ impl Batch {
                     item.action.word(),
                     item.amount,
                     item.reference,
-                    reason_word(item.refusal)
+                    item.obstacle.map_or("", Obstacle::word)
                 ])
             }));
         }
@@ -530,9 +305,30 @@ pub async fn persons(database: &mut Connection, sql: &str, after: &str) -> Resul
     Ok(database.query(sql, &[Parameter::Text(after)]).await?.iter().map(|row| row.text(0)).collect())
 }
 
-/// The number of accounts for which the book has refused a call, up to 100,000.
-pub async fn refused(database: &mut Connection) -> Result<i64> {
-    let sql = "SELECT COUNT(*) FROM (SELECT answer FROM gongji_waiting WHERE place = 0 LIMIT 100000) AS oldest \
-         WHERE answer <> ''";
-    database.row(sql, &[]).await?.number(0)
+/// The numbers of accounts whose calls wait, counted up to 100,000 in all.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Waiting {
+    pub untried: i64,
+    pub troubled: i64,
+    pub refused: i64,
+}
+
+impl Waiting {
+    pub async fn count(database: &mut Connection) -> Result<Waiting> {
+        let sql = "SELECT answer, COUNT(*) FROM (SELECT answer FROM gongji_waiting WHERE place = 0 LIMIT 100000) AS oldest \
+             GROUP BY answer";
+        let mut waiting = Waiting::default();
+        for row in database.query(sql, &[]).await? {
+            *match Obstacle::of(&row.text(0)) {
+                None => &mut waiting.untried,
+                Some(Obstacle::Trouble(_)) => &mut waiting.troubled,
+                Some(Obstacle::Refused(_)) => &mut waiting.refused,
+            } += row.number(1)?;
+        }
+        Ok(waiting)
+    }
+
+    pub fn all(self) -> i64 {
+        self.untried + self.troubled + self.refused
+    }
 }

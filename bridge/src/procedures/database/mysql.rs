@@ -5,7 +5,7 @@ use super::{
     Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, other_servers,
     unsuitable_server,
 };
-use crate::error::{BridgeError, Exit, Result};
+use crate::error::{BridgeError, Result};
 use crate::settings::DatabaseSettings;
 use language::message;
 use mysql_async::prelude::Queryable;
@@ -18,9 +18,6 @@ use tokio::task::AbortHandle;
 const NO_SUCH_TABLE: u16 = 1146;
 /// The numbers of the errors for SQL that a server does not know, or does not support.
 const UNKNOWN_SQL: [u16; 2] = [1064, 1235];
-/// The words of `gongji_call` if the transaction has ended during a call. Either the procedure has ended it, or the server has
-/// rolled it back after a deadlock, and the procedure's handler has hidden the error.
-const TRANSACTION_ENDED: &str = "has ended the transaction";
 
 /// The time by which a session may be idle for longer than the timeout of a statement.
 const IDLE_MARGIN_SECONDS: i64 = 2;
@@ -45,12 +42,9 @@ pub(super) struct MysqlCanceller {
 fn failure(error: Error) -> Failure {
     let Error::Server(answer) = error else { return Failure::Unanswered(connection_error(&error)) };
     let error = database_error(format!("{} (error {})", answer.message, answer.code));
-    Failure::Answered(if answer.message.contains(TRANSACTION_ENDED) {
-        BridgeError::new(Exit::Usage, answer.message)
-            .next(message!("remove COMMIT, ROLLBACK and DDL from the procedures"))
-    } else if answer.code == NO_SUCH_TABLE && answer.message.starts_with("Table") {
+    Failure::Answered(if answer.code == NO_SUCH_TABLE && answer.message.starts_with("Table") {
         no_tables()
-    } else if UNKNOWN_SQL.contains(&answer.code) && !answer.message.starts_with("gongji_") {
+    } else if UNKNOWN_SQL.contains(&answer.code) {
         error.next(other_servers())
     } else {
         error

@@ -1,0 +1,306 @@
+//! A person's money between book and ledger, and the calls that keep the book in step.
+//!
+//! Each change takes a reference that no other change has. If it needs several calls, it adds a word for each further one.
+
+use super::words::words;
+use crate::call::{Action, reason_of, reason_word};
+use client::v1::DeclineReason;
+use language::message;
+
+words! {
+    /// The reason why a call has had no answer of the book.
+    Trouble {
+        /// Somebody else holds a lock on the account.
+        Locked = "LOCKED",
+        /// The procedure has raised an error.
+        Error = "ERROR",
+        /// The procedure has answered neither OK nor a known reason.
+        BadAnswer = "BAD_ANSWER",
+        /// The call has taken too long, or its transaction has failed. It is tried again without other persons' calls.
+        Aborted = "ABORTED",
+    }
+}
+
+/// The reason why a call waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    Refused(DeclineReason),
+    Trouble(Trouble),
+}
+
+impl Obstacle {
+    pub fn word(self) -> &'static str {
+        match self {
+            Obstacle::Refused(reason) => reason_word(Some(reason)),
+            Obstacle::Trouble(trouble) => trouble.word(),
+        }
+    }
+
+    pub fn of(word: &str) -> Option<Obstacle> {
+        reason_of(word).map(Obstacle::Refused).or(Trouble::of(word).ok().map(Obstacle::Trouble))
+    }
+}
+
+words! {
+    /// Whether the book covers the quotas of an account, and whether the ledger knows it.
+    #[derive(Default)]
+    Coverage {
+        #[default]
+        Covered = "covered",
+        /// The book does not cover them, and the ledger must be told.
+        Stopping = "stopping",
+        /// The book does not cover them, and they do not pay.
+        Stopped = "stopped",
+        /// The book covers them again, and the ledger must be told.
+        Resuming = "resuming",
+    }
+}
+
+impl Coverage {
+    fn new(in_book: bool, in_ledger: bool) -> Coverage {
+        match (in_book, in_ledger) {
+            (true, true) => Coverage::Covered,
+            (false, true) => Coverage::Stopping,
+            (false, false) => Coverage::Stopped,
+            (true, false) => Coverage::Resuming,
+        }
+    }
+
+    pub fn is_covered_in_book(self) -> bool {
+        matches!(self, Coverage::Covered | Coverage::Resuming)
+    }
+
+    fn is_covered_in_ledger(self) -> bool {
+        matches!(self, Coverage::Covered | Coverage::Stopping)
+    }
+
+    /// The state after the ledger has said whether it takes the account for covered.
+    pub fn with_ledger(self, is_covered: bool) -> Coverage {
+        Coverage::new(self.is_covered_in_book(), is_covered)
+    }
+
+    /// The value that the ledger must be told, if any.
+    pub fn due(self) -> Option<bool> {
+        Some(self.is_covered_in_book()).filter(|is_covered| *is_covered != self.is_covered_in_ledger())
+    }
+}
+
+/// A call that the book has not done yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Call {
+    pub action: Action,
+    pub amount: i64,
+    pub reference: String,
+    /// The end of the last attempt.
+    pub obstacle: Option<Obstacle>,
+}
+
+impl Call {
+    /// The application for which this call freezes. For all other calls, the ledger has done its part already.
+    pub fn application(&self) -> Option<&str> {
+        self.reference.strip_prefix("gongji:A:")?.split(':').next()
+    }
+
+    pub fn is_refused(&self) -> bool {
+        matches!(self.obstacle, Some(Obstacle::Refused(_)))
+    }
+}
+
+/// An account as a list of the ledger has it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ListedAccount {
+    pub total: i64,
+    pub available: i64,
+    pub spent: i64,
+    pub is_uncovered: bool,
+}
+
+/// The money of a person between book and ledger. Once all `calls` are done, the book has frozen
+/// `amount - not_frozen + pending`, and its spends less what it has given back are `spent + opening`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Account {
+    /// The money that the ledger holds.
+    pub amount: i64,
+    /// The part that was available at the take-over. It is debited without being unfrozen.
+    pub not_frozen: i64,
+    /// The freezes of applications that have not ended.
+    pub pending: i64,
+    /// The money that was spent, as the ledger counts it.
+    pub spent: i64,
+    /// The money that the ledger held at the changeover. The ledger counts it as given back, but the book had it already.
+    pub opening: i64,
+    /// The index at which money last became available. 0 once nothing is left to debit.
+    pub debit_index: i64,
+    /// The index of the last list of the ledger that had the account.
+    pub listed_index: i64,
+    pub coverage: Coverage,
+    /// The calls that are not done yet, in their order. The freezes of applications come last.
+    pub calls: Vec<Call>,
+}
+
+impl Account {
+    /// Adds a call for something that the ledger has done.
+    pub fn call(&mut self, action: Action, amount: i64, reference: &str) {
+        if amount > 0 {
+            let place = self.calls.partition_point(|call| call.application().is_none());
+            self.calls.insert(place, Call { action, amount, reference: reference.into(), obstacle: None });
+        }
+    }
+
+    fn frozen(&self) -> i64 {
+        self.amount - self.not_frozen
+    }
+
+    /// The reason why the first call waits.
+    pub fn obstacle(&self) -> Option<Obstacle> {
+        self.calls.first()?.obstacle
+    }
+
+    pub fn is_refused(&self) -> bool {
+        self.calls.first().is_some_and(Call::is_refused)
+    }
+
+    pub fn is_troubled(&self) -> bool {
+        matches!(self.obstacle(), Some(Obstacle::Trouble(_)))
+    }
+
+    /// True if the freeze of an application is among the calls.
+    pub fn has_application(&self) -> bool {
+        self.calls.last().is_some_and(|call| call.application().is_some())
+    }
+
+    /// Takes money out of both books. A part that is not frozen is frozen first.
+    pub fn spend(&mut self, amount: i64, reference: &str) {
+        let missing = (amount - self.frozen()).max(0);
+        if missing > 0 {
+            self.call(Action::Freeze, missing, &format!("{reference}:freeze"));
+        }
+        self.call(Action::Spend, amount, reference);
+        self.spent += amount;
+        self.not_frozen = (self.not_frozen - missing).max(0);
+        self.amount = (self.amount - amount).max(0);
+        if self.amount == 0 {
+            // An undone refund has taken what waited for a debit. The person may leave now, and no debit would be answered.
+            self.debit_index = 0;
+        }
+    }
+
+    /// Puts money into both books.
+    pub fn give_back(&mut self, amount: i64, reference: &str) {
+        self.call(Action::GiveBack, amount, reference);
+        self.spent -= amount;
+        self.amount += amount;
+    }
+
+    /// Unfreezes money that the ledger has debited. Returns the part that the ledger was not known to hold.
+    pub fn apply_debit(&mut self, amount: i64, reference: &str) -> i64 {
+        let known = amount.min(self.amount);
+        let not_frozen = known.min(self.not_frozen);
+        self.call(Action::Unfreeze, known - not_frozen, reference);
+        self.not_frozen -= not_frozen;
+        self.amount -= known;
+        amount - known
+    }
+
+    /// Notes that nothing is available. Money that is still not frozen has changed places with frozen money: an undone
+    /// refund took available money, and the book spent it from the frozen part.
+    pub fn mark_emptied(&mut self, reference: &str) {
+        self.call(Action::Freeze, self.not_frozen, reference);
+        self.not_frozen = 0;
+        self.debit_index = 0;
+    }
+
+    /// Changes `spent` without a call.
+    pub fn shift_spent(&mut self, amount: i64) {
+        self.spent += amount;
+        self.opening -= amount;
+    }
+
+    /// Takes the ledger's amounts at an index as they are. Nothing is unfrozen: missing money may have been spent.
+    pub fn take_over(&mut self, index: i64, listed: ListedAccount, reference: &str) {
+        let frozen = self.frozen();
+        self.call(Action::Freeze, listed.total - listed.available - frozen, reference);
+        self.shift_spent(listed.spent - self.spent);
+        self.amount = listed.total;
+        self.not_frozen = (listed.total - frozen).clamp(0, listed.available);
+        self.debit_index = if listed.available > 0 { index } else { 0 };
+        self.coverage = self.coverage.with_ledger(!listed.is_uncovered);
+    }
+
+    /// Books the difference to the ledger's amounts at an index: first what was spent, then what must be frozen.
+    pub fn correct(&mut self, index: i64, listed: ListedAccount, reference: &str) {
+        match listed.spent - self.spent {
+            missing @ 1.. => self.spend(missing, reference),
+            surplus => self.give_back(-surplus, reference),
+        }
+        self.call(Action::Unfreeze, self.frozen() - listed.total, &format!("{reference}:unfreeze"));
+        self.take_over(index, listed, &format!("{reference}:cover"));
+    }
+
+    /// Takes out what follows a person to a new id. Applications stay with the id under which they were made.
+    pub fn take_all_but_applications(&mut self) -> Account {
+        let calls = self.calls.split_off(self.calls.partition_point(|call| call.application().is_none()));
+        let pending = std::mem::take(&mut self.pending);
+        std::mem::replace(self, Account { pending, calls, ..Account::default() })
+    }
+
+    /// Adds what was kept under another id of the same person.
+    pub fn absorb(&mut self, other: Account) {
+        self.amount += other.amount;
+        self.not_frozen += other.not_frozen;
+        self.spent += other.spent;
+        self.opening += other.opening;
+        self.debit_index = self.debit_index.max(other.debit_index);
+        self.listed_index = self.listed_index.max(other.listed_index);
+        self.coverage = Coverage::new(
+            self.coverage.is_covered_in_book() && other.coverage.is_covered_in_book(),
+            self.coverage.is_covered_in_ledger() && other.coverage.is_covered_in_ledger(),
+        );
+        self.calls.splice(..0, other.calls);
+    }
+
+    /// The quotas are uncovered once the book refuses a spend, or a freeze must wait for a refusal. They stay so until
+    /// all calls for what the ledger has done are done.
+    pub fn update_coverage(&mut self) {
+        let mut owed = self.calls.iter().filter(|call| call.application().is_none()).peekable();
+        let is_covered = match owed.peek().copied() {
+            None => true,
+            Some(first) if first.is_refused() && first.action == Action::Spend => false,
+            Some(first) if first.is_refused() && owed.any(|call| call.action == Action::Freeze) => false,
+            Some(_) => self.coverage.is_covered_in_book(),
+        };
+        self.coverage = Coverage::new(is_covered, self.coverage.is_covered_in_ledger());
+    }
+
+    /// Nets a freeze that the book has refused against the unfreezes that wait after it. This way, ending a quota that the
+    /// book cannot cover resolves the refusal. The freeze keeps enough to cover every call in between.
+    /// With another amount it is another call, so it gets a new reference.
+    pub fn net_refused_freeze(&mut self, new_reference: impl FnOnce() -> String) {
+        let Some((first, later_calls)) = self.calls.split_first_mut() else { return };
+        if first.action != Action::Freeze || !first.is_refused() {
+            return;
+        }
+        let refused_amount = first.amount;
+        let mut frozen = first.amount;
+        let mut reducible = first.amount;
+        for call in later_calls {
+            if call.action == Action::Unfreeze {
+                let netted = call.amount.min(reducible).max(0);
+                first.amount -= netted;
+                call.amount -= netted;
+                frozen -= netted;
+                reducible -= netted;
+            }
+            frozen += if matches!(call.action, Action::Freeze | Action::GiveBack) {
+                call.amount
+            } else {
+                -call.amount
+            };
+            reducible = reducible.min(frozen);
+        }
+        if first.amount < refused_amount {
+            first.reference = new_reference();
+        }
+        self.calls.retain(|call| call.amount > 0);
+    }
+}

@@ -1,0 +1,103 @@
+//! Asks the database about the ways in which it could lose a freeze that it has confirmed.
+
+use super::database::Connection;
+use crate::error::{BridgeError, Exit, Result};
+use crate::settings::Dialect;
+use language::{Message, message, tr};
+use std::collections::BTreeMap;
+
+fn may_lose_freeze(next: Message) -> BridgeError {
+    BridgeError::new(Exit::Differs, message!("the database may lose a committed freeze in a crash"))
+        .next(next)
+}
+
+fn demand(is_set: bool, setting: &str) -> Result<()> {
+    if is_set { Ok(()) } else { Err(may_lose_freeze(message!("set {setting}", setting))) }
+}
+
+/// Fails if the database may forget a freeze. Prints a warning where that depends on how the database is used.
+pub async fn check(database: &mut Connection, print: &impl Fn(String)) -> Result<()> {
+    let has_lagging_standby = match database.dialect() {
+        Dialect::Postgresql => check_postgresql(database).await?,
+        Dialect::Mysql => check_mysql(database).await?,
+    };
+    if has_lagging_standby {
+        print(tr!(
+            "WARNING: commits wait for no standby, so a standby that takes over may lack the last freezes"
+        ));
+    }
+    check_tables(database, print).await
+}
+
+/// Fails if the commit of the open transaction would not wait for the disk. A procedure may have changed that.
+pub async fn check_transaction(database: &mut Connection) -> Result<()> {
+    if database.dialect() == Dialect::Mysql {
+        return Ok(());
+    }
+    let value = database.row("SELECT current_setting('synchronous_commit')", &[]).await?.text(0);
+    demand(value != "off", "synchronous_commit = on")
+}
+
+/// Returns true if there is a standby for which commits do not wait.
+async fn check_postgresql(database: &mut Connection) -> Result<bool> {
+    let sql = "SELECT current_setting('fsync'), current_setting('synchronous_commit'), \
+         current_setting('synchronous_standby_names'), (SELECT COUNT(*) FROM pg_stat_replication)";
+    let row = database.row(sql, &[]).await?;
+    demand(row.text(0) == "on", "fsync = on")?;
+    let waits_for_standby = row.text(1) != "local" && !row.text(2).is_empty();
+    Ok(row.number(3)? > 0 && !waits_for_standby)
+}
+
+/// Returns true if there may be a replica for which commits do not wait. Only an administrator can list replicas.
+async fn check_mysql(database: &mut Connection) -> Result<bool> {
+    let sql = "SHOW GLOBAL VARIABLES WHERE variable_name IN ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog', \
+         'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled', 'wsrep_on', 'group_replication_group_name')";
+    let rows = database.query(sql, &[]).await?;
+    let variables: BTreeMap<String, String> = rows.iter().map(|row| (row.text(0), row.text(1))).collect();
+    let value = |name: &str| variables.get(name).map_or("", String::as_str);
+    demand(
+        matches!(value("innodb_flush_log_at_trx_commit"), "1" | "3"),
+        "innodb_flush_log_at_trx_commit = 1",
+    )?;
+    // After a crash, the server rolls back what the binary log lacks.
+    let has_binary_log = value("log_bin") == "ON";
+    demand(!has_binary_log || value("sync_binlog") == "1", "sync_binlog = 1")?;
+    let switches = ["rpl_semi_sync_master_enabled", "rpl_semi_sync_source_enabled", "wsrep_on"];
+    let waits_for_replica =
+        switches.iter().any(|name| value(name) == "ON") || !value("group_replication_group_name").is_empty();
+    Ok(has_binary_log && !waits_for_replica)
+}
+
+/// Looks for tables that a crash empties, or that have no transactions. Those of the bridge, and those that a routine
+/// names, are errors. Others may have nothing to do with the book.
+async fn check_tables(database: &mut Connection, print: &impl Fn(String)) -> Result<()> {
+    let (tables, routines) = match database.dialect() {
+        Dialect::Postgresql => (
+            "SELECT relname::text FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' ORDER BY 1",
+            "SELECT prosrc FROM pg_proc WHERE pronamespace NOT IN ('pg_catalog'::regnamespace, 'information_schema'::regnamespace)",
+        ),
+        Dialect::Mysql => (
+            "SELECT t.table_name FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine \
+             WHERE t.table_schema = DATABASE() AND e.transactions <> 'YES' ORDER BY 1",
+            "SELECT routine_definition FROM information_schema.routines WHERE routine_schema = DATABASE()",
+        ),
+    };
+    let tables = database.query(tables, &[]).await?;
+    if tables.is_empty() {
+        return Ok(());
+    }
+    let routines = database.query(routines, &[]).await?;
+    let words = routines
+        .iter()
+        .flat_map(|row| row.0[0].split(|letter: char| !letter.is_alphanumeric() && letter != '_'));
+    for table in tables.iter().map(|row| row.text(0)) {
+        if table.starts_with("gongji_") || words.clone().any(|word| word.eq_ignore_ascii_case(&table)) {
+            return Err(may_lose_freeze(match database.dialect() {
+                Dialect::Postgresql => format!("ALTER TABLE {table} SET LOGGED").into(),
+                Dialect::Mysql => format!("ALTER TABLE {table} ENGINE = InnoDB").into(),
+            }));
+        }
+        print(tr!("WARNING: the table {table} is not safe in a crash, so the book must not use it", table));
+    }
+    Ok(())
+}

@@ -1,0 +1,223 @@
+//! Brings the tables into line with the ledger's list of accounts at one index.
+//!
+//! This happens in one transaction that locks nothing of the book: the calls go to `gongji_waiting`, and are made later.
+
+use super::account::ListedAccount;
+use super::bridge::with_keep_alive;
+use super::cursor::Cursor;
+use super::database::{Connection, Parameter};
+use super::plan::{OpenApplication, Plan};
+use super::store::Batch;
+use crate::call::{fen, funding_reference, signed_fen};
+use crate::error::{BridgeError, Exit, Result, unreadable};
+use crate::ledger::{Ledger, LedgerStatus, ledger_error};
+use client::BookAccounts;
+use client::v1::BookAccount;
+use language::message;
+use std::collections::BTreeMap;
+use std::time::SystemTime;
+
+/// The number of applications that are read at once.
+const PAGE_APPLICATIONS: usize = 1_000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// The book is right, and the quotas are frozen in it. The feed will bring the open applications.
+    TakeOver,
+    /// The same, but the feed goes on after the list. Money that the ledger no longer holds stays frozen.
+    TakeOverAgain,
+    /// The book has what the tables say, and gets the differences to the ledger.
+    Correction,
+}
+
+/// Begins the list, and makes sure that it belongs to the status.
+pub async fn open(ledger: &Ledger, status: &LedgerStatus) -> Result<BookAccounts> {
+    let list = ledger.client.book_accounts(&ledger.province).await.map_err(ledger_error)?;
+    let is_same_cluster = ledger.identify().await?.cluster == status.cluster;
+    if !is_same_cluster
+        || list.index().cast_signed() < status.index
+        || list.is_outside() != status.is_outside()
+    {
+        return Err(BridgeError::new(
+            Exit::Unreachable,
+            message!("ledger: it has changed while its accounts were listed"),
+        ));
+    }
+    Ok(list)
+}
+
+/// The next rows of a list.
+pub async fn next_page(
+    database: &mut Connection,
+    list: &mut BookAccounts,
+) -> Result<Option<Vec<BookAccount>>> {
+    // Many pages may have nothing for the database.
+    database.script("SELECT 1").await?;
+    with_keep_alive(database, async { list.next().await.map_err(ledger_error) }).await
+}
+
+/// All ids of an account's owner.
+pub fn ids(row: &BookAccount) -> impl Iterator<Item = &str> {
+    row.former_ids.iter().chain([&row.person]).map(String::as_str)
+}
+
+/// Lists the accounts, and changes the tables. Returns the index of the list, but does not move the cursor.
+pub async fn apply(
+    ledger: &Ledger,
+    database: &mut Connection,
+    cursor: &mut Cursor,
+    status: &LedgerStatus,
+    purpose: Purpose,
+) -> Result<i64> {
+    let mut list = with_keep_alive(database, open(ledger, status)).await?;
+    let index = list.index().cast_signed();
+    let unended = unended_applications(database).await?;
+    let mut listing = Listing { cursor, purpose, index, now: status.now(), unended };
+    if purpose != Purpose::Correction {
+        listing.lose_applications(database).await?;
+    }
+    while let Some(rows) = next_page(database, &mut list).await? {
+        listing.apply_page(database, &rows).await?;
+    }
+    listing.lose_applications(database).await?;
+    listing.empty_unlisted(database).await?;
+    Ok(index)
+}
+
+/// The applications that have not ended in the tables, by donor.
+async fn unended_applications(database: &mut Connection) -> Result<BTreeMap<String, Vec<String>>> {
+    // Each half has an index in PostgreSQL.
+    let sql = "SELECT person, application FROM gongji_applications WHERE state IN ('frozen', 'declining') \
+         UNION ALL SELECT person, application FROM gongji_applications WHERE state IN ('waiting', 'late')";
+    let mut unended: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for row in database.query(sql, &[]).await? {
+        unended.entry(row.text(0)).or_default().push(row.text(1));
+    }
+    Ok(unended)
+}
+
+struct Listing<'a> {
+    cursor: &'a mut Cursor,
+    purpose: Purpose,
+    index: i64,
+    /// The time by the ledger's clock.
+    now: SystemTime,
+    /// The open applications of the tables whose donors were not listed yet.
+    unended: BTreeMap<String, Vec<String>>,
+}
+
+impl Listing<'_> {
+    async fn apply_page(&mut self, database: &mut Connection, rows: &[BookAccount]) -> Result<()> {
+        let mut accounts = Vec::new();
+        for row in rows {
+            let listed = ListedAccount {
+                total: fen(&row.total)?,
+                available: fen(&row.available)?,
+                spent: signed_fen(&row.spent)?,
+                is_uncovered: row.uncovered,
+            };
+            if listed != ListedAccount::default()
+                || !row.applications.is_empty()
+                || !row.former_ids.is_empty()
+            {
+                let known: Vec<String> =
+                    ids(row).filter_map(|id| self.unended.remove(id)).flatten().collect();
+                accounts.push((row, listed, known));
+            }
+        }
+        let persons: Vec<&str> = accounts.iter().flat_map(|(row, ..)| ids(row)).collect();
+        let known = accounts.iter().flat_map(|(.., known)| known);
+        let open = rows.iter().flat_map(|row| &row.applications).map(|open| &open.application);
+        let applications: Vec<&str> = known.chain(open).map(String::as_str).collect();
+        let mut batch = Batch::load(database, &applications, &persons).await?;
+
+        let plan = &mut batch.plan;
+        for (row, listed, known) in &accounts {
+            for id in known.iter().filter(|id| row.applications.iter().all(|open| open.application != **id)) {
+                plan.lose_application(id);
+            }
+            for former in row.former_ids.iter().filter(|former| **former != row.person) {
+                plan.rename(former, &row.person);
+            }
+            self.apply_account(plan, &row.person, *listed);
+            if *listed != ListedAccount::default() {
+                plan.account(&row.person).listed_index = self.index;
+            }
+            if self.purpose != Purpose::TakeOver {
+                self.open_applications(plan, row, known)?;
+            }
+        }
+        batch.save(database).await
+    }
+
+    fn apply_account(&mut self, plan: &mut Plan, person: &str, listed: ListedAccount) {
+        let index = self.index;
+        let account = plan.account(person);
+        match self.purpose {
+            Purpose::Correction => {
+                account.correct(index, listed, &self.cursor.new_reference("gongji:R", index))
+            }
+            Purpose::TakeOver | Purpose::TakeOverAgain => {
+                account.take_over(index, listed, &self.cursor.new_reference("gongji:T", index))
+            }
+        }
+    }
+
+    /// Takes the open applications of an account, except those that are open in the tables, too.
+    fn open_applications(&self, plan: &mut Plan, row: &BookAccount, known: &[String]) -> Result<()> {
+        for listed in row.applications.iter().filter(|listed| !known.contains(&listed.application)) {
+            let id = &listed.application;
+            let index = id.split('-').next().and_then(|index| index.parse().ok());
+            let index: i64 = index.ok_or_else(|| unreadable(message!("the id of an event")))?;
+            let relation =
+                plan.applications.get(id).map(|earlier| earlier.relation.clone()).unwrap_or_default();
+            let open = OpenApplication {
+                id,
+                donor: &row.person,
+                relation: &relation,
+                amount: fen(&listed.amount)?,
+                index,
+                lapses_at: listed.lapses_at.and_then(|at| SystemTime::try_from(at).ok()),
+            };
+            let mut reference = funding_reference(id);
+            if self.purpose == Purpose::TakeOverAgain || index <= self.cursor.as_of() {
+                // The book may know the usual reference from an earlier freeze.
+                reference = format!("{reference}:{}", self.index);
+            }
+            plan.open_application(&open, reference, self.now);
+        }
+        Ok(())
+    }
+
+    /// Ends the applications of all donors that were not listed so far.
+    async fn lose_applications(&mut self, database: &mut Connection) -> Result<()> {
+        let unended = std::mem::take(&mut self.unended);
+        let ids: Vec<&str> = unended.values().flatten().map(String::as_str).collect();
+        for page in ids.chunks(PAGE_APPLICATIONS) {
+            let mut batch = Batch::load(database, page, &[]).await?;
+            page.iter().for_each(|id| batch.plan.lose_application(id));
+            batch.save(database).await?;
+        }
+        Ok(())
+    }
+
+    /// Deals with the accounts of the tables for which the list has nothing.
+    async fn empty_unlisted(&mut self, database: &mut Connection) -> Result<()> {
+        let sql =
+            "SELECT person, listed_index FROM gongji_accounts WHERE person > ? ORDER BY person LIMIT 10000";
+        let index = self.index.to_string();
+        let mut after = String::new();
+        loop {
+            let rows = database.query(sql, &[Parameter::Text(&after)]).await?;
+            let Some(last) = rows.last() else { return Ok(()) };
+            after = last.text(0);
+            let persons: Vec<&str> =
+                rows.iter().filter(|row| row.0[1] != index).map(|row| row.0[0].as_str()).collect();
+            let mut batch = Batch::load(database, &[], &persons).await?;
+            for person in persons {
+                self.apply_account(&mut batch.plan, person, ListedAccount::default());
+            }
+            batch.save(database).await?;
+        }
+    }
+}
