@@ -7,6 +7,7 @@
 //! * `server` accepts connections and requests over HTTP and `tls`, and refuses them at overload.
 //! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and write messages.
 //! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the platform.
+//! * `document` parses identity documents, and `person` turns them into ids.
 //! * `patient_locks` serializes the messages about one patient.
 //! * `monitor`, `incidents` and `readiness` have the metrics, the log lines and the health checks.
 //!
@@ -16,6 +17,7 @@
 mod archive;
 mod book;
 mod clock;
+mod document;
 mod error;
 mod fields;
 mod front;
@@ -39,6 +41,7 @@ pub mod signature;
 mod tls;
 mod upstream;
 
+pub use document::{DocumentFault, IdentityDocument, OddNumbers};
 pub use handler::{Gateway, example};
 pub use ids::position as sandbox_position;
 pub use incidents::counts as incident_counts;

@@ -1,12 +1,13 @@
 //! Persons: the ledger knows them by opaque ids, which follow from their identity documents.
 
+use crate::document::{IdentityDocument, OddNumbers, half_width};
 use crate::fields::Fields;
 use crate::signature::hmac_sm3;
 use parking_lot::RwLock;
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU32, Ordering};
-use uuid::Builder;
+use uuid::{Builder, Uuid};
 
 /// The capacity of the cache of `psn_no`. A full cache is cleared.
 const MAX_KNOWN_PERSONS: usize = 2_000_000;
@@ -29,23 +30,28 @@ impl PersonKey {
     }
 
     /// The id of a person in the ledger: HMAC-SM3 over the type of the identity document, a zero byte and the
-    /// number, as a UUID of version 8. The number counts without white space, in ASCII and in capitals.
-    /// `docs/persons.md` has the definition.
+    /// number, as a UUID of version 8. `docs/persons.md` has the definition.
+    pub fn id(&self, document: &IdentityDocument) -> Uuid {
+        self.hash(document.kind(), document.number())
+    }
+
+    /// The id for a type and a number that nobody has checked, such as made-up ones. The number counts without white
+    /// space, in ASCII and in capitals. Input goes through [`IdentityDocument::parse`] and [`PersonKey::id`] instead.
     pub fn person(&self, kind: &str, number: &str) -> String {
-        let number: String = number.chars().filter(|letter| !letter.is_whitespace()).map(normalize).collect();
+        self.unchecked_id(kind, number).to_string()
+    }
+
+    fn unchecked_id(&self, kind: &str, number: &str) -> Uuid {
+        let number: String =
+            number.chars().filter(|letter| !letter.is_whitespace()).map(half_width).collect();
+        self.hash(kind, &number.to_ascii_uppercase())
+    }
+
+    fn hash(&self, kind: &str, number: &str) -> Uuid {
         let hash = hmac_sm3(&self.0, &[kind.as_bytes(), b"\0", number.as_bytes()]);
         let bytes = *hash.first_chunk().expect("the hash has at least the 16 bytes of a UUID");
-        Builder::from_custom_bytes(bytes).into_uuid().to_string()
+        Builder::from_custom_bytes(bytes).into_uuid()
     }
-}
-
-/// Normalizes a character of an identity number. Chinese keyboards type ASCII in full width.
-fn normalize(letter: char) -> char {
-    let narrow = match letter {
-        '！'..='～' => char::from_u32(u32::from(letter) - 0xfee0).unwrap_or(letter),
-        _ => letter,
-    };
-    narrow.to_ascii_uppercase()
 }
 
 impl fmt::Debug for PersonKey {
@@ -58,12 +64,21 @@ impl fmt::Debug for PersonKey {
 /// agencies. Most patients take no part in mutual aid.
 const UNKNOWN_PATIENTS_BEFORE_WARNING: u32 = 500;
 
-/// A cache from `psn_no` to the person's id. It may be lost: the platform's answers to 1101 fill it again.
+/// A patient, as the platform has named them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Patient {
+    /// The ids under which the ledger may know the patient, the likeliest first. There is at least one.
+    pub ids: Vec<Uuid>,
+    /// True if the only known number is odd. If the ledger does not know it, the number may have been spoilt.
+    pub is_odd: bool,
+}
+
+/// A cache from `psn_no` to the patient. It may be lost: the platform's answers to 1101 fill it again.
 #[derive(Debug)]
 pub struct Persons {
     /// The key from which the ids follow.
     pub key: PersonKey,
-    known: RwLock<HashMap<String, String>>,
+    known: RwLock<HashMap<String, Patient>>,
     /// The number of patients in a row whom the ledger did not know.
     unknown_in_a_row: AtomicU32,
 }
@@ -74,19 +89,45 @@ impl Persons {
         Persons { key, known: RwLock::default(), unknown_in_a_row: AtomicU32::new(0) }
     }
 
-    /// Remembers the person of an answer that has `psn_no` and the identity document. Returns the id.
-    pub fn learn(&self, fields: &Fields) -> Option<String> {
+    /// The patient of an answer: by its identity document, or as an earlier answer has named this `psn_no`. Remembers
+    /// the patient. A masked or odd number never displaces a good one.
+    pub fn identify(&self, fields: &Fields, psn_no: Option<String>) -> Option<Patient> {
+        let named = self.named_in(fields);
+        let Some(psn_no) = psn_no else { return named };
+        let earlier = self.known.read().get(&psn_no).cloned();
+        match (named, earlier) {
+            (None, earlier) => earlier,
+            (Some(named), Some(mut earlier)) if named.is_odd && !earlier.is_odd => {
+                earlier.ids.extend(named.ids);
+                Some(earlier)
+            }
+            (Some(named), _) => {
+                // Only the platform says whose `psn_no` it is. That of a request may be anybody's.
+                if fields.text("psn_no").is_some() {
+                    self.remember(psn_no, named.clone());
+                }
+                Some(named)
+            }
+        }
+    }
+
+    /// The patient whose identity document an answer has, if it is legible.
+    fn named_in(&self, fields: &Fields) -> Option<Patient> {
         let kind = fields.text("psn_cert_type")?;
         let number = fields.text("certno")?;
-        let person = self.key.person(&kind, &number);
-        if let Some(psn_no) = fields.text("psn_no") {
-            let mut known = self.known.write();
-            if known.len() >= MAX_KNOWN_PERSONS {
-                known.clear();
-            }
-            known.insert(psn_no, person.clone());
+        let document = IdentityDocument::parse(&kind, &number, OddNumbers::Admit).ok()?;
+        // An agency's own program may have enrolled the person as the platform writes it, such as with the type 1.
+        let mut ids = vec![self.key.id(&document), self.key.unchecked_id(&kind, &number)];
+        ids.dedup();
+        Some(Patient { ids, is_odd: document.oddity().is_some() })
+    }
+
+    fn remember(&self, psn_no: String, patient: Patient) {
+        let mut known = self.known.write();
+        if known.len() >= MAX_KNOWN_PERSONS {
+            known.clear();
         }
-        Some(person)
+        known.insert(psn_no, patient);
     }
 
     /// Records if the ledger knew a patient. Warns if it seems to know nobody.
@@ -100,11 +141,6 @@ impl Persons {
             tracing::warn!(%key, "the ledger did not know the last {UNKNOWN_PATIENTS_BEFORE_WARNING} patients; compare the key of person_key_file with that of the agencies");
         }
     }
-
-    /// The person with this `psn_no`, if an answer has named it.
-    pub fn find(&self, psn_no: &str) -> Option<String> {
-        self.known.read().get(psn_no).cloned()
-    }
 }
 
 #[cfg(test)]
@@ -114,11 +150,21 @@ mod tests {
     #[test]
     fn an_answer_tells_who_has_a_number() {
         let persons = Persons::new(PersonKey::new("made-up-key"));
-        let answer = r#"{"psn_no":"JM1","psn_cert_type":"01","certno":"TEST-ID-000X"}"#;
-        let learnt = persons.learn(&Fields::parse(answer).expect("an object"));
-        assert_eq!(learnt.as_deref(), Some("5477aa43-fad6-86de-8078-92fa4f49a8eb"));
-        assert_eq!((persons.find("JM1"), persons.find("JM2")), (learnt, None));
-        assert_eq!(persons.learn(&Fields::default()), None);
+        let identify = |psn_no: &str, kind: &str, number: &str| {
+            let answer = format!(r#"{{"psn_no":"{psn_no}","psn_cert_type":"{kind}","certno":"{number}"}}"#);
+            persons.identify(&Fields::parse(&answer).expect("an object"), Some(psn_no.to_owned()))
+        };
+        let good = "5477aa43-fad6-86de-8078-92fa4f49a8eb".parse().expect("an id");
+        let odd = persons.key.unchecked_id("01", "12345");
+        let whole = Some(Patient { ids: vec![good], is_odd: false });
+        assert_eq!(identify("JM1", "01", "TEST-ID-000X"), whole);
+        assert_eq!(identify("JM1", "01", "TEST****000X"), whole);
+        assert_eq!(identify("JM1", "01", "12345"), Some(Patient { ids: vec![good, odd], is_odd: false }));
+        assert_eq!(identify("JM1", "", ""), whole);
+        assert_eq!(identify("JM2", "01", "TEST****000X"), None);
+        assert_eq!(identify("JM2", "01", "12345"), Some(Patient { ids: vec![odd], is_odd: true }));
+        assert_eq!(identify("JM2", "01", "TEST-ID-000X"), whole);
+        assert_eq!(persons.identify(&Fields::default(), None), None);
     }
 
     #[test]

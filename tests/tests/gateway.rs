@@ -3,6 +3,7 @@
 mod books;
 mod cancelled;
 mod day;
+mod documents;
 mod hospital;
 mod killed;
 mod messages;

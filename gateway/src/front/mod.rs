@@ -213,7 +213,7 @@ impl Front {
             infno if MoneyTransaction::of(infno).is_some() => self.pay(exchange, &mut answer).await?,
             PERSON_QUERY => {
                 if let Some(person) = answer.output("baseinfo") {
-                    self.persons.learn(&person);
+                    self.persons.identify(&person, person.text("psn_no"));
                 }
             }
             SETTLEMENT_QUERY => self.show_settlement_aid(exchange, &mut answer).await,

@@ -9,6 +9,7 @@ use crate::ids::{self, MessageHash};
 use crate::incidents::{Incident, report};
 use crate::ledger::{LedgerClient, Parts, Share, is_outstanding};
 use crate::message::{MoneyTransaction, Quirks, Request};
+use crate::person::Patient;
 use crate::upstream::Answer;
 use crate::{book, clock};
 use client::v1::Payment;
@@ -30,7 +31,8 @@ impl Front {
             report_incident(Incident::Unexamined, "an answer that cannot be read passes without aid", None);
             return Ok(());
         };
-        let person = self.patient(exchange, &info);
+        let psn_no = info.text("psn_no").or_else(|| exchange.data.text("psn_no"));
+        let patient = self.persons.identify(&info, psn_no);
         let bill = if is_forecast { None } else { info.text("setl_id").map(|setl_id| ids::bill(&setl_id)) };
 
         // A cancellation finds the settlement in the cache by its bill, and a reversal by its message.
@@ -55,9 +57,9 @@ impl Front {
                 return Ok(());
             }
         };
-        let share = Share {
+        let mut share = Share {
             msgid: request.msgid.clone(),
-            person: person.clone().unwrap_or_default(),
+            person: String::new(),
             amount: cash,
             total: optional_amount(&info, "medfee_sumamt"),
             fund: optional_amount(&info, "fund_pay_sumamt"),
@@ -72,10 +74,9 @@ impl Front {
         // Until the ledger has answered, the settlement may have aid.
         cache_keys.iter().for_each(|key| self.unaided.record(*key, AidStatus::PossiblyAided));
         let id = ledger.request(&request.infno, &request.msgid);
-        let paid = match person {
-            Some(_) if is_forecast => ledger.forecast(id, &share).await,
-            Some(_) => pay_share(ledger, request, id, &share).await,
-            None => aid_of_unknown_patient(ledger, &share).await,
+        let paid = match &patient {
+            Some(patient) => aid_of_patient(ledger, request, id, patient, &mut share).await,
+            None => aid_of_unknown_patient(ledger, &share, &info).await,
         };
         let status = match paid {
             Ok(Parts { aid: 1.., .. }) | Err(GatewayError::Unknown) => AidStatus::PossiblyAided,
@@ -100,9 +101,12 @@ impl Front {
             // Most patients take no part in mutual aid.
             Err(error) if error.is(Reason::PersonUnknown) || error.is(Reason::WalletInactive) => {}
             Err(error) => {
-                let message = match (&error, person) {
+                let message = match (&error, patient) {
                     (GatewayError::NotSent, _) => "the ledger cannot be reached, so a share stays cash",
                     (_, None) => "no answer has named the patient's certificate, so a share stays cash",
+                    _ if error == spoilt_number() => {
+                        "the patient's identity number is not valid, so a share stays cash"
+                    }
                     _ => "the aid is refused, so a share stays cash",
                 };
                 report_incident(Incident::AidLost, message, Some(&error));
@@ -113,12 +117,6 @@ impl Front {
             }
         }
         Ok(())
-    }
-
-    /// The patient of a settlement, by the identity document in the answer, or as an earlier answer has named it.
-    fn patient(&self, exchange: &Exchange<'_>, info: &Fields) -> Option<String> {
-        let psn_no = info.text("psn_no").or_else(|| exchange.data.text("psn_no"));
-        self.persons.learn(info).or_else(|| self.persons.find(&psn_no?))
     }
 }
 
@@ -157,6 +155,33 @@ fn optional_amount(info: &Fields, name: &str) -> Option<Yuan> {
     info.text(name).and_then(|_| info.amount(name).ok())
 }
 
+/// Pays or forecasts a share, under the first id of the patient that the ledger knows.
+async fn aid_of_patient(
+    ledger: &LedgerClient,
+    request: &Request,
+    id: RequestId,
+    patient: &Patient,
+    share: &mut Share,
+) -> Result<Parts, GatewayError> {
+    let mut paid = Err(spoilt_number());
+    for person in &patient.ids {
+        share.person = person.to_string();
+        paid = match MoneyTransaction::of(&request.infno) {
+            Some(MoneyTransaction::Forecast) => ledger.forecast(id, share).await,
+            _ => pay_share(ledger, request, id, share).await,
+        };
+        if !paid.as_ref().is_err_and(|error| error.is(Reason::PersonUnknown)) {
+            return paid;
+        }
+    }
+    if patient.is_odd { Err(spoilt_number()) } else { paid }
+}
+
+/// The refusal for a patient whose number the platform has masked or spoilt.
+fn spoilt_number() -> GatewayError {
+    GatewayError::refused("医保平台返回的证件号码不完整或有误，无法确定参保人")
+}
+
 /// Pays a share. If another message has paid it, returns the parts of that payment.
 async fn pay_share(
     ledger: &LedgerClient,
@@ -186,8 +211,15 @@ async fn pay_share(
 }
 
 /// The aid for a patient whom this gateway does not know. Another gateway may have paid it.
-async fn aid_of_unknown_patient(ledger: &LedgerClient, share: &Share) -> Result<Parts, GatewayError> {
-    let unknown = GatewayError::refused("请先查询人员信息（1101）");
+async fn aid_of_unknown_patient(
+    ledger: &LedgerClient,
+    share: &Share,
+    info: &Fields,
+) -> Result<Parts, GatewayError> {
+    let unknown = GatewayError::refused(match info.text("certno") {
+        Some(_) => "医保平台返回的证件信息不完整，请先查询人员信息（1101）",
+        None => "请先查询人员信息（1101）",
+    });
     let Some(bill) = &share.bill else { return Err(unknown) };
     let paid = ledger.find(bill).await.map_err(|_| GatewayError::NotSent)?;
     let paid = paid.iter().find(|payment| payment.bill == *bill && is_outstanding(payment));

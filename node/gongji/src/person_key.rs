@@ -1,7 +1,7 @@
 //! The file with the national key for persons.
 
 use crate::cli_error::CliError;
-use gateway::PersonKey;
+use gateway::{OddNumbers, PersonKey};
 use spreadsheet::read_error;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -33,6 +33,20 @@ impl KeyArgs {
         );
         eprintln!("{text}");
         Ok(Some(key))
+    }
+}
+
+/// The flag of the commands that create ids.
+#[derive(Debug, clap::Args)]
+pub struct OddNumberArgs {
+    /// Also take numbers that cannot be identity cards, such as those with a wrong check digit; for known exceptions
+    #[arg(long)]
+    allow_odd_numbers: bool,
+}
+
+impl OddNumberArgs {
+    pub fn choice(&self) -> OddNumbers {
+        if self.allow_odd_numbers { OddNumbers::Admit } else { OddNumbers::Refuse }
     }
 }
 

@@ -7,25 +7,22 @@ pub mod cells;
 
 pub(crate) mod rejects;
 
-use cells::{PERSON_COLUMNS, PersonColumns, TrailingZeros};
+use crate::documents::{DocumentReader, Rounding};
+use crate::row_limit::{self, RowLimit};
+use cells::{PERSON_COLUMNS, PersonColumns};
 use encoding_rs::Encoding;
-use gateway::PersonKey;
+use gateway::{OddNumbers, PersonKey};
 use program::{CliError, Exit};
 use spreadsheet::naming::BOOK_NAMINGS;
 use spreadsheet::text::detect_utf16;
 use spreadsheet::workbook::is_workbook;
-use spreadsheet::{RowError, TableInput, TableReader, TotalRows, read_error};
-use std::cell::Cell;
+use spreadsheet::{TableInput, TableReader, TotalRows, read_error};
 use std::fs::{File, Metadata, TryLockError};
 use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
-
-/// The limit of the bytes that are read for one row.
-const MAX_ROW_BYTES: u64 = 4 << 20;
 
 /// The length of the part of a file by which its format is recognized.
 const SNIFF_BYTES: u64 = 4 << 10;
@@ -63,8 +60,10 @@ pub struct Book {
     key: Option<PersonKey>,
     /// The sets of columns of which the file must have one.
     layouts: &'static [&'static [&'static str]],
-    /// True if a spreadsheet has rounded identity numbers, so that none with zeros at its end is trusted.
-    pub is_rounded: bool,
+    /// What becomes of odd identity numbers. They are refused at first.
+    pub odd_numbers: OddNumbers,
+    /// The rounding that the identity numbers have suffered, once a pass has found it.
+    pub rounding: Option<Rounding>,
 }
 
 impl Book {
@@ -90,7 +89,16 @@ impl Book {
         };
         let file = Arc::new(file);
         let opened = FileVersion::of(&metadata);
-        Ok(Book { path: path.to_owned(), format, file, opened, key, layouts, is_rounded: false })
+        Ok(Book {
+            path: path.to_owned(),
+            format,
+            file,
+            opened,
+            key,
+            layouts,
+            odd_numbers: OddNumbers::Refuse,
+            rounding: None,
+        })
     }
 
     /// Keeps other loads away from the file, until the process ends.
@@ -127,8 +135,8 @@ impl Book {
 
     /// Begins a pass over the rows.
     pub fn rows(&self) -> Result<BookRows, CliError> {
-        let remaining = Arc::new(AtomicU64::new(MAX_ROW_BYTES));
-        let input = RowLimitedFile { file: self.file.clone(), offset: 0, remaining: remaining.clone() };
+        let limit = RowLimit::default();
+        let input = RowLimitedFile { file: self.file.clone(), offset: 0, limit: limit.clone() };
         let table = TableReader::open_with(input, self.layouts, BOOK_NAMINGS)
             .map_err(|cause| self.read_error(cause))?;
         table.check_all_headings().map_err(|cause| self.read_error(cause))?;
@@ -137,26 +145,23 @@ impl Book {
         if self.key.is_none() && PERSON_COLUMNS.iter().any(lacks_id) {
             return Err(self.read_error(tr!("it has identity numbers, whose ids need --person-key")));
         }
-        Ok(BookRows { book: self.clone(), table, remaining, zeros: Cell::default() })
+        let documents = DocumentReader::new(self.odd_numbers, self.rounding);
+        Ok(BookRows { book: self.clone(), table, limit, documents })
     }
 }
 
-/// A file that fails with [`io::ErrorKind::FileTooLarge`] if a row takes too many bytes. Otherwise, a quotation mark
-/// without its end would read the whole file into memory.
+/// A file that fails if a row takes too many bytes.
 struct RowLimitedFile {
     file: Arc<File>,
     offset: u64,
-    /// The number of bytes that may still be read for the current row.
-    remaining: Arc<AtomicU64>,
+    limit: RowLimit,
 }
 
 impl Read for RowLimitedFile {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.file.read_at(buffer, self.offset)?;
         self.offset += read as u64;
-        let remaining = self.remaining.load(Ordering::Relaxed).checked_sub(read as u64);
-        self.remaining.store(remaining.ok_or(io::ErrorKind::FileTooLarge)?, Ordering::Relaxed);
-        Ok(read)
+        self.limit.count(read)
     }
 }
 
@@ -170,10 +175,9 @@ impl TableInput for RowLimitedFile {
 pub struct BookRows {
     book: Book,
     table: TableReader<RowLimitedFile>,
-    /// The number of bytes that the file still allows for the current row.
-    remaining: Arc<AtomicU64>,
-    /// The identity numbers with trailing zeros that were read so far.
-    pub zeros: Cell<TrailingZeros>,
+    limit: RowLimit,
+    /// The findings about the identity documents that were read so far.
+    pub documents: DocumentReader,
 }
 
 impl BookRows {
@@ -191,15 +195,8 @@ impl BookRows {
 
     fn advance_table(&mut self) -> Result<bool, CliError> {
         let above = self.line();
-        self.remaining.store(MAX_ROW_BYTES, Ordering::Relaxed);
-        self.table.advance().map_err(|error| {
-            self.book.read_error(match error {
-                RowError::Io(error) if error.kind() == io::ErrorKind::FileTooLarge => {
-                    tr!("the row below line {above} has no end: is a quotation mark missing?", above)
-                }
-                error => error.into(),
-            })
-        })
+        self.limit.begin_row();
+        self.table.advance().map_err(|error| self.book.read_error(row_limit::explain(error, above)))
     }
 
     /// The line of the current row, from 1.

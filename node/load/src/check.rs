@@ -1,6 +1,7 @@
 //! The first pass: reads every row, adds up the amounts, and finds duplicates.
 
 use crate::book::{Book, BookRows};
+use crate::documents::Rounding;
 use crate::observer::Observer;
 use crate::row::{ReadRow, row_amount};
 use crate::sorter::{ExternalSorter, SortRow};
@@ -36,7 +37,7 @@ struct Duplicate {
 }
 
 impl CheckedFile {
-    /// Reads the whole file. Notes in `book` if a spreadsheet has rounded its identity numbers.
+    /// Reads the whole file. Notes in `book` if a program has rounded its identity numbers.
     pub fn read<R: ReadRow>(book: &mut Book, observer: &dyn Observer) -> Result<CheckedFile, CliError> {
         let mut sorter = ExternalSorter::beside(&book.path);
         let add = |row: R, line| sorter.add(SortRow { key: row.key(), line, fen: 0 });
@@ -88,11 +89,9 @@ impl CheckedFile {
         drop(progress);
         book.check_unchanged()?;
 
-        book.is_rounded = rows.zeros.get().are_rounded();
-        if book.is_rounded {
-            observer.warning(&tr!(
-                "a spreadsheet has rounded numbers in this file, so all that end with 000 are rejected"
-            ));
+        book.rounding = rows.documents.rounding();
+        if let Some(warning) = book.rounding.map(Rounding::warning).or_else(|| rows.documents.odd_warning()) {
+            observer.warning(&warning);
         }
         Ok(checked)
     }

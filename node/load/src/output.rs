@@ -96,7 +96,7 @@ pub fn write_ids<R: ReadRow>(
         progress.set(count);
         if let (Ok(row), Ok(document)) = (checked.row::<R>(&rows), rows.identity_document(PERSON)) {
             let id = Uuid::from_u128(row.key()).to_string();
-            let cells: [&str; 4] = [&rows.text("psn_no"), &document.kind, &document.number, &id];
+            let cells: [&str; 4] = [&rows.text("psn_no"), document.kind(), document.number(), &id];
             csv.write_row(&cells[first_column..]).map_err(unwritten)?;
         }
     }

@@ -14,7 +14,8 @@ const MAX_NUMBER_DIGITS: usize = 15;
 pub struct RawCell<'a>(Cow<'a, str>);
 
 impl<'a> RawCell<'a> {
-    pub(crate) fn new(bytes: &'a [u8]) -> RawCell<'a> {
+    /// A cell of a row or a heading that a reader has returned as bytes.
+    pub fn new(bytes: &'a [u8]) -> RawCell<'a> {
         RawCell(decode(bytes))
     }
 

@@ -112,7 +112,8 @@ pub fn find_sheet(
                 if let Some((earlier, _)) = found {
                     let other = &workbook.tabs[earlier].name;
                     return Err(tr!(
-                        "the sheets {other:?} and {name:?} have the same columns: delete one of them",
+                        "the sheets {other:?} and {name:?} have the same columns, and only one sheet is read: put all rows on \
+                         one sheet or into a csv file, or hide the sheet that is no part of the list",
                         other,
                         name
                     ));

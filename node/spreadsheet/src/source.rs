@@ -1,5 +1,6 @@
 //! Opens a file as a stream of csv, whether it is a text or a workbook, and finds its header.
 
+use crate::continuation::continues_table;
 use crate::header::{HEAD_BYTES, Header, find_sheet};
 use crate::naming::Naming;
 use crate::text::{TextReader, decode, is_blank};
@@ -60,6 +61,7 @@ pub fn open<R: TableInput>(
     if is_workbook(&start) {
         let workbook = open_workbook(&start, file)?;
         let (tab, header) = find_sheet(&workbook, layouts, namings)?;
+        check_whole(&workbook, tab, &header)?;
         let csv = CsvSource::Sheet(Box::new(workbook.sheet_csv(tab)?));
         return Ok(OpenTable { csv, header, sheet: Some(workbook.tabs[tab].name.clone()) });
     }
@@ -77,6 +79,45 @@ pub fn open<R: TableInput>(
     })?;
     let csv = CsvSource::Text(Box::new(Cursor::new(head).chain(text)));
     Ok(OpenTable { csv, header, sheet: None })
+}
+
+/// Refuses a table that goes on, without its headings, on another visible sheet.
+fn check_whole(workbook: &Workbook, table: usize, header: &Header) -> Result<(), String> {
+    let head = workbook.head(table, HEAD_BYTES)?;
+    for (number, tab) in workbook.tabs.iter().enumerate() {
+        if number != table
+            && !tab.is_hidden
+            && continues_table(&head, header, &workbook.head(number, HEAD_BYTES)?)
+        {
+            return Err(tr!(
+                "the list of the sheet {name:?} seems to go on in the sheet {other:?}, and only one sheet is read: put all \
+                 rows on one sheet or into a csv file, or hide the sheet that is no part of the list",
+                workbook.tabs[table].name,
+                tab.name
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// True if a text or a visible sheet has all columns of one of these layouts, even if its table is refused.
+pub fn has_header(
+    mut file: impl TableInput,
+    layouts: &[&[&str]],
+    namings: &[Naming],
+) -> Result<bool, String> {
+    let start = read_head(&mut file)?;
+    if !is_workbook(&start) {
+        let mut text = TextReader::new(&start[..]).map_err(|error| error.to_string())?;
+        return Ok(Header::find(&read_head(&mut text)?, layouts, namings).is_ok());
+    }
+    let workbook = open_workbook(&start, file)?;
+    for (number, tab) in workbook.tabs.iter().enumerate() {
+        if !tab.is_hidden && Header::find(&workbook.head(number, HEAD_BYTES)?, layouts, namings).is_ok() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// The names of the sheets. None if the file is no workbook.

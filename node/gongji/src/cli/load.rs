@@ -5,7 +5,7 @@ mod update;
 
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::KeyArgs;
+use crate::person_key::{KeyArgs, OddNumberArgs};
 use crate::remote::connect::{Nodes, connect};
 use crate::remote::scope::ScopeArgs;
 use crate::show::{self, Output, RowProgress};
@@ -98,6 +98,8 @@ pub struct LoadArgs {
     file: PathBuf,
     #[command(flatten)]
     key: KeyArgs,
+    #[command(flatten)]
+    odd_numbers: OddNumberArgs,
     /// The control total of the rows
     #[arg(long, value_name = "N")]
     count: Option<u64>,
@@ -125,7 +127,8 @@ pub struct LoadArgs {
 impl LoadArgs {
     /// Opens the table, and keeps other loads away from it.
     fn open_book(&self, layouts: &'static [&'static [&'static str]]) -> Result<Book, CliError> {
-        let book = Book::open(&self.file, self.key.read()?, layouts)?;
+        let mut book = Book::open(&self.file, self.key.read()?, layouts)?;
+        book.odd_numbers = self.odd_numbers.choice();
         book.lock()?;
         Ok(book)
     }

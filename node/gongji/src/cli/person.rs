@@ -1,15 +1,17 @@
 //! `gongji person`: the national key, and the ids that follow from it. No node is asked.
 
 use crate::cli_error::{CliError, Exit};
-use crate::person_key;
-use crate::person_key::read_key;
+use crate::person_key::{self, OddNumberArgs, read_key};
+use crate::show;
 use anyhow::Result;
+use gateway::{OddNumbers, PersonKey};
+use load::list::{DocumentList, ListEntry, ListRow};
 use serde_json::json;
-use std::io::{self, BufRead, BufWriter, Write};
+use spreadsheet::sheet::PlainCsvWriter;
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::os::fd::AsFd;
 use std::path::PathBuf;
-
-/// The type of a resident's identity card (`psn_cert_type`).
-const IDENTITY_CARD: &str = "01";
 
 #[derive(Debug, clap::Subcommand)]
 pub enum PersonCommand {
@@ -21,8 +23,16 @@ pub enum PersonCommand {
     },
     /// Prints the fingerprint of a key, which is the same at all agencies and gateways
     Fingerprint(PersonKeyArgs),
-    /// Prints the id for each line of the standard input: NUMBER for an identity card, or TYPE,NUMBER
-    Ids(PersonKeyArgs),
+    /// Prints the id for each row of the standard input: NUMBER, TYPE,NUMBER, or a table with the column certno
+    Ids {
+        #[command(flatten)]
+        key: PersonKeyArgs,
+        /// Print csv with this column of the table before each id, and go on after rows that get none; may be repeated
+        #[arg(long, value_name = "HEADING")]
+        with_column: Vec<String>,
+        #[command(flatten)]
+        odd_numbers: OddNumberArgs,
+    },
     /// Prints the transactions that give the persons of the standard input their ids under a new key
     ChangeKey {
         #[command(flatten)]
@@ -55,16 +65,21 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
             println!("{}", person_key::create(&out).map_err(write_error)?.fingerprint());
         }
         PersonCommand::Fingerprint(args) => println!("{}", read_key(&args.person_key)?.fingerprint()),
-        PersonCommand::Ids(args) => {
-            let key = read_key(&args.person_key)?;
-            for_each_identity(|kind, number| key.person(kind, number))?;
+        PersonCommand::Ids { key, with_column, odd_numbers } => {
+            let key = read_key(&key.person_key)?;
+            let list = open_list(&with_column, odd_numbers.choice())?;
+            if !with_column.is_empty() {
+                return print_table(list, &with_column, &key);
+            }
+            print_lines(list, |entry| key.id(&entry.document).to_string())?;
         }
         PersonCommand::ChangeKey { old, new_key, province, case_number } => {
             let old = read_key(&old.person_key)?;
             let new = read_key(&new_key)?;
             let caller = province.map_or_else(|| json!({"national": {}}), |code| json!({"province": code}));
-            for_each_identity(|kind, number| {
-                let [person, new_id] = [&old, &new].map(|key| key.person(kind, number));
+            // Whoever was enrolled under an odd number needs a new id, too. The ledger refuses all others.
+            print_lines(open_list(&[], OddNumbers::Admit)?, |entry| {
+                let [person, new_id] = [&old, &new].map(|key| key.id(&entry.document).to_string());
                 json!({"caller": caller, "replace_id": {"person": person, "new_id": new_id, "file": case_number}}).to_string()
             })?;
         }
@@ -72,27 +87,64 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
     Ok(Exit::Done)
 }
 
-/// Prints one line for each line of the standard input. Numbers are no arguments, because other users can see those.
-fn for_each_identity(format_line: impl Fn(&str, &str) -> String) -> Result<()> {
-    let mut out = BufWriter::new(io::stdout().lock());
-    for (line, text) in (1_u64..).zip(io::stdin().lock().lines()) {
-        let text = text?;
-        let (kind, number) = parse_identity(&text).ok_or_else(|| {
-            CliError::usage(tr!(
-                "line {line} is neither NUMBER nor TYPE,NUMBER with a type of two digits",
-                line
-            ))
-        })?;
-        writeln!(out, "{}", format_line(kind, number))?;
-    }
-    Ok(out.flush()?)
+/// Opens the standard input. Numbers are no arguments, because other users can see those.
+fn open_list(carried: &[String], odd: OddNumbers) -> Result<DocumentList> {
+    let input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
+    Ok(DocumentList::open(input, carried, odd).map_err(unreadable)?)
 }
 
-/// Reads the type and the number of a certificate from a line: NUMBER, or TYPE,NUMBER.
-pub fn parse_identity(line: &str) -> Option<(&str, &str)> {
-    let text = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
-    let (kind, number) =
-        text.split_once([',', '，']).map_or((IDENTITY_CARD, text), |(kind, number)| (kind.trim(), number));
-    let is_type = kind.len() == 2 && kind.bytes().all(|byte| byte.is_ascii_digit());
-    (is_type && !number.trim().is_empty() && !number.contains([',', '，', '"'])).then_some((kind, number))
+fn unreadable(cause: String) -> CliError {
+    CliError::usage(tr!("cannot read the list in the standard input")).because(cause)
+}
+
+/// Prints one line for each row. Only their order links the two, so the first row without an id ends the command.
+fn print_lines(mut list: DocumentList, format_line: impl Fn(&ListEntry) -> String) -> Result<()> {
+    let mut out = BufWriter::new(io::stdout().lock());
+    while let Some(ListRow { line, entry }) = list.next_row().map_err(unreadable)? {
+        let entry = entry.map_err(|cause| {
+            unreadable(tr!("line {}: {why}", line, cause))
+                .next(tr!("write NUMBER or TYPE,NUMBER in each line, or a table with the column certno"))
+        })?;
+        writeln!(out, "{}", format_line(&entry))?;
+    }
+    out.flush()?;
+    Ok(check_whole_list(&list)?)
+}
+
+/// Prints the carried columns and the id of each row as csv, and names the rows without an id on stderr.
+fn print_table(mut list: DocumentList, headings: &[String], key: &PersonKey) -> Result<Exit> {
+    let mut out = PlainCsvWriter::new(io::stdout().lock());
+    let mut write_row = |cells: &[String], last: &str| {
+        out.write_row(&cells.iter().map(String::as_str).chain([last]).collect::<Vec<_>>())
+    };
+    write_row(headings, "person")?;
+    let mut rejected = 0_u64;
+    while let Some(ListRow { line, entry }) = list.next_row().map_err(unreadable)? {
+        match entry {
+            Ok(ListEntry { document, carried }) => write_row(&carried, &key.id(&document).to_string())?,
+            Err(cause) => {
+                rejected += 1;
+                eprintln!("{}", tr!("line {}: {why}", line, cause));
+            }
+        }
+    }
+    out.finish()?.flush()?;
+    check_whole_list(&list)?;
+    if rejected == 0 {
+        return Ok(Exit::Done);
+    }
+    show::warning(&tr!("rows without an id: {}", rejected));
+    Ok(Exit::Refused)
+}
+
+/// Fails if the list as a whole shows that its numbers were rounded. Warns of odd numbers.
+fn check_whole_list(list: &DocumentList) -> Result<(), CliError> {
+    if list.documents.has_passed_rounded() {
+        let cause = tr!("a program has rounded its numbers, so some of the printed ids belong to nobody");
+        return Err(unreadable(cause).next(tr!("discard the output, and export the numbers again, as text")));
+    }
+    if let Some(warning) = list.documents.odd_warning() {
+        show::warning(&warning);
+    }
+    Ok(())
 }

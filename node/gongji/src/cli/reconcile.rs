@@ -43,6 +43,9 @@ pub struct ReconcileArgs {
     /// The other side's records, as csv or a workbook, to be compared row by row (see --help)
     #[arg(long, value_name = "FILE")]
     theirs: Option<PathBuf>,
+    /// The most rows of --theirs. They are held in memory, where each takes about 100 bytes
+    #[arg(long, value_name = "N", default_value_t = 4_000_000)]
+    max_rows: usize,
     /// Compare only the aid: for a platform that pays from the patient's own account outside the ledger
     #[arg(long, requires = "theirs")]
     aid_only: bool,
@@ -85,7 +88,8 @@ fn days_of(month: Month) -> Vec<String> {
 
 pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
     use v1::reconcile_request::Who;
-    let theirs = args.theirs.as_deref().map(|path| read_file(path, TheirRows::from_reader)).transpose()?;
+    let read = |file| TheirRows::from_reader(file, args.max_rows);
+    let theirs = args.theirs.as_deref().map(|path| read_file(path, read)).transpose()?;
     let (who, name) = match (args.institution, args.area.unwrap_or_default()) {
         (Some(code), _) => (Who::Institution(code.clone()), code),
         (None, code) => (Who::Area(code.clone()), code),

@@ -270,3 +270,22 @@ async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
     assert_eq!((&sums["count"], &sums["total"]), (&json!("600"), &json!("1185.00")));
     cluster.node.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_odd_number_is_loaded_as_an_exception_and_is_found_without_the_flag() {
+    let secured = Secured::with_areas().await;
+    let odd = "110105194912310021";
+    let table = format!("cert_type,certno,insurance,area\n1,{odd},310,320500\n990201,T1,390,320500\n");
+    let report = secured.load("32", "persons", "p.csv", &table, &[]).await.json(3);
+    assert_eq!(counts(&report), [1, 0, 1]);
+    check_reasons(&report, &["wrong check digit"]);
+
+    let flag = ["--allow-odd-numbers"];
+    assert_eq!(counts(&secured.load("32", "persons", "p.csv", &table, &flag).await.json(0)), [1, 1, 0]);
+    secured.load("32", "balances", "b.csv", format!("certno,balance\n{odd},7\n"), &flag).await.done("");
+    let compare =
+        ["accounts", "compare", "--theirs", &secured.path("b.csv"), "--person-key", &secured.path("key")];
+    let compared = secured.run("32", &compare).await.done("the books agree");
+    assert!(compared.err.contains("line 2: the number has a wrong check digit"), "{compared:?}");
+    secured.cluster.node.shutdown().await;
+}

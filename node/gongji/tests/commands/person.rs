@@ -90,3 +90,30 @@ fn a_change_of_the_key_leads_from_the_old_id_to_the_new() {
     let replace = json!({"person": ID, "new_id": new_id.trim(), "file": "K-1"});
     assert_eq!(line, json!({"caller": {"province": "13"}, "replace_id": replace}));
 }
+
+#[test]
+fn an_odd_number_gets_an_id_only_as_an_exception_and_keeps_it_under_a_new_key() {
+    let dir = with_a_weak_key();
+    let dir = dir.path();
+    let odd = "110105194912310021\n";
+    person(dir, &["ids", "--person-key", "weak"], odd)
+        .failed(2, "line 1: the number has a wrong check digit");
+    let admitted = person(dir, &["ids", "--person-key", "weak", "--allow-odd-numbers"], odd).done("-");
+    assert_eq!(admitted.out.trim(), gateway::PersonKey::new("made-up-key").person("01", odd));
+
+    let arguments = ["change-key", "--person-key", "weak", "--new-key", "weak", "--case-number", "K-1"];
+    assert_eq!(person(dir, &arguments, odd).json(0)["replace_id"]["person"], admitted.out.trim());
+}
+
+#[test]
+fn a_table_keeps_its_own_column_and_goes_on_after_a_bad_row() {
+    let dir = with_a_weak_key();
+    let arguments = ["ids", "--person-key", "weak", "--with-column", "账号"];
+    let output = person(dir.path(), &arguments, "身份证号,账号\nTEST-ID-****,006\nTEST-ID-000X,007\n");
+    assert_eq!(output.out, format!("账号,person\n007,{ID}\n"));
+    assert!(output.code == 3 && output.err.contains("line 2: 身份证号: the number is masked"), "{output:?}");
+
+    let rows = (0..40_u64).map(|row| format!("{},{row}\n", 110_101_190_001_190_016 + 16 * row));
+    let rounded = format!("certno,账号\n{}", rows.collect::<String>());
+    person(dir.path(), &arguments, &rounded).failed(2, "discard the output");
+}

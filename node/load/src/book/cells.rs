@@ -1,9 +1,11 @@
 //! Parses the values of a row. An error names the column and the cause, and never repeats the cell.
 
 use super::BookRows;
+use crate::documents::DocumentReader;
+use gateway::{DocumentFault, IdentityDocument};
 use ledger::Fen;
-use spreadsheet::text::is_blank;
-use spreadsheet::{RawCell, is_scientific_notation, merged_amount_error, yuan};
+use spreadsheet::{RawCell, TableReader, is_scientific_notation, merged_amount_error, yuan};
+use std::io::Read;
 use uuid::Uuid;
 
 /// The columns that name a person: by the id, or by the type and the number of an identity document.
@@ -26,35 +28,6 @@ pub const YES_OR_NO: &[(bool, &[&str])] = &[
     (true, &["yes", "y", "true", "1", "是", "√", "退休"]),
     (false, &["", "no", "n", "false", "0", "否", "×", "在职"]),
 ];
-
-/// The code for the type of the resident's identity card.
-const IDENTITY_CARD_CODE: &str = "01";
-/// The names of that type. It is also the default.
-const IDENTITY_CARD_NAMES: [&str; 4] = ["", "居民身份证", "身份证", "居民身份证(户口簿)"];
-/// The length of the number of an identity card.
-const IDENTITY_CARD_DIGITS: usize = 18;
-
-/// An identity document, as the national platform has it.
-pub struct IdentityDocument {
-    /// The code of its type, such as `01`.
-    pub kind: String,
-    pub number: String,
-}
-
-/// The counts of identity numbers that end with three zeros, as every number does that a spreadsheet has rounded.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct TrailingZeros {
-    /// The count of those with a wrong check digit.
-    invalid: u64,
-    valid: u64,
-}
-
-impl TrailingZeros {
-    /// True if rounding explains them. One rounded number in eleven has the right check digit by chance.
-    pub fn are_rounded(self) -> bool {
-        self.invalid > self.valid
-    }
-}
 
 impl BookRows {
     /// A cell. It is empty without such a column.
@@ -125,66 +98,44 @@ impl BookRows {
         if let Some(key) = &self.book.key
             && self.has(columns.number)
         {
-            let document = self.identity_document(columns)?;
-            return Ok(
-                Uuid::try_parse(&key.person(&document.kind, &document.number)).expect("the key makes UUIDs")
-            );
+            return Ok(key.id(&self.identity_document(columns)?));
         }
         let parse = |text: &str| wire::person_from_proto("", text).ok().map(|id| Uuid::from_bytes(id.0));
         self.value(columns.id, || tr!("the person's id in the ledger, which is a UUID"), parse)
     }
 
     pub fn identity_document(&self, columns: PersonColumns) -> Result<IdentityDocument, String> {
-        let kind =
-            self.value(columns.kind, || tr!("the code of the type, such as 01"), parse_document_type)?;
-
-        let number = self.text(columns.number).to_ascii_uppercase();
-        if self.is_rounded_number(columns, &number) {
-            let cause = tr!(
-                "a spreadsheet has rounded the number, and its last digits are lost. Take it from the source again, \
-                 as text"
-            );
-            return Err(self.cell_error(columns.number, &cause));
-        }
-
-        let is_forbidden = |character: char| is_blank(character) || "*#?,;'\"\u{fffd}".contains(character);
-        if !number.contains(|character: char| character.is_ascii_digit()) || number.contains(is_forbidden) {
-            return Err(
-                self.invalid_cell_error(columns.number, &tr!("the whole number, without spaces or stars"))
-            );
-        }
-        Ok(IdentityDocument { kind, number })
+        read_document(&self.table, columns, &self.documents)
     }
 
-    /// False if a spreadsheet has made a date or a rounded number of a cell. Databases also write `4.1e+17` in lower case.
+    /// False if a spreadsheet has made a date or a rounded number of a cell.
     pub fn is_intact(&self, name: &str) -> bool {
-        let cell = self.cell(name);
-        !cell.is_mangled() && !is_scientific_notation(&cell.half_width().to_ascii_uppercase())
+        is_intact(&self.cell(name))
     }
+}
 
-    /// True for a number of which a spreadsheet has kept only the first digits. Counts those with trailing zeros.
-    fn is_rounded_number(&self, columns: PersonColumns, number: &str) -> bool {
-        let is_float =
-            number.contains('.') && number.bytes().all(|byte| byte.is_ascii_digit() || b".E".contains(&byte));
-        if is_float || !self.is_intact(columns.number) {
-            return true;
-        }
-        let is_card_number =
-            number.len() == IDENTITY_CARD_DIGITS && number.bytes().all(|byte| byte.is_ascii_digit());
-        if !is_card_number || !number.ends_with("000") {
-            return false;
-        }
+/// The identity document in the current row of a table.
+pub(crate) fn read_document(
+    table: &TableReader<impl Read>,
+    columns: PersonColumns,
+    documents: &DocumentReader,
+) -> Result<IdentityDocument, String> {
+    let kind = table.optional(columns.kind).unwrap_or_default();
+    let number = table.optional(columns.number).unwrap_or_default();
+    let document = if number.is_mangled() {
+        Err(DocumentFault::FloatingPoint)
+    } else {
+        documents.read(table.line(), &kind.half_width(), &number.half_width())
+    };
+    document.map_err(|fault| {
+        let is_type = matches!(fault, DocumentFault::Type | DocumentFault::TypeLetters);
+        tr!("{}: {}", table.heading(if is_type { columns.kind } else { columns.number }), fault)
+    })
+}
 
-        let is_valid = has_check_digit(number);
-        let mut zeros = self.zeros.get();
-        if is_valid {
-            zeros.valid += 1;
-        } else {
-            zeros.invalid += 1;
-        }
-        self.zeros.set(zeros);
-        !is_valid || self.book.is_rounded
-    }
+/// False if a spreadsheet has made a date or a rounded number of a cell. Databases also write `4.1e+17` in lower case.
+pub(crate) fn is_intact(cell: &RawCell<'_>) -> bool {
+    !cell.is_mangled() && !is_scientific_notation(&cell.half_width().to_ascii_uppercase())
 }
 
 /// Parses an amount within the limits of the ledger.
@@ -194,23 +145,4 @@ fn parse_fen(text: &str) -> Option<i64> {
     let fen = i64::try_from(yuan::parse_lenient(text).or_else(with_zero)?).ok()?;
     Fen::new(fen.unsigned_abs())?;
     Some(fen)
-}
-
-fn parse_document_type(text: &str) -> Option<String> {
-    if (1..=3).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit()) {
-        // A spreadsheet makes 1 of 01.
-        Some(format!("{text:0>2}"))
-    } else if IDENTITY_CARD_NAMES.contains(&text) {
-        Some(IDENTITY_CARD_CODE.to_owned())
-    } else {
-        None
-    }
-}
-
-/// True if the last of these digits is the check digit of GB 11643.
-fn has_check_digit(digits: &str) -> bool {
-    let weights = std::iter::successors(Some(1), |weight| Some(weight * 2 % 11));
-    let sum: u32 =
-        digits.bytes().rev().zip(weights).map(|(digit, weight)| u32::from(digit - b'0') * weight).sum();
-    sum % 11 == 1
 }

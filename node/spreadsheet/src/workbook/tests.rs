@@ -163,6 +163,24 @@ fn what_stands_beside_the_table_is_no_part_of_it() {
 }
 
 #[test]
+fn a_list_on_two_sheets_is_refused_with_both_names() {
+    let with_sheet = |cells: &[&[&str]]| {
+        rows(&workbook_with(|book| {
+            let sheet = book.add_worksheet().set_name("续").expect("a name");
+            sheet.write_row_matrix(0, 0, cells.iter().map(|row| row.iter().copied())).expect("written");
+        }))
+    };
+    let row: &[&str] = &["3-0", "丙", "9"];
+    for second in [&[&HEADINGS, row][..], &[row], &[&["第 2 页"], &[], &["3-0", "丙", ""], row]] {
+        let error = with_sheet(second).expect_err("half of the list");
+        assert!(["\"明细\"", "\"续\"", "all rows"].iter().all(|part| error.contains(part)), "{error}");
+    }
+    for other in [&[&["payment", "payer", "fee"][..], row][..], &[&["人数", "2"], &["2026-10-03"]], &[]] {
+        assert_eq!(with_sheet(other).as_deref(), Ok(ROWS), "{other:?}");
+    }
+}
+
+#[test]
 fn merged_cells_repeat_a_text_but_no_amount() {
     let plain = Format::new();
     let name =

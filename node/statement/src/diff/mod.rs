@@ -13,8 +13,8 @@ use files::io_error;
 use ledger::state::Use;
 use ledger::{Area, Province};
 use program::{CliError, Exit};
-use spreadsheet::TableReader;
-use spreadsheet::yuan;
+use spreadsheet::naming::DEFAULT_NAMINGS;
+use spreadsheet::{TableReader, has_header, yuan};
 use std::fs::{self, DirEntry, File};
 use std::path::{Path, PathBuf};
 
@@ -249,6 +249,8 @@ fn pages_in(path: &Path) -> Result<Vec<PageKind>, CliError> {
     for kind in PageKind::ALL {
         match open(path, kind) {
             Ok(_) => found.push(kind),
+            // A page that is there and cannot be read, such as one on two sheets, must not be left out.
+            Err(error) if has_page(path, kind) => return Err(error),
             Err(error) => first_error = first_error.or(Some(error)),
         }
     }
@@ -256,6 +258,10 @@ fn pages_in(path: &Path) -> Result<Vec<PageKind>, CliError> {
         Some(error) if found.is_empty() => Err(error),
         _ => Ok(found),
     }
+}
+
+fn has_page(path: &Path, page: PageKind) -> bool {
+    File::open(path).is_ok_and(|file| has_header(file, &[page.columns()], DEFAULT_NAMINGS) == Ok(true))
 }
 
 fn open(path: &Path, page: PageKind) -> Result<TableReader<File>, CliError> {

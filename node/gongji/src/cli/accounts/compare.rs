@@ -112,7 +112,8 @@ struct Comparison {
 }
 
 pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliError> {
-    let book = Book::open(&args.theirs, args.key.read()?, LAYOUTS)?;
+    let mut book = Book::open(&args.theirs, args.key.read()?, LAYOUTS)?;
+    book.odd_numbers = gateway::OddNumbers::Admit;
     let mut rows = book.rows()?;
     let (client, scope) = target.connect().await?;
     // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
@@ -135,6 +136,9 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     };
     comparison.add_book(&mut rows, column, &mut sorter)?;
     book.check_unchanged()?;
+    if let Some(warning) = rows.documents.odd_warning() {
+        show::warning(&warning);
+    }
     let mut last: Option<PersonRows> = None;
     sorter.for_each(|row| {
         if let Some(previous) = last.take_if(|rows| rows.person != row.key) {

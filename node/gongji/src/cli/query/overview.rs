@@ -4,7 +4,6 @@ use super::records::Record;
 use super::{
     GRANT, Listing, PAGE_ROWS, QueryResult, QueryRunner, RelationSide, What, rows, table, with_sums,
 };
-use crate::cli::person::parse_identity;
 use crate::cli_error::CliError;
 use crate::person_key::read_key;
 use crate::show;
@@ -58,17 +57,19 @@ pub(super) fn resolve_person(what: &mut What) -> Result<(), CliError> {
     let person = match what {
         What::Overview(OverviewArgs { person, person_key: Some(key), .. }) => {
             let key = read_key(key)?;
-            let mut line = String::new();
             if io::stdin().is_terminal() {
                 eprint!("{}", tr!("identity number: "));
             }
-            let certificate = io::stdin().read_line(&mut line).ok().and_then(|_| parse_identity(&line));
-            let (kind, number) = certificate.ok_or_else(|| {
-                CliError::usage(tr!(
-                    "write NUMBER for an identity card, or TYPE,NUMBER with a type of two digits"
-                ))
-            })?;
-            person.insert(key.person(kind, number))
+            let unreadable = |cause: String| {
+                CliError::usage(tr!("write NUMBER for an identity card, or TYPE,NUMBER")).because(cause)
+            };
+            let line =
+                load::list::read_first_line(io::stdin()).map_err(|error| unreadable(error.to_string()))?;
+            let document = line.map_err(|fault| unreadable(fault.to_string()))?;
+            if let Some(fault) = document.oddity() {
+                show::warning(fault);
+            }
+            person.insert(key.id(&document).to_string())
         }
         What::Overview(OverviewArgs { person: Some(person), .. })
         | What::Record(Record::Person { person } | Record::Balances { person })

@@ -212,8 +212,8 @@ impl TheirRow {
 }
 
 impl TheirRows {
-    /// Reads a table. An error describes the problem.
-    pub fn from_reader(file: impl TableInput) -> Result<TheirRows, String> {
+    /// Reads a table of at most `max_rows` rows. An error describes the problem.
+    pub fn from_reader(file: impl TableInput, max_rows: usize) -> Result<TheirRows, String> {
         let mut layouts = ID_COLUMNS.map(|name| [&[name], &AMOUNT_COLUMNS[..]].concat()).to_vec();
         // A Chinese heading is known only if one of the layouts has its column.
         layouts.push([&layouts[0][..], &[REFUND_COLUMN]].concat());
@@ -221,6 +221,12 @@ impl TheirRows {
         let id_column = ID_COLUMNS.into_iter().find(|name| reader.has(name)).unwrap_or(ID_COLUMNS[0]);
         let mut rows = Vec::new();
         while reader.advance_past_totals(id_column)? {
+            if rows.len() == max_rows {
+                return Err(tr!(
+                    "it has more than {} rows: compare a day or an institution at a time, or raise --max-rows",
+                    max_rows
+                ));
+            }
             rows.push(TheirRow::read(&reader, id_column)?);
         }
         if rows.is_empty() {
@@ -397,6 +403,18 @@ mod tests {
         DayRow { id: id.into(), ..DayRow::default() }
     }
 
+    fn read(file: &[u8]) -> Result<TheirRows, String> {
+        TheirRows::from_reader(file, usize::MAX)
+    }
+
+    #[test]
+    fn no_more_rows_are_held_than_the_limit() {
+        let file = format!("setl_id,{}\n1-0,1,1,0,0\n2-0,1,1,0,0\n合计,2,2,0,0\n", AMOUNT_COLUMNS.join(","));
+        assert_eq!(TheirRows::from_reader(file.as_bytes(), 2).expect("rows").0.len(), 2);
+        let error = TheirRows::from_reader(file.as_bytes(), 1).expect_err("too many");
+        assert!(error.contains("more than 1 rows") && error.contains("--max-rows"), "{error}");
+    }
+
     #[test]
     fn fuzz_theirs() {
         let list = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n\
@@ -404,7 +422,7 @@ mod tests {
         let label: &[&[u8]] =
             &[b"\"", b",", b"\n", b"-", b"24-0", b"9999999999999999999999999999999999999.99"];
         fuzz_reader("theirs", "--bin gongji fuzz_theirs", &[list], label, 10_000, 0, |bytes| {
-            TheirRows::from_reader(bytes).map(|theirs| drop(theirs.compare(5)))
+            read(bytes).map(|theirs| drop(theirs.compare(5)))
         });
     }
 
@@ -412,7 +430,7 @@ mod tests {
     fn each_row_comes_to_one_of_four() {
         let file = "\u{feff}结算号 setl_id,acct_pay,acct_mulaid_pay,psn_cash_pay,个人负担 psn_part_amt\r\n\
                     \"1-0\t\",1.00,2.00,3.00,6.00\r\n\"9-0\t\",0,0,1,1\r\n2-0,0,1,0,1\r\n10-0,0,0,1,1\r\n";
-        let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(3);
+        let mut comparison = read(file.as_bytes()).expect("rows").compare(3);
         comparison.add_row(row("1-0"), Parts::from_array([600, 100, 200, 300]));
         comparison.add_row(row("2-0"), Parts::from_array([100, 100, 0, 0]));
         comparison.add_row(row("3-0"), Parts::from_array([5, 0, 5, 0]));
@@ -431,7 +449,7 @@ mod tests {
     fn the_account_may_contain_the_aid() {
         let file = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n\
                     1-0,6,3,2,3\n2-0,6,1,2,3\n3-0,-6,-3,-2,-3\n4-0,2,0,2,2\n";
-        let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(9);
+        let mut comparison = read(file.as_bytes()).expect("rows").compare(9);
         comparison.add_row(row("1-0"), Parts::from_array([600, 100, 200, 300]));
         comparison.add_row(row("2-0"), Parts::from_array([600, 100, 200, 300]));
         comparison.add_row(row("3-0"), Parts::from_array([-600, -100, -200, -300]));
@@ -445,7 +463,7 @@ mod tests {
 
     #[test]
     fn a_file_that_is_not_understood_says_where() {
-        let error = |file: &str| TheirRows::from_reader(file.as_bytes()).expect_err("no");
+        let error = |file: &str| read(file.as_bytes()).expect_err("no");
         assert!(error("setl_id,acct_pay\n1-0,1").contains("no column psn_part_amt"));
         let head = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n";
         assert!(error(&format!("{head}1-0,1,1,0,0\n1-0,1,1,0,0")).contains("line 3: 1-0 appears twice"));
@@ -481,7 +499,7 @@ mod tests {
             let refunded = format!("{file}{id},-34.74,0.00,-34.74,0.00\n");
             let refund_id = if id == "14-7" { "14-9" } else { id };
             let refunded = refunded.replace(&format!("{id},-"), &format!("{refund_id},-"));
-            let mut comparison = TheirRows::from_reader(refunded.as_bytes()).expect("rows").compare(9);
+            let mut comparison = read(refunded.as_bytes()).expect("rows").compare(9);
             for (row, parts) in [paid("14-7", [message, bill], 3_474), paid("14-9", [message, bill], -3_474)]
             {
                 comparison.add_row(row, parts);
@@ -498,7 +516,7 @@ mod tests {
                     2026-10-03,H41010000001-0008,98.60,8.60,80.00,10.00\n\
                     2026-10-04,H41010000001-0009,-8.60,0.00,-8.60,0.00\n";
         check_table("reconcile --theirs", file, &|bytes| {
-            let rows = TheirRows::from_reader(bytes)?.0;
+            let rows = read(bytes)?.0;
             Ok(format!("{:?}", rows.iter().map(|row| (&row.id, row.parts)).collect::<Vec<_>>()))
         });
     }
@@ -507,7 +525,7 @@ mod tests {
     fn a_flag_makes_a_refund_of_an_amount_above_zero() {
         let head = "单据号,个人负担总金额,个人账户支出,共济支付,现金支付,退费结算标志\n";
         let file = format!("{head}B-1,9,0,9,0,0\nB-1,2,0,2,0,1\nB-1,-1,0,-1,0,1\n");
-        let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(9);
+        let mut comparison = read(file.as_bytes()).expect("rows").compare(9);
         for fen in [900, -200, -100] {
             comparison.add_row(
                 DayRow { own_ids: [String::new(), "B-1".into()], ..row("1-0") },
@@ -515,7 +533,7 @@ mod tests {
             );
         }
         assert!(comparison.finish().is_balanced());
-        let error = TheirRows::from_reader(format!("{head}B-1,9,0,9,0,2\n").as_bytes()).expect_err("no flag");
+        let error = read(format!("{head}B-1,9,0,9,0,2\n").as_bytes()).expect_err("no flag");
         assert!(error.starts_with("line 2, column \"退费结算标志\""), "{error}");
     }
 
@@ -524,7 +542,7 @@ mod tests {
         for id in ["14-7", "B-2026-17"] {
             let rows = [9, -2, -1, -1].map(|yuan| format!("{id},{yuan},0,0,{yuan}\n")).concat();
             let file = format!("setl_id,{}\n{rows}", AMOUNT_COLUMNS.join(","));
-            let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(9);
+            let mut comparison = read(file.as_bytes()).expect("rows").compare(9);
             for (id, fen) in [("14-7", 900), ("15-0", -100), ("16-0", -200)] {
                 let own_ids = [String::new(), "B-2026-17".to_owned()];
                 comparison.add_row(

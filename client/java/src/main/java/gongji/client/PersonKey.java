@@ -6,7 +6,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
-import java.util.regex.Pattern;
 import org.bouncycastle.crypto.digests.SM3Digest;
 import org.bouncycastle.crypto.macs.HMac;
 import org.bouncycastle.crypto.params.KeyParameter;
@@ -15,7 +14,6 @@ import org.bouncycastle.crypto.params.KeyParameter;
 public final class PersonKey {
     /** Unicode's white space. Java's own classes for it differ between its versions. */
     private static final String SPACE = "[\\t-\\r \\x85\\xa0\\u1680\\u2000-\\u200a\\u2028\\u2029\\u202f\\u205f\\u3000]+";
-    private static final Pattern SPACES = Pattern.compile(SPACE);
 
     private final byte[] key;
 
@@ -35,15 +33,19 @@ public final class PersonKey {
         return of(StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(Files.readAllBytes(file))).toString());
     }
 
-    /** The id of a person, from the type of the certificate (psn_cert_type, "01" for an identity card) and its number. */
+    /**
+     * The id of a person, from the type of the identity document (psn_cert_type, "01" for an identity card) and its number.
+     *
+     * @throws InvalidDocumentException if the number is illegible, or cannot be that of an identity card
+     */
     public String person(String type, String number) {
-        char[] letters = SPACES.matcher(number).replaceAll("").toCharArray();
-        for (int i = 0; i < letters.length; i++) {
-            // Chinese keyboards type ASCII in full width.
-            if (letters[i] >= 0xff01 && letters[i] <= 0xff5e) letters[i] -= 0xfee0;
-            if (letters[i] >= 'a' && letters[i] <= 'z') letters[i] -= 'a' - 'A';
-        }
-        ByteBuffer hash = hmac(type + "\0" + new String(letters));
+        return person(type, number, OddNumbers.REFUSE);
+    }
+
+    /** The same, with a choice about odd numbers. An illegible number, such as a masked one, never gets an id. */
+    public String person(String type, String number, OddNumbers odd) {
+        IdentityDocument document = new IdentityDocument(type, number, odd);
+        ByteBuffer hash = hmac(document.type + "\0" + document.number);
         return new UUID(hash.getLong(0) & ~0xf000L | 0x8000, hash.getLong(8) << 2 >>> 2 | Long.MIN_VALUE).toString();
     }
 

@@ -9,6 +9,7 @@ import java.math.BigDecimal;
 import java.nio.file.Files;
 import java.nio.file.Paths;
 import java.util.List;
+import java.util.Locale;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import okio.ByteString;
@@ -32,6 +33,27 @@ public class VectorsTest {
             }
         }
         assertThrows(IllegalArgumentException.class, () -> PersonKey.of(" \n"));
+    }
+
+    @Test
+    public void documentsHaveTheVerdictsOfTheVectors() throws Exception {
+        List<String> lines = vectors("documents.tsv");
+        assertTrue(lines.size() > 40);
+        for (String line : lines.subList(1, lines.size())) {
+            String[] cells = line.split("\t");
+            String fault = cells[3].replaceAll("(?<=.)([A-Z])", "_$1").toUpperCase(Locale.ROOT);
+            assertEquals(line, cells[2].equals("good") ? cells[4] : fault, idOrFault(cells[0], cells[1], OddNumbers.REFUSE));
+            assertEquals(line, cells[2].equals("refused") ? fault : cells[4], idOrFault(cells[0], cells[1], OddNumbers.ADMIT));
+        }
+        assertThrows(InvalidDocumentException.class, () -> PersonKey.of("made-up-key").person("01", "110105194912310021"));
+    }
+
+    private static String idOrFault(String type, String number, OddNumbers odd) {
+        try {
+            return PersonKey.of("made-up-key").person(type, number, odd);
+        } catch (InvalidDocumentException refused) {
+            return refused.fault().name();
+        }
     }
 
     @Test

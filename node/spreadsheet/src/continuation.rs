@@ -1,0 +1,69 @@
+//! Recognizes a sheet on which a table goes on without its headings. Programs that export many rows write such sheets.
+
+use crate::cell::RawCell;
+use crate::header::{Header, csv_reader};
+use crate::text::parse_day;
+use crate::yuan;
+use csv::ByteRecord;
+
+/// The number of rows of each sheet that are compared.
+const SAMPLE_ROWS: usize = 50;
+/// The length of the shortest identity number. Amounts and most codes are shorter.
+const LONG_CODE_LENGTH: usize = 15;
+
+/// The kind of value that a cell seems to have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shape {
+    Empty,
+    Words,
+    Number,
+    Day,
+    Code,
+    LongCode,
+}
+
+impl Shape {
+    fn of(cell: &[u8]) -> Shape {
+        let cell = RawCell::new(cell);
+        let text = cell.half_width();
+        let is_code = text.is_ascii() && text.contains(|character: char| character.is_ascii_digit());
+        if text.is_empty() {
+            Shape::Empty
+        } else if parse_day(&text).is_some() {
+            Shape::Day
+        } else if is_code && text.len() >= LONG_CODE_LENGTH {
+            Shape::LongCode
+        } else if yuan::parse_lenient(&text).is_some() {
+            Shape::Number
+        } else if is_code {
+            Shape::Code
+        } else {
+            Shape::Words
+        }
+    }
+
+    fn at(row: &ByteRecord, position: usize) -> Shape {
+        Shape::of(row.get(position).unwrap_or_default())
+    }
+}
+
+/// True if the sheet that begins with `other` has a row like those of the table, and no headings of its own above it.
+pub fn continues_table(table: &[u8], header: &Header, other: &[u8]) -> bool {
+    let rows = |head| csv_reader(head, header.delimiter).into_byte_records().map_while(Result::ok);
+    let samples: Vec<ByteRecord> = rows(table).skip(header.records).take(SAMPLE_ROWS).collect();
+    let is_like_samples = |row: ByteRecord| {
+        let fits = |position: &usize| {
+            let shape = Shape::at(&row, *position);
+            samples.iter().any(|sample| Shape::at(sample, *position) == shape)
+        };
+        let has_value = |position: &usize| !matches!(Shape::at(&row, *position), Shape::Empty | Shape::Words);
+        header.needed.iter().all(fits) && header.needed.iter().any(has_value)
+    };
+    rows(other).take(SAMPLE_ROWS).take_while(|row| !is_headings(row)).any(is_like_samples)
+}
+
+/// True for a row with several cells, all of which are words.
+fn is_headings(row: &ByteRecord) -> bool {
+    let shapes: Vec<Shape> = row.iter().map(Shape::of).filter(|shape| *shape != Shape::Empty).collect();
+    shapes.len() > 1 && shapes.iter().all(|shape| *shape == Shape::Words)
+}
