@@ -154,7 +154,9 @@ fn a_quota_that_a_restored_book_cannot_cover_stops_paying_until_it_can() {
         let declined = everybody.await_application(&everybody.apply(poor, 100).await).await;
         assert_eq!(declined.reason(), DeclineReason::AccountBlocked);
 
-        province.book.lock().account(&poor.donor).balance += 20_000;
+        province.book.lock().account(&poor.donor).balance += 5_000;
+        province.await_balance(&poor.donor, 45_000, 45_000).await;
+        province.book.lock().account(&poor.donor).balance += 15_000;
         until("the end of the mark", async || bridge.metric("uncovered_accounts").await == 0.0).await;
         everybody.pay(poor, 100).await;
         province.await_balance(&poor.donor, 59_900, 59_900).await;

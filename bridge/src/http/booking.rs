@@ -65,6 +65,7 @@ impl fmt::Display for Obstacle {
 }
 
 const NO_ACCOUNT: Obstacle = Obstacle::Refused(DeclineReason::AccountUnknown);
+const TOO_LITTLE: Obstacle = Obstacle::Refused(DeclineReason::BalanceExceeded);
 
 /// An account as the book has last reported it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -292,7 +293,7 @@ impl<P: Parties> Booking<'_, P> {
         for target in &job.targets {
             match self.reach(target).await {
                 // The money is not there. Later targets may need less, because the quota has ended since.
-                Ok(()) | Err(Obstacle::Refused(DeclineReason::BalanceExceeded)) => {}
+                Ok(()) | Err(TOO_LITTLE) => {}
                 Err(obstacle) => return Err(obstacle),
             }
             self.report.reached = Some(target.position);
@@ -323,9 +324,30 @@ impl<P: Parties> Booking<'_, P> {
             {
                 call.reference.clone_from(&entry.reference);
             }
-            self.call(&call).await?;
+            let result = self.call(&call).await;
+            if action == Action::Freeze && result == Err(TOO_LITTLE) {
+                self.freeze_what_is_free(&version, target, amount).await?;
+            }
+            result?;
         }
         Err(Obstacle::Delayed)
+    }
+
+    /// Freezes the part of an amount that the account has. Otherwise, its owner could spend every contribution before
+    /// the whole amount is there.
+    async fn freeze_what_is_free(
+        &mut self,
+        version: &Version,
+        target: &Target,
+        amount: i64,
+    ) -> std::result::Result<(), Obstacle> {
+        let free =
+            self.report.reported.as_ref().map_or(0, |reported| reported.figures.balance - version.frozen);
+        if !(1..amount).contains(&free) {
+            return Ok(());
+        }
+        self.call(&self.prepare(version, target, Action::Freeze, free, frozen_application(version, target)))
+            .await
     }
 
     /// A call with the reference of a correction. That reference does not change while the account stays as it is, so

@@ -182,6 +182,8 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
             })?;
         }
         Some(Kind::IdReplaced(ids)) => rename(tables, &ids.former, &ids.person, time_ms)?,
+        // The accounts may have another keeper at the earlier time.
+        Some(Kind::TimeSetBack(_)) => return Ok(false),
         // One of the bridge's debits was on its way when the accounts went inside.
         Some(Kind::AccountDebited(debit)) if !is_outside && debit.reference.starts_with(DEBIT_PREFIX) => {
             return Ok(false);
