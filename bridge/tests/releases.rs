@@ -36,7 +36,7 @@ fn tar(action: &str, archive: &Path, folder: &Path) {
 }
 
 /// Starts a province from the files of an archive, and lets it work.
-async fn continue_from_archive(nation: &Nation, province: Province, files: &Path) {
+async fn continue_from_archive(nation: &Nation, province: &Province, files: &Path) {
     let files = files.join(province.code);
     province.database.restore(&files.with_extension("sql"));
     let persons = fs::read(files.with_extension("json")).expect("the persons");
@@ -64,6 +64,16 @@ async fn continue_from_archive(nation: &Nation, province: Province, files: &Path
     assert_eq!(province.assert_reconciled(nation).await, 80_000);
 }
 
+/// Older rules write no entry at a changeover, so the ledger's time stays before it.
+async fn take_over_in_a_quiet_ledger(nation: &Nation, province: &Province) {
+    nation.everybody.set_account_keeping(province.code, false, 600).await;
+    province.succeeds("hand-back").await;
+    nation.everybody.set_account_keeping(province.code, true, 600).await;
+    province.sql("UPDATE book_accounts SET balance = balance + 40000").await;
+    assert!(province.succeeds("take-over").await.contains("800.00 yuan of 2 accounts"));
+    assert_eq!(province.assert_reconciled(nation).await, 80_000);
+}
+
 #[test]
 fn the_tables_of_every_release_can_be_used() {
     run(async |_| {
@@ -79,9 +89,11 @@ fn the_tables_of_every_release_can_be_used() {
             let nation = Nation::open(&files.path().join("node")).await;
             let provinces = PROVINCES.map(async |(code, kind)| {
                 let province = Province::new(&nation, code, Database::start(kind).await);
-                continue_from_archive(&nation, province, files.path()).await;
+                continue_from_archive(&nation, &province, files.path()).await;
+                province
             });
-            futures::future::join_all(provinces).await;
+            let provinces = futures::future::join_all(provinces).await;
+            take_over_in_a_quiet_ledger(&nation, &provinces[0]).await;
             nation.audit();
         }
     });

@@ -8,11 +8,11 @@ use super::cursor::Cursor;
 use super::database::{Connection, Parameter};
 use super::plan::{OpenApplication, Plan};
 use super::store::Batch;
-use crate::call::{fen, funding_reference, signed_fen};
+use crate::call::{DEBIT_PREFIX, fen, funding_reference, signed_fen};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
-use client::BookAccounts;
-use client::v1::BookAccount;
+use client::v1::{BookAccount, DebitAccount, DebitReason};
+use client::{BookAccounts, RequestId};
 use language::message;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
@@ -32,7 +32,12 @@ pub enum Purpose {
 
 /// Begins the list, and makes sure that it belongs to the status.
 pub async fn open(ledger: &Ledger, status: &LedgerStatus) -> Result<BookAccounts> {
-    let list = ledger.client.book_accounts(&ledger.province).await.map_err(ledger_error)?;
+    let begin = async || ledger.client.book_accounts(&ledger.province).await.map_err(ledger_error);
+    let mut list = begin().await?;
+    if list.is_outside() != status.is_outside() {
+        advance_ledger_time(ledger).await?;
+        list = begin().await?;
+    }
     let is_same_cluster = ledger.identify().await?.cluster == status.cluster;
     if !is_same_cluster
         || list.index().cast_signed() < status.index
@@ -44,6 +49,19 @@ pub async fn open(ledger: &Ledger, status: &LedgerStatus) -> Result<BookAccounts
         ));
     }
     Ok(list)
+}
+
+/// Lets the ledger write an entry. A list has the time of the last one, which in a quiet ledger is before the changeover.
+/// The entry is a debit of a person who does not exist, so it is refused and changes nothing.
+async fn advance_ledger_time(ledger: &Ledger) -> Result<()> {
+    let nobody = RequestId::fresh();
+    let debit = DebitAccount {
+        person: nobody.to_string(),
+        amount: None,
+        reason: DebitReason::Returned.into(),
+        reference: format!("{DEBIT_PREFIX}{nobody}"),
+    };
+    ledger.client.call(debit).send().await.map(drop).map_err(ledger_error)
 }
 
 /// The next rows of a list.

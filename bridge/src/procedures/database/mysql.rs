@@ -5,7 +5,7 @@ use super::{
     Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, other_servers,
     unsuitable_server,
 };
-use crate::error::{BridgeError, Result};
+use crate::error::Result;
 use crate::settings::DatabaseSettings;
 use language::message;
 use mysql_async::prelude::Queryable;
