@@ -30,8 +30,9 @@ export const en = {
     'deceased.more': 'The balance can only be paid to the heirs.', order: 'Spent in this order',
     cash: 'When nothing else is left', payments: 'Payments', more: 'Earlier ones',
     given: 'Quotas for the family', another: 'Find another person', id: 'Person', insured: 'Insured in',
-    insurance: 'Insurance', retired: ', retired', status: 'Status', wallet: 'Wallet', open: 'Open',
+    insurance: 'Insurance', retired: ', retired', provisional: ', not confirmed by the agency', status: 'Status', wallet: 'Wallet', open: 'Open',
     closed: 'Not open', reserved: 'Kept for relatives', held: 'Held', outside: 'Kept by the province, which knows its balance',
+    quotas: 'Quotas', uncovered: 'Stopped, because the province has not frozen enough',
     names: 'The ledger has no names and no ID numbers. Only the agency where the person is insured knows who it is.',
   },
   raw: 'As recorded',
@@ -207,6 +208,7 @@ export const en = {
     FUND_EXCEEDED: "Their province's prepayment fund is used up", INSURANCE_STOPPED: 'The insurance is stopped',
     IN_ARREARS: 'The insurance is in arrears', INSURANCE_TERMINATED: 'The insurance has ended',
     QUOTA_EXPIRED: 'The quota has expired', QUOTA_USED_UP: 'The quota is used up',
+    QUOTA_UNCOVERED: 'Their province has not frozen enough for the quota',
     PERSON_DECEASED: 'They have died', PERSON_SUSPENDED: 'They are suspended',
     QUOTA_CLOSED: "The patient's area does not let quotas pay here", RELEASE_UNDER_WAY: 'The relation is ending',
     WALLET_INACTIVE: 'The wallet is not active',
@@ -333,6 +335,7 @@ export const en = {
   cause: {
     DONOR: 'by the donor', BENEFICIARY: 'by the beneficiary', TRANSFER: 'a party transferred the insurance',
     TERMINATION: "a party's insurance ended", DEATH: 'a party died', INSURANCE_CHANGE: 'a party changed the kind of insurance',
+    CHANGEOVER: 'the province now keeps the accounts itself',
   },
   application: {
     '': 'Applications for quota', OPEN: 'Waits for the province', FUNDED: 'Funded', DECLINED: 'Declined: {reason}', LAPSED: 'Lapsed',

@@ -59,6 +59,7 @@ function place(id, institution) {
 /** The sums of the account. Of one that its province keeps, the ledger knows only the frozen money. */
 const sums = ({ account, returning }) => !account ? [] : [
   account.outside ? [t('part.own'), t('person.outside')] : [t('overview.available'), money(account.available)],
+  account.uncovered && [t('person.quotas'), t('person.uncovered')],
   ...['reserved', 'held'].map(key => fen(account[key]) > 0 && [t(`person.${key}`), money(account[key])]),
   ...returning.map(({ returns_at: at, amount }) => [t('overview.returning', { day: day(at) }), money(amount)]),
   ...['credited', 'debited', 'paid_out'].map(key => fen(account[key]) > 0 && [t(`overview.${key}`), money(account[key])]),
@@ -75,7 +76,8 @@ export async function personPage([given, code = '']) {
     h('aside', another(t('person.another')),
       section(t('person.id'), h('p.whole', h('code', id), copyButton(id))),
       facts([[t('person.insured'), area(person.area)],
-        [t('person.insurance'), word('insurance', person.insurance) + (person.retired ? t('person.retired') : '')],
+        [t('person.insurance'), word('insurance', person.insurance) + (person.retired ? t('person.retired') : '')
+          + (person.provisional ? t('person.provisional') : '')],
         [t('person.status'), word('insured', person.status)],
         [t('person.wallet'), t(person.wallet_active ? 'person.open' : 'person.closed')], ...sums(person)]),
       place(id, institution), h('p.muted', t('person.names')), asOf(header)),

@@ -26,8 +26,9 @@ export const zh = {
     'suspended.more': '自 {since} 起，案号 {file}。', deceased: '已登记死亡',
     'deceased.more': '账户余额只能支付给继承人。', order: '扣款顺序', cash: '不足部分',
     payments: '本人结算记录', more: '更早记录', given: '为亲属设置的额度', another: '查询其他参保人',
-    id: '参保人编号', insured: '参保', insurance: '险种', retired: '，退休', status: '状态', wallet: '钱包', open: '已开通',
+    id: '参保人编号', insured: '参保', insurance: '险种', retired: '，退休', provisional: '，待参保地确认', status: '状态', wallet: '钱包', open: '已开通',
     closed: '未开通', reserved: '共济冻结', held: '预授权冻结', outside: '由本省记账，余额请向参保地查询',
+    quotas: '共济额度', uncovered: '冻结资金不足，暂停使用',
     names: '账本不保存姓名和证件号码，身份信息请向参保地经办机构查询。',
   },
   raw: '原始记录',
@@ -167,7 +168,7 @@ export const zh = {
     INSURANCE_STOPPED: '已停保', IN_ARREARS: '参保欠费', INSURANCE_TERMINATED: '参保已终止',
     QUOTA_EXPIRED: '额度已过有效期', QUOTA_USED_UP: '额度已用完', PERSON_DECEASED: '已登记死亡',
     PERSON_SUSPENDED: '已暂停联网结算', QUOTA_CLOSED: '参保地未开通该类支付', RELEASE_UNDER_WAY: '共济关系正在解除',
-    WALLET_INACTIVE: '医保钱包未开通',
+    QUOTA_UNCOVERED: '冻结资金不足，额度暂停使用', WALLET_INACTIVE: '医保钱包未开通',
   },
   occasion: {
     INSTITUTION: '在{area}的医疗机构付款', PHARMACY: '在{area}的药店付款',
@@ -273,7 +274,7 @@ export const zh = {
   relation: { PROPOSED: '待对方接受', CLOSED: '{day} 结束，未建立', RELEASED: '{day} 解除（{cause}）' },
   cause: {
     DONOR: '共济人解除', BENEFICIARY: '被共济人解除', TRANSFER: '一方转移接续', TERMINATION: '一方终止参保', DEATH: '一方死亡',
-    INSURANCE_CHANGE: '一方变更险种',
+    INSURANCE_CHANGE: '一方变更险种', CHANGEOVER: '改为本省记账',
   },
   application: { '': '共济申请', OPEN: '待本省落实', FUNDED: '已落实', DECLINED: '已驳回：{reason}', LAPSED: '已失效' },
   declined: {

@@ -17,7 +17,8 @@ impl Scope {
         &self.code[..PROVINCE_DIGITS]
     }
 
-    fn is_province(&self) -> bool {
+    /// False for an area.
+    pub fn is_province(&self) -> bool {
         self.code.len() == PROVINCE_DIGITS
     }
 

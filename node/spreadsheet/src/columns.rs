@@ -56,6 +56,7 @@ pub const BOOK: &[Aliases] = &[
     aliases("balance", &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc"]),
     aliases("amount", &["金额"]),
     aliases("frozen", &["冻结金额", "冻结余额"]),
+    aliases("spent", &["累计支出"]),
     aliases("donor", &["共济人id", "donor id"]),
     aliases("donor_cert_type", &["共济人证件类型"]),
     aliases("donor_certno", &["共济人证件号码"]),

@@ -155,6 +155,11 @@ fn render(report: &Report, scale: u32) -> String {
     top.add_row([Cell::new(tr!("by person-times")), Cell::new(names(&report.top_by_count))]);
     top.add_row([Cell::new(tr!("by amount")), Cell::new(names(&report.top_by_amount))]);
     lines.extend([String::new(), show::render(&top)]);
+    if !report.lacks_direct_aid_of.is_empty() {
+        let heading = language::chinese("lacks_direct_aid_of").unwrap_or("without the direct aid of");
+        let provinces = format!("{heading}  {}", names(&report.lacks_direct_aid_of));
+        lines.extend([String::new(), provinces, tr!("These provinces pay direct aid from their own books.")]);
+    }
     lines.join("\n")
 }
 
@@ -261,6 +266,13 @@ mod tests {
         let english = render(&published(), 1);
         assert!(english.contains("282,762,900 person-times"), "{english}");
         assert!(english.contains("3,933,000,000.00"), "{english}");
+    }
+
+    #[test]
+    fn a_report_names_the_provinces_whose_direct_aid_it_lacks() {
+        let report = Report { lacks_direct_aid_of: vec![Province::new(32).expect("Jiangsu")], ..published() };
+        let shown = render(&report, 1);
+        assert!(shown.contains("without the direct aid of  江苏"), "{shown}");
     }
 
     #[test]

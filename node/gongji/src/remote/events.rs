@@ -23,6 +23,11 @@ impl EventPages {
         EventPages { feed: client.feed(Some(from)), next: from, until }
     }
 
+    /// The indexes that a restore has taken back, if the reading has failed because it began among them.
+    pub fn lost(&self) -> Option<Range<u64>> {
+        self.feed.lost()
+    }
+
     /// The next page, or none after the last one.
     pub async fn next(&mut self) -> Result<Option<FeedPage>, CliError> {
         let next = self.next;

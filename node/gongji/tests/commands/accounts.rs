@@ -2,9 +2,10 @@
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, populate, yuan};
 use crate::program::Secured;
-use client::{Caller, Insurance};
+use client::{Caller, DebitReason, Insurance, Kinship};
 use serde_json::{Value, json};
 use std::fs;
+use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_book_is_compared_as_of_its_index_and_every_difference_is_named() {
@@ -56,5 +57,50 @@ async fn a_book_is_compared_as_of_its_index_and_every_difference_is_named() {
         output.out.contains(&format!("line 2: other amount: {DAUGHTER}, book 500.00, ledger 410.00")),
         "{output:?}"
     );
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_book_that_has_spent_too_much_differs_although_it_has_frozen_the_right_amount() {
+    let secured = Secured::new().await;
+    let cluster = &secured.cluster;
+    populate(cluster, yuan("0.01")).await;
+    let jiangsu = cluster.acting_as(Caller::province("32"));
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    cluster.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-1")).await;
+    cluster.done(jiangsu.set_account_keeping("32", cluster.now() + Duration::from_secs(30), true)).await;
+    cluster.later(Duration::from_secs(60));
+    let bound = cluster.done(jiangsu.import_relation(DAUGHTER, FATHER, Kinship::Parent, "2025-03-01")).await;
+    cluster.done(jiangsu.fund_quota(bound.relation().expect("a relation"), yuan("200.00"), "DJ-1")).await;
+    let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
+    let index = cluster.index().to_string();
+
+    // The ledger goes on with a refund.
+    cluster.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("8.60"))).await;
+    let book = secured.path("book.csv");
+    let compare = ["accounts", "compare", "--theirs", &book];
+    let compare_then = [&compare[..], &["--as-of", &index]].concat();
+
+    fs::write(&book, format!("person,amount\n{DAUGHTER},101.40\n")).expect("written");
+    let output = secured.run("32", &compare_then).await.done("the books agree");
+    assert!(output.err.contains("only frozen money was compared"), "{output:?}");
+    fs::write(&book, format!("person,amount,spent\n{DAUGHTER},101.40,98.60\n")).expect("written");
+    let output = secured.run("32", &compare_then).await.done("the books agree");
+    assert!(!output.err.contains("only frozen money"), "{output:?}");
+    let output = secured.run("320500", &compare_then).await.done("the books agree");
+    assert!(output.err.contains("only frozen money was compared"), "{output:?}");
+
+    let stranger = DAUGHTER.replace("6f", "7f");
+    fs::write(&book, format!("person,amount,spent\n{DAUGHTER},110,188.60\n{stranger},0,-1\n"))
+        .expect("written");
+    let output = secured.run("32", &compare).await;
+    let lines: Vec<_> = output.out.lines().take(2).collect();
+    let expected = [
+        format!("line 2: other amount spent: {DAUGHTER}, book 188.60, ledger 90.00"),
+        format!("line 3: other amount spent: {stranger}, book -1.00, ledger 0.00"),
+    ];
+    assert!(output.code == 8 && lines == expected, "{output:?}");
+    let foreign = ["accounts", "compare", "--province", "32", "--theirs", &book];
+    secured.run("41", &foreign).await.failed(7, "");
     secured.cluster.node.shutdown().await;
 }

@@ -1,12 +1,14 @@
 //! Exports, watches and feeds across a restore.
 
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, populate, yuan};
 use crate::program::{
     CommandOutput, HANG_TIMEOUT, gongji, start_single_node, text, wait_until, with_addresses,
 };
 use crate::single_node::{NODE, SingleNode, address, member, settings};
-use client::{Client, Error, Reason, v1};
+use client::{Caller, Client, Error, Reason, v1};
 use node::{Node, Settings};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use tokio::time::timeout;
 
 /// Runs a command that creates a cluster with this node.
@@ -77,6 +79,34 @@ async fn exports_from_before_and_after_a_restore_import_together() {
         2,
         "{output:?}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_comparison_names_what_a_book_has_spent_for_lost_payments() {
+    let (dir, old) = start_single_node().await;
+    let dir = dir.path();
+    populate(&old, yuan("200.00")).await;
+    bind(&old, yuan("200.00")).await;
+    let jiangsu = old.acting_as(Caller::province("32"));
+    old.done(jiangsu.set_account_keeping("32", old.now() + Duration::from_secs(5), true)).await;
+    old.later(Duration::from_secs(6));
+    let hospital = old.acting_as(Caller::institution(HOSPITAL));
+    old.done(hospital.settle(FATHER, HOSPITAL, yuan("10.00"))).await;
+    let backup = save(&old, dir).await;
+    let lost = old.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await.index.to_string();
+    old.node.shutdown().await;
+
+    let new = start(dir, NODE + 1, &["restore", "--from", text(&backup)]).await;
+    register(&new, "320300").await;
+    let book = dir.join("book.csv");
+    std::fs::write(&book, format!("person,amount,spent\n{DAUGHTER},190,-91.40\n")).expect("written");
+    let output = new
+        .gongji(["accounts", "compare", "--province", "32", "--theirs", text(&book), "--as-of", &lost])
+        .await;
+    let expected = format!("other amount spent: {DAUGHTER}, book -91.40, ledger -190.00");
+    assert!(output.code == 8 && output.out.contains(&expected), "{output:?}");
+    assert!(output.err.contains("the ledger was restored to log index"), "{output:?}");
+    new.node.shutdown().await;
 }
 
 /// Checks that a node refuses a watch and a feed from an index, because the ledger was restored to

@@ -1,9 +1,11 @@
 //! `gongji accounts compare`: sorts the rows of the book and of the ledger together, and goes through them by person.
 
+mod later;
+mod spent;
+
 use super::{AccountsArgs, fen, total};
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::KeyArgs;
-use crate::remote::events::EventPages;
 use crate::show::{self, Output, RowProgress};
 use client::{Client, PostingKind};
 use comfy_table::Cell;
@@ -12,6 +14,7 @@ use load::book::{Book, BookRows};
 use load::sorter::{ExternalSorter, SortRow};
 use load::{PassProgress, RowSum, Scope};
 use serde_json::json;
+use spent::{SpentRows, SpentSums};
 use spreadsheet::yuan;
 use std::path::PathBuf;
 use uuid::Uuid;
@@ -31,6 +34,7 @@ const COLUMNS_HELP: &str = "\
 The file for --theirs has these columns, in any order, with these names or the usual Chinese ones.
   person  the id in the ledger; or, in its place, certno with the number of the certificate, and cert_type
   amount  the money in yuan that the ledger should have: available, reserved and held. It may be named balance or frozen
+  spent   optional, for a province that keeps its own book: the yuan that it has spent for the ledger, less what came back
 
 The exit code is 8 if anything differs.";
 
@@ -109,6 +113,8 @@ struct Comparison {
     ledger: RowSum,
     equal: u64,
     differences: [u64; DifferenceKind::ALL.len()],
+    /// The result for the column `spent`, if it was compared.
+    spent: Option<SpentSums>,
 }
 
 pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliError> {
@@ -116,23 +122,31 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     book.odd_numbers = gateway::OddNumbers::Admit;
     let mut rows = book.rows()?;
     let (client, scope) = target.connect().await?;
+    let is_outside = client.province(scope.province()).await?.value.accounts_outside;
     // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
-    let column = if client.province(scope.province()).await?.value.accounts_outside {
+    let column = if is_outside {
         rows.first_of(&["frozen", "amount", "balance"])
     } else {
         rows.first_of(&["amount", "balance", "frozen"])
     };
     let column = column.expect("a table is only opened if it has a column of amounts");
     eprintln!("{}", tr!("the column {:?} is compared", rows.heading(column)));
+    let compares_spent = rows.has(spent::COLUMN) && scope.is_province();
+    if compares_spent {
+        eprintln!("{}", tr!("the column {:?} is compared", rows.heading(spent::COLUMN)));
+    }
 
     let mut sorter = ExternalSorter::beside(&args.theirs);
     let index = add_ledger(&client, &scope, args.as_of, &mut sorter).await?;
+    let spent_rows =
+        if compares_spent { Some(SpentRows::of_ledger(&client, &scope, index, &book).await?) } else { None };
     let mut comparison = Comparison {
         output: args.output,
         book: RowSum::default(),
         ledger: RowSum::default(),
         equal: 0,
         differences: Default::default(),
+        spent: None,
     };
     comparison.add_book(&mut rows, column, &mut sorter)?;
     book.check_unchanged()?;
@@ -150,7 +164,17 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     if let Some(rows) = last {
         comparison.finish_person(&rows);
     }
-    Ok(comparison.report(index))
+    comparison.spent = spent_rows.map(|rows| rows.compare(&book, &mut comparison)).transpose()?;
+    let exit = comparison.report(index);
+    if !compares_spent && (is_outside || rows.has(spent::COLUMN)) {
+        eprintln!(
+            "{}",
+            tr!(
+                "only frozen money was compared: to check what the book has spent, too, compare the whole province with a column spent"
+            )
+        );
+    }
+    Ok(exit)
 }
 
 /// Adds the total of each account to the sorter. With `as_of`, it also adds the opposite of each later posting, so that
@@ -169,11 +193,7 @@ async fn add_ledger(
     let mut accounts = client.accounts(scope.keeper()).await?;
     let listed_index = accounts.index();
     let index = as_of.unwrap_or(listed_index);
-    if index > listed_index {
-        let message =
-            tr!("index {index} is not decided yet: the ledger has up to {listed}", index, listed_index);
-        return Err(CliError::usage(message).next("gongji status"));
-    }
+    later::check_listed(index, listed_index)?;
     let mut progress = RowProgress::new(tr!("reading the ledger"), None);
     let mut count = 0;
     while let Some(rows) = accounts.next().await? {
@@ -181,10 +201,8 @@ async fn add_ledger(
         progress.set(count);
         rows.iter().try_for_each(|row| add(&row.person, total(row)?))?;
     }
-    let mut events = EventPages::new(client, index + 1, Some(listed_index));
-    while let Some(page) = events.next().await? {
-        let postings = page.events.iter().flat_map(|event| &event.postings);
-        for posting in postings.filter(|posting| scope.contains(&posting.area)) {
+    later::for_each_event(client, index, listed_index, |event| {
+        for posting in event.postings.iter().filter(|posting| scope.contains(&posting.area)) {
             use PostingKind::*;
             let sign = match posting.kind() {
                 Credited | Funded | GivenBack | Received => -1,
@@ -194,8 +212,9 @@ async fn add_ledger(
             };
             add(&posting.person, sign * fen(&posting.amount)?)?;
         }
-    }
-    Ok(index)
+        Ok(())
+    })
+    .await
 }
 
 impl Comparison {
@@ -285,6 +304,7 @@ impl Comparison {
 
     fn is_balanced(&self) -> bool {
         self.differences.iter().all(|count| *count == 0)
+            && self.spent.as_ref().is_none_or(|sums| sums.differences == 0)
     }
 
     /// Prints the counts and the sums, and returns the exit code.
@@ -309,6 +329,10 @@ impl Comparison {
         for (kind, count) in DifferenceKind::ALL.into_iter().zip(self.differences) {
             sums[kind.name()] = json!(count);
         }
+        if let Some(SpentSums { spent, differences }) = &self.spent {
+            sums["spent"] = json!({ "book": yuan::text(spent.book), "ledger": yuan::text(spent.ledger) });
+            sums[spent::DIFFERENCE] = json!(differences);
+        }
         show::line(json!({ "sums": sums }));
     }
 
@@ -331,6 +355,13 @@ impl Comparison {
         for (kind, count) in DifferenceKind::ALL.into_iter().zip(self.differences) {
             if count > 0 {
                 table.add_row([Cell::new(kind.label()), show::number(count)]);
+            }
+        }
+        if let Some(SpentSums { spent, differences }) = &self.spent {
+            table.add_row([Cell::new(tr!("spent, by your book")), Cell::new(""), amount(spent.book)]);
+            table.add_row([Cell::new(tr!("spent, by the ledger")), Cell::new(""), amount(spent.ledger)]);
+            if *differences > 0 {
+                table.add_row([Cell::new(spent::label()), show::number(differences)]);
             }
         }
         show::line(show::render(&table));

@@ -1,0 +1,206 @@
+//! The comparison of the column `spent`: the money that a province's book has spent for the ledger.
+//!
+//! A book that has booked a payment twice, or one that a restore has taken back, may have frozen the right
+//! amount again since. Only this figure shows it.
+
+use super::{Comparison, LEDGER_LINE, later};
+use crate::cli::accounts::{fen, not_understood};
+use crate::cli_error::CliError;
+use crate::show::{self, Output, RowProgress};
+use client::v1::event::Kind;
+use client::{Client, PostingKind, v1};
+use load::PassProgress;
+use load::Scope;
+use load::book::Book;
+use load::book::cells::PERSON;
+use load::sorter::{ExternalSorter, SortRow};
+use serde_json::json;
+use spreadsheet::yuan;
+use std::collections::HashMap;
+use uuid::Uuid;
+
+pub const COLUMN: &str = "spent";
+/// The name of the difference for programs.
+pub const DIFFERENCE: &str = "other_spent";
+/// The beginning of the references of a bridge. Its debits count even while the ledger keeps the accounts.
+const BRIDGE_PREFIX: &str = "gongji:";
+
+/// The fen that both sides have spent, for one person or for all.
+#[derive(Clone, Copy, Default)]
+pub struct Spent {
+    pub book: i128,
+    pub ledger: i128,
+}
+
+/// The result of the comparison.
+#[derive(Default)]
+pub struct SpentSums {
+    pub spent: Spent,
+    /// The number of persons whose figures differ.
+    pub differences: u64,
+}
+
+/// The rows of both sides, under each person's current id.
+pub struct SpentRows {
+    sorter: ExternalSorter,
+    /// The current id for each former one. Few persons have one.
+    current_ids: HashMap<u128, u128>,
+}
+
+/// One person, while the sorted rows are read.
+struct PersonSpent {
+    person: u128,
+    /// The first line of the book.
+    line: Option<u64>,
+    spent: Spent,
+}
+
+impl SpentRows {
+    /// Reads what the book of a province must have spent at an index.
+    pub async fn of_ledger(
+        client: &Client,
+        scope: &Scope,
+        index: u64,
+        book: &Book,
+    ) -> Result<SpentRows, CliError> {
+        let mut rows = SpentRows { sorter: ExternalSorter::beside(&book.path), current_ids: HashMap::new() };
+        let mut accounts = client.book_accounts(scope.province()).await?;
+        later::check_listed(index, accounts.index())?;
+        let mut progress = RowProgress::new(tr!("reading the ledger"), None);
+        let mut count = 0;
+        while let Some(page) = accounts.next().await? {
+            count += page.len() as u64;
+            progress.set(count);
+            for account in &page {
+                for former in &account.former_ids {
+                    rows.current_ids.insert(parse_id(former)?, parse_id(&account.person)?);
+                }
+                rows.add_ledger(&account.person, fen(&account.spent)?)?;
+            }
+        }
+        let is_outside = accounts.is_outside();
+        later::for_each_event(client, index, accounts.index(), |event| {
+            for posting in event.postings.iter().filter(|posting| scope.contains(&posting.area)) {
+                if posting.outside != is_outside {
+                    return Err(changeover_error(index));
+                }
+                rows.add_ledger(&posting.person, -spent_by(event, posting)?)?;
+            }
+            Ok(())
+        })
+        .await?;
+        Ok(rows)
+    }
+
+    fn current_id(&self, person: u128) -> u128 {
+        self.current_ids.get(&person).copied().unwrap_or(person)
+    }
+
+    fn add_ledger(&mut self, person: &str, fen: i128) -> Result<(), CliError> {
+        let fen = i64::try_from(fen).map_err(|_| not_understood())?;
+        self.add(parse_id(person)?, LEDGER_LINE, fen)
+    }
+
+    fn add(&mut self, person: u128, line: u64, fen: i64) -> Result<(), CliError> {
+        self.sorter.add(SortRow { key: self.current_id(person), line, fen })
+    }
+
+    /// Reads the book, and prints each person whose figures differ. The rows of a person's ids are added up.
+    pub fn compare(mut self, book: &Book, comparison: &mut Comparison) -> Result<SpentSums, CliError> {
+        let mut rows = book.rows()?;
+        while rows.advance()? {
+            // The comparison of the amounts has reported a person who cannot be read.
+            let Ok(person) = rows.person(PERSON) else { continue };
+            match rows.fen(COLUMN) {
+                Ok(fen) => self.add(person.as_u128(), rows.line(), fen)?,
+                Err(cause) => comparison.report_unreadable(rows.line(), &cause),
+            }
+        }
+        book.check_unchanged()?;
+
+        let mut sums = SpentSums::default();
+        let mut last: Option<PersonSpent> = None;
+        self.sorter.for_each(|row| {
+            if let Some(previous) = last.take_if(|last| last.person != row.key) {
+                sums.finish_person(&previous, comparison.output);
+            }
+            last.get_or_insert(PersonSpent { person: row.key, line: None, spent: Spent::default() }).add(row);
+            Ok(())
+        })?;
+        if let Some(person) = last {
+            sums.finish_person(&person, comparison.output);
+        }
+        Ok(sums)
+    }
+}
+
+impl PersonSpent {
+    fn add(&mut self, row: SortRow) {
+        if row.line == LEDGER_LINE {
+            self.spent.ledger += i128::from(row.fen);
+        } else {
+            self.spent.book += i128::from(row.fen);
+            self.line.get_or_insert(row.line);
+        }
+    }
+
+    fn print_difference(&self, output: Output) {
+        let person = Uuid::from_u128(self.person).to_string();
+        let book = self.line.map(|_| yuan::text(self.spent.book));
+        let ledger = yuan::text(self.spent.ledger);
+        if output == Output::Json {
+            return show::line(json!({
+                "difference": DIFFERENCE, "line": self.line, "person": person, "book": book, "ledger": ledger,
+            }));
+        }
+        let book = book.unwrap_or_else(|| "–".into());
+        let text = tr!("{}: {person}, book {book}, ledger {ledger}", label(), person, book, ledger);
+        show::line(match self.line {
+            Some(line) => tr!("line {line}: {text}", line, text),
+            None => text,
+        });
+    }
+}
+
+impl SpentSums {
+    fn finish_person(&mut self, person: &PersonSpent, output: Output) {
+        self.spent.book += person.spent.book;
+        self.spent.ledger += person.spent.ledger;
+        if person.spent.book != person.spent.ledger {
+            self.differences += 1;
+            person.print_difference(output);
+        }
+    }
+}
+
+/// The name of the difference for people.
+pub fn label() -> String {
+    tr!("other amount spent")
+}
+
+fn parse_id(person: &str) -> Result<u128, CliError> {
+    person.parse::<Uuid>().map(|id| id.as_u128()).map_err(|_| not_understood())
+}
+
+fn kind_of(event: &v1::FeedEvent) -> Option<&Kind> {
+    event.event.as_ref()?.kind.as_ref()
+}
+
+/// The fen by which a posting raises what the book must have spent (rule `outside-book`).
+fn spent_by(event: &v1::FeedEvent, posting: &v1::Posting) -> Result<i128, CliError> {
+    use PostingKind::*;
+    let is_debit_of_bridge = matches!(kind_of(event), Some(Kind::AccountDebited(debit)) if debit.reference.starts_with(BRIDGE_PREFIX));
+    let sign = match (posting.kind(), posting.outside) {
+        (Unspecified, _) => return Err(not_understood()),
+        (Spent | PaidOut | Sent, true) => 1,
+        (GivenBack | Received | Credited, true) => -1,
+        (Debited, false) if is_debit_of_bridge => -1,
+        _ => 0,
+    };
+    Ok(sign * fen(&posting.amount)?)
+}
+
+fn changeover_error(index: u64) -> CliError {
+    CliError::usage(tr!("the keeper of the accounts has changed since index {index}", index))
+        .next(tr!("export the book again, or compare it without the column spent"))
+}
