@@ -48,6 +48,7 @@ mod relation;
 mod requests;
 mod schema;
 mod scheme;
+mod suspension;
 
 use crate::level;
 use scheme::in_force;
@@ -76,8 +77,9 @@ pub use requests::{Identity, RequestRecord, Requests};
 pub(crate) use scheme::add_version;
 pub use scheme::{
     AreaRecord, CalendarRecord, DirectSweep, InstitutionRecord, LedgerRecord, Lineage, PastRecord,
-    ProvinceRecord, Suspension, TariffRecord,
+    ProvinceRecord, TariffRecord,
 };
+pub use suspension::Suspension;
 pub use tables::{
     EVICTION_STEPS, EvictableMap, HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Map, Part, PartName, RecordNo,
     Storage, StoredKey, Table,

@@ -1,12 +1,10 @@
 //! Records of governance: provinces, areas, institutions, calendars and prices. Also the ledger's
 //! record of itself.
 
-use super::{PersonNo, PersonRecord, State};
+use super::{PersonNo, PersonRecord, State, Suspension};
 use crate::codec;
-use crate::command::{
-    AreaTerms, Caller, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, SuspensionReason, Tariff,
-};
-use crate::id::{Area, FileNumber, Institution, Position, Province};
+use crate::command::{AreaTerms, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, Tariff};
+use crate::id::{Area, Institution, Position, Province};
 use crate::stamp::{Day, Month, Stamp};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -213,21 +211,6 @@ pub struct Lineage {
     pub predecessors: Vec<Institution>,
     /// The code that has succeeded it.
     pub successor: Option<Institution>,
-}
-
-/// The suspension of a person or an institution.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Suspension {
-    /// The reason.
-    pub reason: SuspensionReason,
-    /// The file number of the decision.
-    pub file: FileNumber,
-    /// The moment at which it began.
-    pub since: Stamp,
-    /// The nation or the province that imposed it, from `level::SUSPENSION_BLOCKS_MONEY` on (rule
-    /// `suspension-authority`).
-    #[serde(with = "codec::later")]
-    pub by: Option<Caller>,
 }
 
 /// The days of a year that differ from their weekday.
