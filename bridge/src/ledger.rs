@@ -106,7 +106,7 @@ pub fn ledger_error(error: Error) -> BridgeError {
     match &error {
         Error::Compacted { .. } | Error::Rejected { code: Code::OutOfRange, .. } => {
             with_exit(Exit::WrongState).next(message!(
-                "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/bridge.md"
+                "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/bridge-procedures.md"
             ))
         }
         Error::Rejected { code: Code::PermissionDenied | Code::Unauthenticated, .. }
