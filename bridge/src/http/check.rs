@@ -1,7 +1,7 @@
 //! `check`: examines a province's implementation of the four calls, on a test account.
 
 use super::book::{Answer, Book, Call, Decision, Figures, MAX_VERSION_LENGTH};
-use super::follow::Bridge;
+use super::bridge::Bridge;
 use super::version::Version;
 use crate::call::{Action, UNKNOWN_PERSON, reason_word};
 use crate::error::{BridgeError, Exit, Result};

@@ -7,10 +7,10 @@
 use super::account::Target;
 use super::book::Figures;
 use super::booking::{Obstacle, Reported};
-use super::changeover::{Reading, TemporaryStore, read_accounts};
-use super::follow::Bridge;
+use super::bridge::Bridge;
 use super::mirror;
-use super::store::{Scan, Store, Trouble};
+use super::store::{Scan, Store, TemporaryStore, Trouble};
+use super::survey::{Reading, read_accounts};
 use super::version::Position;
 use crate::error::{BridgeError, Exit, Result};
 use crate::ledger::ledger_error;

@@ -1,19 +1,16 @@
 //! The loop of the bridge: applies the feed to the store, and runs the jobs that follow from it.
 
 use super::account::millis;
-use super::book::{Answer, Book, Call};
-use super::booking::{self, Applications, Obstacle, Parties, Report};
+use super::booking::{self, Applications, Obstacle, Report};
+use super::bridge::Bridge;
 use super::schedule::{self, Schedule};
 use super::store::{Store, Tables};
-use super::{changeover, mirror};
-use crate::error::{BridgeError, Exit, Result};
-use crate::ledger::{Ledger, LedgerStatus, ledger_error};
-use crate::monitor::{BookKind, Monitor, Progress, poll_ledger};
-use crate::request::{self, LedgerRequest, debit_deadline};
-use crate::settings::{BookSettings, Settings};
+use super::{mirror, survey};
+use crate::error::{Exit, Result};
+use crate::ledger::{LedgerStatus, ledger_error};
+use crate::monitor::{Progress, poll_ledger};
 use client::v1::event::Kind;
-use client::{Error, FeedPage, Submitter};
-use std::sync::Arc;
+use client::{Error, FeedPage};
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -35,34 +32,6 @@ const RELOAD_PROBES: u64 = 60;
 /// The time after the date of a changeover by which the ledger has an entry that is past it.
 const CHANGEOVER_MARGIN: Duration = Duration::from_secs(3);
 
-/// The connections to the book and the ledger.
-#[derive(Clone)]
-pub struct Bridge {
-    pub settings: Arc<BookSettings>,
-    pub book: Book,
-    pub ledger: Ledger,
-    pub monitor: Arc<Monitor>,
-    submitter: Submitter,
-}
-
-impl Parties for Bridge {
-    async fn call(&self, call: &Call) -> Result<Answer> {
-        let started = Instant::now();
-        let answer = self.book.call(call).await;
-        self.monitor.call_durations.observe(started.elapsed().as_secs_f64());
-        answer.inspect_err(|error| self.monitor.count_error("book", &error.for_log().summary()))
-    }
-
-    async fn request(&self, request: LedgerRequest) -> bool {
-        let Some(status) = self.monitor.state.lock().ledger_status.clone() else { return false };
-        if matches!(request, LedgerRequest::Debit { .. }) && !status.is_outside() {
-            return false;
-        }
-        let result = request::execute(&request, &self.ledger, &self.submitter, debit_deadline(&status)).await;
-        result.inspect_err(|message| self.monitor.count_error("outbox", message)).is_ok()
-    }
-}
-
 /// What the reader of the feed delivers.
 enum Delivery {
     Page(FeedPage),
@@ -79,17 +48,6 @@ enum PassEnd {
 }
 
 impl Bridge {
-    pub fn new(settings: &Settings, book: &BookSettings) -> Result<Bridge> {
-        let ledger = Ledger::open(settings)?;
-        Ok(Bridge {
-            settings: Arc::new(book.clone()),
-            book: Book::open(book)?,
-            monitor: Arc::new(Monitor::new(&ledger.province, BookKind::Http, settings.monitor.max_lag())),
-            submitter: ledger.client.submitter(),
-            ledger,
-        })
-    }
-
     /// Follows the feed for ever. Fails only if the operator must act, or the store cannot be used.
     pub async fn follow(&self, store: &mut Store, tick: Duration) -> Result<()> {
         self.follow_until(store, tick, None).await
@@ -175,7 +133,7 @@ impl Bridge {
             return Err(mirror::other_ledger());
         }
         self.monitor.state.lock().ledger_status = Some(status.clone());
-        changeover::ensure_taken_over(self, store).await?;
+        survey::ensure_taken_over(self, store).await?;
 
         let (sender, mut deliveries) = mpsc::channel(MAX_QUEUED_PAGES);
         let mut reader = JoinSet::new();
@@ -269,7 +227,7 @@ impl Bridge {
     }
 
     /// The newest status of the ledger. Fails if the ledger has refused this bridge for good.
-    fn latest_status(&self, known: LedgerStatus) -> std::result::Result<LedgerStatus, BridgeError> {
+    fn latest_status(&self, known: LedgerStatus) -> Result<LedgerStatus> {
         let state = self.monitor.state.lock();
         match (&state.fatal, &state.ledger_status) {
             (Some(error), _) => Err(error.clone()),

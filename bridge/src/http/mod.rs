@@ -7,12 +7,13 @@
 //! * [`mirror`] copies the ledger's [`account`]s into the [`store`], with a target for each posting.
 //! * [`schedule`] chooses the accounts to work on, and [`booking`] makes the calls for one of them. Each call leaves a
 //!   [`version`] in the [`book`].
-//! * [`follow`] is the loop around these.
+//! * [`follow`] is the loop around these. It begins once [`survey`] has found that the book was taken over.
 //! * [`changeover`], [`compare`] and [`check`] are the other commands.
 
 pub mod account;
 pub mod book;
 pub mod booking;
+pub mod bridge;
 pub mod changeover;
 pub mod check;
 pub mod compare;
@@ -20,15 +21,16 @@ pub mod follow;
 pub mod mirror;
 pub mod schedule;
 pub mod store;
+pub mod survey;
 pub mod version;
 
 use crate::arguments::Command;
 use crate::error::{BridgeError, Exit, Result};
 use crate::service::{self, print};
 use crate::settings::{BookSettings, Settings};
+use bridge::Bridge;
 use changeover::Balances;
 use check::TestAccount;
-use follow::Bridge;
 use language::message;
 use store::Store;
 

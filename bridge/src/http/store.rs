@@ -16,6 +16,7 @@ use std::ops::Bound;
 use std::os::unix::fs::DirBuilderExt;
 use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
+use tempfile::TempDir;
 
 /// The format of the values. It enters their checksums. Raise it with every change of a stored type.
 const FORMAT: u32 = 1;
@@ -256,6 +257,22 @@ impl Store {
             donors: transaction.open_table(DONORS).map_err(store_error)?,
             schedule: transaction.open_table(SCHEDULE).map_err(store_error)?,
         })
+    }
+}
+
+/// A store for one command, so that the service can run beside it.
+pub struct TemporaryStore {
+    pub store: Store,
+    _folder: TempDir,
+}
+
+impl TemporaryStore {
+    pub fn new() -> Result<TemporaryStore> {
+        let folder = tempfile::Builder::new().prefix("gongji-bridge-").tempdir().map_err(|error| {
+            BridgeError::new(Exit::InputOutput, message!("cannot write {}", std::env::temp_dir().display()))
+                .because(error)
+        })?;
+        Ok(TemporaryStore { store: Store::open(folder.path())?, _folder: folder })
     }
 }
 
