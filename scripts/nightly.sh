@@ -56,6 +56,8 @@ part storage 10 env GONGJI_TEST_SEED=@seed GONGJI_TEST_IMAGES=20000 GONGJI_TEST_
 part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=50 cargo test --profile nightly --workspace --no-fail-fast fuzz_ -- --nocapture
 part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --profile nightly --workspace --test ledger laws::long -- --nocapture
 part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --profile nightly --workspace --test system year:: -- --nocapture
+part books 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=10 GONGJI_TEST_SKIP_NONE=1 \
+  cargo test --profile nightly --workspace --test bridge http_chaos:: -- --nocapture
 part clients 0 env "$program" tests/clients/judge.py --seed @seed
 part upgrade 0 scripts/upgrade.sh
 part mutants 0 tests/mutants/run.py

@@ -42,6 +42,8 @@ public final class Server {
         System.setProperty("sun.net.httpserver.maxReqTime", "10");
 
         Database database = new Database(settings);
+        // Wrong settings end the program here.
+        database.transaction(connection -> null);
         int port = Integer.parseInt(settings.getProperty("port"));
         HttpsServer server = HttpsServer.create(new InetSocketAddress(settings.getProperty("host"), port), THREADS);
         server.setHttpsConfigurator(MutualTls.configurator(settings));

@@ -1,14 +1,16 @@
 //! Tests of the bridge, with real nodes and real databases.
 //!
-//! [`databases`] starts PostgreSQL and MariaDB, [`nation`] a cluster with families, and [`province`] puts a database
-//! and a bridge together. The other modules are the tests.
+//! [`databases`] starts PostgreSQL and MariaDB, [`nation`] a cluster with families, [`province`] puts a database
+//! and a bridge together, and [`example`] runs the book in Java. The other modules are the tests.
 
 mod booking;
 mod changeover;
 mod crashes;
 mod databases;
+mod example;
 mod go_live;
 mod http;
+mod http_chaos;
 mod http_check;
 mod http_speed;
 mod isolation;

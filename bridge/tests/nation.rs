@@ -9,7 +9,7 @@ use country::{Family, Plan, Request};
 use node::trust::issue::{self, Authority};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 use tempfile::TempDir;
 use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use testbed::setup;
@@ -129,8 +129,49 @@ impl Nation {
         output.stdout
     }
 
+    /// Runs `gongji` as the operator.
+    fn operate(&self, arguments: &[&str]) {
+        self.gongji(self.cluster.keyring().map(Keyring::folder).expect("certificates"), arguments);
+    }
+
     pub fn audit(&self) {
-        self.gongji(self.cluster.keyring().map(Keyring::folder).expect("certificates"), &["audit"]);
+        self.operate(&["audit"]);
+    }
+
+    /// Saves a backup, and returns its file.
+    pub fn save_backup(&self) -> PathBuf {
+        let file = self.path().join(format!("{}.backup", self.cluster.nodes[0].id));
+        self.operate(&["backup", "save", "--out", &file.to_string_lossy()]);
+        file
+    }
+
+    /// Kills all nodes, and forms a new cluster from a backup. Its nodes have the next ids, and the same addresses.
+    pub async fn restore(&mut self, backup: &Path) {
+        self.cluster.kill_all();
+        let root = self.folder.path();
+        let authority = Authority::open(&root.join("authority")).expect("the authority");
+        let mut members = Vec::new();
+        for node in &mut self.cluster.nodes {
+            node.id += 1;
+            node.data = root.join(format!("node-{}", node.id));
+            issue_certificate(
+                &authority,
+                root,
+                &format!("certs/{}", node.id),
+                "node",
+                &[Name::Node(node.id)],
+            );
+            members.push(format!("{}={},{}", node.id, node.peers, node.clients));
+        }
+        let mut restore = program::command(["restore", "--node", &members[0], "--from"]);
+        restore.arg(backup).arg("--data-dir").arg(&self.cluster.nodes[0].data);
+        let output = program::finish(restore, b"");
+        assert_eq!(output.code, Some(0), "{output:?}");
+        self.cluster.start_all().await.expect("the nodes start");
+        for (node, member) in self.cluster.nodes.iter().zip(&members).skip(1) {
+            self.operate(&["cluster", "add-learner", "--wait", member]);
+            self.operate(&["cluster", "promote", &node.id.to_string()]);
+        }
     }
 }
 
@@ -142,6 +183,11 @@ impl Drop for Nation {
             eprintln!("the data and the logs of nodes and bridges are kept in {}", self.path().display());
         }
     }
+}
+
+/// Gives a request a fresh id.
+pub fn prepare(request: Request) -> Prepared {
+    Prepared::new(&country::transaction(request)).expect("a fresh id")
 }
 
 /// The id of the application that a transaction has made.
@@ -156,11 +202,25 @@ pub fn application(receipt: &Receipt) -> String {
 impl Everybody {
     /// Sends a request until it is decided.
     pub async fn ask(&self, ask: Request) -> Result<Receipt, Reason> {
-        let prepared = Prepared::new(&country::transaction(ask)).expect("a fresh id");
-        match self.submitter.submit(prepared).await {
-            Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => Ok(receipt),
-            Ok(Outcome::Refused(refused)) => Err(refused.reason),
-            other => panic!("no decision: {other:?}"),
+        self.send(prepare(ask)).await
+    }
+
+    /// The same for a request that has its id already.
+    pub async fn send(&self, prepared: Prepared) -> Result<Receipt, Reason> {
+        let started = Instant::now();
+        loop {
+            match self.submitter.submit(prepared.clone()).await {
+                Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => return Ok(receipt),
+                Ok(Outcome::Refused(refused)) => return Err(refused.reason),
+                // A new node says so until it has caught up.
+                Err(client::Error::Malformed { problem, .. })
+                    if problem.starts_with("needs the rules of level")
+                        && started.elapsed() < WAIT_TIMEOUT =>
+                {
+                    tokio::time::sleep(Duration::from_millis(100)).await;
+                }
+                other => panic!("no decision: {other:?}"),
+            }
         }
     }
 
