@@ -1,6 +1,8 @@
 #!/bin/sh
 # Three real nodes on this machine, for trying things by hand.
 #   scripts/cluster.sh start         starts three nodes; forms the cluster the first time
+#   scripts/cluster.sh start --roles the same, but your shell gets only an operator's certificate, not one for all roles
+#   scripts/cluster.sh cert DIR NAME then makes a folder with the certificate of one role, such as province/32
 #   scripts/cluster.sh env           prints the settings for your shell: eval "$(scripts/cluster.sh env)"
 #   scripts/cluster.sh status        shows them
 #   scripts/cluster.sh kill N        kills node N (1, 2 or 3) hard, with kill -9; `start` brings it back
@@ -9,6 +11,7 @@
 # GONGJI: the program (default: target/debug/gongji, built when missing). DIR: data and certificates (default:
 # /tmp/gongji-cluster). PORT: the nodes listen at ports from this one on (default: 7710).
 set -eu
+called_in=$PWD
 cd "$(dirname "$0")/.."
 GONGJI=${GONGJI:-target/debug/gongji}
 DIR=${DIR:-/tmp/gongji-cluster}
@@ -43,10 +46,26 @@ start_node() {
 
 stop_node() { if alive "$1"; then kill "-$2" "$(cat "$DIR/$1.pid")"; fi; }
 
+issue() { # folder, name
+    "$GONGJI" cert request "$2" --out "$1" >/dev/null
+    "$GONGJI" cert sign --ca "$DIR/ca" "$1"/*.csr "$2" >/dev/null
+    cp "$DIR/ca/ca.crt" "$1"
+}
+
+# Unlike `gongji cert local`, this keeps the authority, so that it can sign more certificates.
+make_authority() {
+    [ ! -d "$DIR/ca" ] || return 0
+    [ ! -d "$DIR/certs" ] || { echo "$DIR has a cluster without roles; scripts/cluster.sh clean deletes it" >&2; exit 2; }
+    "$GONGJI" cert ca --out "$DIR/ca" >/dev/null
+    issue "$DIR/certs" operator
+    for n in 1 2 3; do issue "$DIR/certs/$(node $n)" "node/$(node $n)"; done
+}
+
 case ${1:-} in
 start)
     mkdir -p "$DIR"
-    "$GONGJI" cert local "$DIR/certs" "$(node 1)" "$(node 2)" "$(node 3)"
+    [ "${2:-}" != --roles ] || make_authority
+    [ -d "$DIR/ca" ] || "$GONGJI" cert local "$DIR/certs" "$(node 1)" "$(node 2)" "$(node 3)"
     for n in 1 2 3; do start_node $n; done
     if [ ! -f "$DIR/formed" ]; then
         "$GONGJI" cluster init --addr "$(api 1)" \
@@ -54,6 +73,9 @@ start)
         touch "$DIR/formed"
     fi
     echo 'for your shell: eval "$(scripts/cluster.sh env)"' ;;
+cert)
+    [ $# -eq 3 ] && [ -d "$DIR/ca" ] || { echo "after scripts/cluster.sh start --roles: scripts/cluster.sh cert DIR NAME" >&2; exit 2; }
+    issue "$(cd "$called_in" && realpath -m "$2")" "$3" ;;
 env) echo "export GONGJI_CERTS=$GONGJI_CERTS GONGJI_ADDR=$ADDR DIR=$DIR PATH=$PWD/scripts:$(realpath "$(dirname "$GONGJI")"):\$PATH" ;;
 status) "$GONGJI" status --addr "$ADDR" ;;
 kill)
@@ -65,5 +87,5 @@ stop | clean)
     for n in 1 2 3; do stop_node $n TERM; done
     for n in 1 2 3; do while alive $n; do sleep 0.1; done; done
     if [ "$1" = clean ]; then rm -rf "$DIR"; fi ;;
-*) sed -n '2,10p' "$0" | cut -c3-; exit 2 ;;
+*) sed -n '2,12p' "$0" | cut -c3-; exit 2 ;;
 esac

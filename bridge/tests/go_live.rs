@@ -10,14 +10,18 @@ use testbed::server;
 use tests::program::{self, page_commands};
 
 /// Stops the nodes and the programs in the background at the end, even if a command fails.
-const BEFORE: &str = r#"trap "set +e; kill \${BRIDGE:-} \${GATEWAY:-}; $PWD/scripts/cluster.sh clean" EXIT; trap 'exit 1' TERM
+const BEFORE: &str = r#"trap "set +e; kill \${BRIDGE:-} \${BOOK:-} \${GATEWAY:-}; $PWD/scripts/cluster.sh clean" EXIT; trap 'exit 1' TERM
 "#;
 
-/// Jiangsu has gone live and Henan has not, so a gateway warns of Henan alone.
-const GATEWAY: &str = r#"
+/// The daily exports have had their effect. Jiangsu has gone live and Henan has not, so a gateway warns of Henan alone.
+const AFTER: &str = r#"
+gongji query person "$DAUGHTER" --certs jiangsu -o json | grep '"area":"320100"'
+gongji query person "$FATHER" --certs henan -o json | grep INSURANCE_STATUS_STOPPED
+cluster.sh cert gateway institution/H32050000001
+cp hospital/institution-* gateway
 printf 'listen = "127.0.0.1:0"\nupstream = "http://127.0.0.1:9"\nperson_key_file = "person.key"\n' > gateway.toml
 printf '[institution.%s]\nsignature = "none"\n' H32050000001 H41010000001 >> gateway.toml
-gongji gateway --config gateway.toml > gateway.log 2>&1 &
+GONGJI_CERTS=gateway gongji gateway --config gateway.toml > gateway.log 2>&1 &
 GATEWAY=$!
 until grep 'spent twice.*province=41' gateway.log; do sleep 0.2; done
 grep 'spent twice.*province=32' gateway.log && exit 1
@@ -26,7 +30,7 @@ gongji audit
 
 #[test]
 fn the_page_can_be_followed() {
-    if !tests::harness::has_program("curl") {
+    if !tests::harness::has_program("curl") || !crate::example::can_run() {
         return;
     }
     crate::run(async |seed| {
@@ -40,29 +44,30 @@ fn the_page_can_be_followed() {
         symlink(gongji_bridge(), programs.join("gongji-bridge")).expect("a link");
         symlink(databases::program("psql").expect("it comes with the server"), programs.join("psql"))
             .expect("a link");
-        // The nodes take thirty ports below those that the kernel gives away.
+        // The nodes take thirty ports, and bridge and book two more, below those that the kernel gives away.
         let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
-        let mut first = (0..300).map(|step| 10_000 + 31 * ((seed % 300) as u16 + step));
-        let port = first.find(|first| (0..31).all(|next| is_free(first + next))).expect("free ports");
+        let mut first = (0..300).map(|step| 10_000 + 32 * ((seed % 300) as u16 + step));
+        let port = first.find(|first| (0..32).all(|next| is_free(first + next))).expect("free ports");
 
         let mut command = server::command("timeout");
-        command.args(["300", "sh", "-eux", "-c", &[BEFORE, &page, GATEWAY].concat()]);
+        command.args(["300", "sh", "-eux", "-c", &[BEFORE, &page, AFTER].concat()]);
         command.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("..")).env("TMPDIR", folder.path());
         command.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default()));
         command.env("GONGJI", program::gongji()).env("DIR", folder.path().join("cluster"));
         command.env("PORT", port.to_string()).env("MONITOR", format!("127.0.0.1:{}", port + 30));
         command.env("PGHOST", &settings.host).env("PGPORT", settings.port().to_string());
         command.env("PGDATABASE", &settings.name).env("PGUSER", &settings.user).env("PGPASSWORD", PASSWORD);
-        command.env("PGSSLROOTCERT", settings.ca_file.as_ref().expect("an authority"));
+        command.env("BOOK_PORT", (port + 31).to_string());
         let output =
             tokio::task::spawn_blocking(move || command.output()).await.expect("it ran").expect("sh runs");
         let stdout = String::from_utf8_lossy(&output.stdout);
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{stdout}\n{stderr}");
         let facts = [
-            "own payment of 1000.00: BALANCE_EXCEEDED",
+            "own payment of 1000.00: REFUSED",
             "own payment of 600.00: OK",
             r#""amount":"300.00","unused":"100.00""#,
+            "the books agree",
             "balance 10000, frozen 0",
         ];
         for fact in facts {
