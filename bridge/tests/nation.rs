@@ -9,7 +9,7 @@ use country::{Family, Plan, Request};
 use node::trust::issue::{self, Authority};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 use tempfile::TempDir;
 use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use testbed::setup;
@@ -207,20 +207,10 @@ impl Everybody {
 
     /// The same for a request that has its id already.
     pub async fn send(&self, prepared: Prepared) -> Result<Receipt, Reason> {
-        let started = Instant::now();
-        loop {
-            match self.submitter.submit(prepared.clone()).await {
-                Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => return Ok(receipt),
-                Ok(Outcome::Refused(refused)) => return Err(refused.reason),
-                // A new node says so until it has caught up.
-                Err(client::Error::Malformed { problem, .. })
-                    if problem.starts_with("needs the rules of level")
-                        && started.elapsed() < WAIT_TIMEOUT =>
-                {
-                    tokio::time::sleep(Duration::from_millis(100)).await;
-                }
-                other => panic!("no decision: {other:?}"),
-            }
+        match self.submitter.submit(prepared).await {
+            Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => Ok(receipt),
+            Ok(Outcome::Refused(refused)) => Err(refused.reason),
+            other => panic!("no decision: {other:?}"),
         }
     }
 

@@ -137,6 +137,13 @@ impl Shared {
         transactions.into()
     }
 
+    /// True if this node has applied the activation of a rule level.
+    fn is_level_active(&self, level: u16) -> bool {
+        // If the state is gone, the node stops and reports the reason elsewhere.
+        level == ::ledger::level::GENESIS
+            || self.state.reader().is_ok_and(|reader| reader.rule_level() >= level)
+    }
+
     /// Refuses transactions that a node with an older program could not read: see [`ActivateRules`].
     fn check_rule_level(&self, call: &Call) -> Result<(), wire::BadField> {
         if let Call::ActivateRules(ActivateRules { level }) = call
@@ -146,10 +153,8 @@ impl Shared {
             let message = format!("is not known here: this program knows levels up to {known}");
             return Err(wire::BadField::new("activate_rules.level", message));
         }
-        // If the state is gone, the node stops and reports the reason elsewhere.
-        let is_active = |level| self.state.reader().is_ok_and(|reader| reader.rule_level() >= level);
         let level = call.level();
-        if level == ::ledger::level::GENESIS || is_active(level) {
+        if self.is_level_active(level) {
             return Ok(());
         }
         let field = match call {

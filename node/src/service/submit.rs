@@ -309,6 +309,12 @@ impl Submitter {
         let authorized = authorize_callers(shared, identity, callers).await;
         let authorized =
             authorized.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
+        // A refusal for the rule level is final, so it must not come from a node that only lags.
+        if !submission.transactions.iter().all(|transaction| shared.is_level_active(transaction.call.level()))
+        {
+            let fresh = shared.wait_until_fresh(None).await;
+            fresh.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
+        }
         let seal = self.verify_seal(submission);
 
         let mut authorized = authorized.into_iter();
