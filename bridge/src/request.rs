@@ -63,7 +63,7 @@ async fn submit(submitter: &Submitter, call: impl Into<Prepared>) -> Result<Opti
     final_refusal(submitter.submit(call).await)
 }
 
-/// Sets the coverage of an account. It travels alone, because nodes below rule level 6 reject a whole batch for it.
+/// Sets the coverage of an account. Below rule level 6, nodes take the verb for a malformed one.
 async fn set_coverage(ledger: &Ledger, person: &str, covered: bool) -> Result<RequestResult, String> {
     let outcome = ledger.client.call(SetCoverage { person: person.into(), covered }).send().await;
     if matches!(outcome, Err(Error::Malformed { .. })) {

@@ -82,6 +82,7 @@
 ("recall_import", "撤回历史额度"),
 ("track_cancellation", "登记撤销进度"),
 ("set_coverage", "登记冻结资金是否足额"),
+("enrol_and_propose", "登记并申请共济关系"),
 ("national", "国家经办机构"),
 ("province", "省份"),
 ("agency", "经办机构"),

@@ -722,7 +722,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -973,6 +973,9 @@ pub mod transaction {
         /// Says whether the book of a province covers the quotas of an account.
         #[prost(message, tag = "87")]
         SetCoverage(super::SetCoverage),
+        /// Proposes a relation, and enrols the parties whom the ledger does not know.
+        #[prost(message, tag = "88")]
+        EnrolAndPropose(super::EnrolAndPropose),
     }
 }
 impl ::prost::Name for Transaction {
@@ -1568,8 +1571,8 @@ impl ::prost::Name for DeactivateWallet {
 /// policy lets donors bind alone, a donor's proposal begins the relation at once, and activates both
 /// wallets.
 ///
-/// A party whom the ledger does not know is enrolled provisionally, if the request names that party's
-/// insurance. Otherwise the refusal is PERSON_UNKNOWN, and its hint says which party is unknown.
+/// If the ledger does not know a party, the refusal is PERSON_UNKNOWN, and its hint says which one.
+/// EnrolAndPropose enrols that party.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ProposeRelation {
     /// The donor (共济人): a UUID.
@@ -1585,13 +1588,6 @@ pub struct ProposeRelation {
     /// There is no quota. Only inside a province that allows it.
     #[prost(message, optional, tag = "4")]
     pub direct: ::core::option::Option<DirectLimits>,
-    /// The donor's insurance, in case the ledger does not know the donor. It changes no known person.
-    /// Needs rule level 6.
-    #[prost(message, optional, tag = "5")]
-    pub donor_enrolment: ::core::option::Option<Enrolment>,
-    /// The same for the beneficiary.
-    #[prost(message, optional, tag = "6")]
-    pub beneficiary_enrolment: ::core::option::Option<Enrolment>,
 }
 impl ::prost::Name for ProposeRelation {
     const NAME: &'static str = "ProposeRelation";
@@ -1601,6 +1597,40 @@ impl ::prost::Name for ProposeRelation {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.ProposeRelation".into()
+    }
+}
+/// The same as ProposeRelation, with the insurance of one party or of both. A party whom the ledger does
+/// not know is enrolled provisionally with it. Needs rule level 6.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EnrolAndPropose {
+    /// The donor (共济人): a UUID.
+    #[prost(string, tag = "1")]
+    pub donor: ::prost::alloc::string::String,
+    /// The beneficiary (被共济人): a UUID.
+    #[prost(string, tag = "2")]
+    pub beneficiary: ::prost::alloc::string::String,
+    /// The relationship of the beneficiary to the donor.
+    #[prost(enumeration = "Kinship", tag = "3")]
+    pub kinship: i32,
+    /// Set for direct aid (家庭共济): the beneficiary draws on the donor's account within these limits.
+    /// There is no quota. Only inside a province that allows it.
+    #[prost(message, optional, tag = "4")]
+    pub direct: ::core::option::Option<DirectLimits>,
+    /// The donor's insurance, in case the ledger does not know the donor. It changes no known person.
+    #[prost(message, optional, tag = "5")]
+    pub donor_enrolment: ::core::option::Option<Enrolment>,
+    /// The same for the beneficiary.
+    #[prost(message, optional, tag = "6")]
+    pub beneficiary_enrolment: ::core::option::Option<Enrolment>,
+}
+impl ::prost::Name for EnrolAndPropose {
+    const NAME: &'static str = "EnrolAndPropose";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.EnrolAndPropose".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.EnrolAndPropose".into()
     }
 }
 /// A person's insurance, as the national register has it.

@@ -469,3 +469,9 @@ impl Verb for pb::SetCoverage {
         PbCall::SetCoverage(self)
     }
 }
+
+impl Verb for pb::EnrolAndPropose {
+    fn into_call(self) -> PbCall {
+        PbCall::EnrolAndPropose(self)
+    }
+}

@@ -24,7 +24,7 @@ impl Client {
     /// to the donor. The receipt names the relation. Since October 2026, a donor's proposal begins the
     /// relation at once.
     ///
-    /// See also [`Call::direct`], [`Call::donor_enrolment`] and [`Call::beneficiary_enrolment`].
+    /// See also [`Call::direct`] and [`Client::enrol_and_propose`].
     pub fn propose_relation(
         &self,
         donor: impl Into<String>,
@@ -33,9 +33,22 @@ impl Client {
     ) -> Call<pb::ProposeRelation> {
         let donor = donor.into();
         let beneficiary = beneficiary.into();
+        Call::new(self, pb::ProposeRelation { donor, beneficiary, kinship: kinship as i32, direct: None })
+    }
+
+    /// Proposes a relation like [`Client::propose_relation`], and enrols the parties whom the ledger does not know.
+    /// Name the insurance of at least one, with [`Call::donor_enrolment`] or [`Call::beneficiary_enrolment`].
+    pub fn enrol_and_propose(
+        &self,
+        donor: impl Into<String>,
+        beneficiary: impl Into<String>,
+        kinship: Kinship,
+    ) -> Call<pb::EnrolAndPropose> {
+        let donor = donor.into();
+        let beneficiary = beneficiary.into();
         Call::new(
             self,
-            pb::ProposeRelation { donor, beneficiary, kinship: kinship as i32, ..Default::default() },
+            pb::EnrolAndPropose { donor, beneficiary, kinship: kinship as i32, ..Default::default() },
         )
     }
 
@@ -143,14 +156,16 @@ impl Call<pb::ProposeRelation> {
         self.verb.direct = Some(direct_limits(payment_max, month_max));
         self
     }
+}
 
+impl Call<pb::EnrolAndPropose> {
     /// Names the donor's insurance and its area ("320500"), as the national register has them. If the ledger
     /// does not know the donor, this enrols the donor provisionally. It changes no known person.
     pub fn donor_enrolment(
         mut self,
         insurance: Insurance,
         area: impl Into<String>,
-    ) -> Call<pb::ProposeRelation> {
+    ) -> Call<pb::EnrolAndPropose> {
         self.verb.donor_enrolment = Some(pb::Enrolment { insurance: insurance as i32, area: area.into() });
         self
     }
@@ -160,7 +175,7 @@ impl Call<pb::ProposeRelation> {
         mut self,
         insurance: Insurance,
         area: impl Into<String>,
-    ) -> Call<pb::ProposeRelation> {
+    ) -> Call<pb::EnrolAndPropose> {
         self.verb.beneficiary_enrolment =
             Some(pb::Enrolment { insurance: insurance as i32, area: area.into() });
         self

@@ -153,7 +153,7 @@ pub fn propose(by: &str, donor: &str, beneficiary: &str) -> Request {
     let donor = donor.into();
     let beneficiary = beneficiary.into();
     let kinship = Kinship::Parent.into();
-    let call = v1::ProposeRelation { donor, beneficiary, kinship, ..Default::default() };
+    let call = v1::ProposeRelation { donor, beneficiary, kinship, direct: None };
     (Caller::person(by), Call::ProposeRelation(call))
 }
 

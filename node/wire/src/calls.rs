@@ -65,6 +65,60 @@ fn limits_or_none(limits: &Option<pb::DirectLimits>) -> Result<DirectLimits, Bad
     Ok(Option::read(limits)?.unwrap_or_default())
 }
 
+impl Read<pb::ProposeRelation> for ProposeRelation {
+    fn read(message: &pb::ProposeRelation) -> Result<ProposeRelation, BadField> {
+        Ok(ProposeRelation {
+            donor: read_field("donor", &message.donor)?,
+            beneficiary: read_field("beneficiary", &message.beneficiary)?,
+            kinship: read_field("kinship", &message.kinship)?,
+            direct: read_field("direct", &message.direct)?,
+            donor_enrolment: None,
+            beneficiary_enrolment: None,
+        })
+    }
+}
+
+impl Read<pb::EnrolAndPropose> for ProposeRelation {
+    fn read(message: &pb::EnrolAndPropose) -> Result<ProposeRelation, BadField> {
+        // Otherwise the verb would be written back as another message than its sender has sealed.
+        if message.donor_enrolment.is_none() && message.beneficiary_enrolment.is_none() {
+            return Err(BadField::new("beneficiary_enrolment", "is missing"));
+        }
+        Ok(ProposeRelation {
+            donor: read_field("donor", &message.donor)?,
+            beneficiary: read_field("beneficiary", &message.beneficiary)?,
+            kinship: read_field("kinship", &message.kinship)?,
+            direct: read_field("direct", &message.direct)?,
+            donor_enrolment: read_field("donor_enrolment", &message.donor_enrolment)?,
+            beneficiary_enrolment: read_field("beneficiary_enrolment", &message.beneficiary_enrolment)?,
+        })
+    }
+}
+
+/// Writes a proposal. One that names an insurance has a message of its own.
+fn write_proposal(verb: &ProposeRelation) -> PbCall {
+    let donor = verb.donor.write();
+    let beneficiary = verb.beneficiary.write();
+    let kinship = verb.kinship.write();
+    let direct = verb.direct.write();
+    if verb.donor_enrolment.is_none() && verb.beneficiary_enrolment.is_none() {
+        return PbCall::ProposeRelation(pb::ProposeRelation { donor, beneficiary, kinship, direct });
+    }
+    PbCall::EnrolAndPropose(pb::EnrolAndPropose {
+        donor,
+        beneficiary,
+        kinship,
+        direct,
+        donor_enrolment: verb.donor_enrolment.write(),
+        beneficiary_enrolment: verb.beneficiary_enrolment.write(),
+    })
+}
+
+#[cfg(test)]
+crate::tests::values::random_structs! {
+    ProposeRelation { donor, beneficiary, kinship, direct, donor_enrolment, beneficiary_enrolment }
+}
+
 impl Read<Vec<String>> for Vec<RelationId> {
     fn read(order: &Vec<String>) -> Result<Vec<RelationId>, BadField> {
         list(order, MAX_ORDER, "relations")

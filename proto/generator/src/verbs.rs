@@ -4,8 +4,14 @@
 use super::{concat_map, message, snake_case};
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
+/// The message for a `ProposeRelation` of the ledger that names insurances. More fields in the released message would
+/// break the Rust programs that build it.
+const ENROL_AND_PROPOSE: &str = "EnrolAndPropose";
+
 /// The verbs whose messages have another form than in the ledger. `node/wire/src/calls.rs` converts them.
-const BY_HAND: [&str; 11] = [
+const BY_HAND: [&str; 13] = [
+    "ProposeRelation",
+    ENROL_AND_PROPOSE,
     "BookCredit",
     "FundQuota",
     "SetCalendar",
@@ -52,16 +58,21 @@ pub fn calls(api: &DescriptorPool) -> String {
     let verbs = variants(api, "Transaction", "call");
     let names = || verbs.iter().map(MessageDescriptor::name);
     let reads = concat_map(names(), |name| {
+        let verb = if name == ENROL_AND_PROPOSE { "ProposeRelation" } else { name };
         format!(
-            "PbCall::{name}(message) => ({:?}, Read::read(message).map(Call::{name})),\n",
+            "PbCall::{name}(message) => ({:?}, Read::read(message).map(Call::{verb})),\n",
             snake_case(name)
         )
     });
-    let writes = concat_map(names(), |name| format!("Call::{name}(verb) => PbCall::{name}(verb.write()),\n"));
+    let ledger_names = || names().filter(|name| *name != ENROL_AND_PROPOSE);
+    let writes = concat_map(ledger_names(), |name| match name {
+        "ProposeRelation" => "Call::ProposeRelation(verb) => write_proposal(verb),\n".to_owned(),
+        _ => format!("Call::{name}(verb) => PbCall::{name}(verb.write()),\n"),
+    });
     let conversions = concat_map(verbs.iter().filter(|verb| !BY_HAND.contains(&verb.name())), |verb| {
         format!("    {} {{ {} }}\n", verb.name(), fields(verb).join(", "))
     });
-    let random = concat_map(names(), |name| format!("Call::{name}(Random::random(source)),\n"));
+    let random = concat_map(ledger_names(), |name| format!("Call::{name}(Random::random(source)),\n"));
     format!(
         "use super::*;
         #[cfg(test)]

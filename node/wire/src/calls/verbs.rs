@@ -133,6 +133,9 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
             ("track_cancellation", Read::read(message).map(Call::TrackCancellation))
         }
         PbCall::SetCoverage(message) => ("set_coverage", Read::read(message).map(Call::SetCoverage)),
+        PbCall::EnrolAndPropose(message) => {
+            ("enrol_and_propose", Read::read(message).map(Call::ProposeRelation))
+        }
     };
     result.map_err(|error| error.within(name))
 }
@@ -149,7 +152,7 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::EnrolPerson(verb) => PbCall::EnrolPerson(verb.write()),
         Call::CreditAccount(verb) => PbCall::CreditAccount(verb.write()),
         Call::ActivateWallet(verb) => PbCall::ActivateWallet(verb.write()),
-        Call::ProposeRelation(verb) => PbCall::ProposeRelation(verb.write()),
+        Call::ProposeRelation(verb) => write_proposal(verb),
         Call::AcceptRelation(verb) => PbCall::AcceptRelation(verb.write()),
         Call::DeclineRelation(verb) => PbCall::DeclineRelation(verb.write()),
         Call::SetQuota(verb) => PbCall::SetQuota(verb.write()),
@@ -231,7 +234,6 @@ conversions! {
     EnrolPerson { person, insurance, area, retired }
     CreditAccount { person, amount, period }
     ActivateWallet { person }
-    ProposeRelation { donor, beneficiary, kinship, direct, donor_enrolment, beneficiary_enrolment }
     AcceptRelation { relation }
     DeclineRelation { relation }
     ReduceQuota { relation, amount }

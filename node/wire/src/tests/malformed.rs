@@ -242,10 +242,15 @@ fn malformed_calls_are_named() {
                 donor: somebody(),
                 beneficiary: somebody(),
                 kinship: 9,
-                ..Default::default()
+                direct: None,
             })),
             "propose_relation.kinship",
             "is unknown: 9",
+        ),
+        (
+            with(PbCall::EnrolAndPropose(pb::EnrolAndPropose::default())),
+            "enrol_and_propose.beneficiary_enrolment",
+            "is missing",
         ),
         (
             with(PbCall::Refund(pb::Refund { payment: "1-0".into(), amount: Some(String::new()) })),

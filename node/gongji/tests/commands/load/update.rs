@@ -181,7 +181,7 @@ async fn the_export_replaces_what_a_binding_has_said() {
     let daughter = secured.cluster.acting_as(Caller::person(id("TEST-1")));
     secured.cluster.done(daughter.activate_wallet(id("TEST-1"))).await;
     for relative in ["TEST-2", "TEST-3", "TEST-4", "TEST-5"] {
-        let binding = daughter.propose_relation(id("TEST-1"), id(relative), Kinship::Parent);
+        let binding = daughter.enrol_and_propose(id("TEST-1"), id(relative), Kinship::Parent);
         secured.cluster.done(binding.beneficiary_enrolment(Insurance::Resident, "320500")).await;
         assert!(secured.person(relative).await.provisional);
     }
