@@ -208,9 +208,9 @@ export const en = {
     FUND_EXCEEDED: "Their province's prepayment fund is used up", INSURANCE_STOPPED: 'The insurance is stopped',
     IN_ARREARS: 'The insurance is in arrears', INSURANCE_TERMINATED: 'The insurance has ended',
     QUOTA_EXPIRED: 'The quota has expired', QUOTA_USED_UP: 'The quota is used up',
-    QUOTA_UNCOVERED: 'Their province has not frozen enough for the quota',
     PERSON_DECEASED: 'They have died', PERSON_SUSPENDED: 'They are suspended',
     QUOTA_CLOSED: "The patient's area does not let quotas pay here", RELEASE_UNDER_WAY: 'The relation is ending',
+    QUOTA_UNCOVERED: 'Their province has not frozen enough for the quota',
     WALLET_INACTIVE: 'The wallet is not active',
   },
   occasion: {
