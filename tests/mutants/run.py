@@ -24,6 +24,7 @@ COPY = ROOT / "target/mutants"
 PROGRAMS = {
     # With an example, cargo chooses the features of `cargo test --workspace`.
     "sim": (["build", "--profile", "test", "--workspace", "--bin", "mutated", "--example", "pay"], "mutated"),
+    "ledger": (["test", "--no-run", "--workspace", "--test", "ledger"], "ledger"),
     "state": (["test", "--no-run", "--package", "state", "--package", "gongji", "--lib"], "state"),
     "system": (["test", "--no-run", "--workspace", "--test", "system"], "system"),
     "in_process": (["test", "--no-run", "--workspace", "--test", "in_process"], "in_process"),

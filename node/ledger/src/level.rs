@@ -155,5 +155,37 @@ pub const PROVISIONAL_ENROLMENT: u16 = 6;
 /// The refusal of a new relation says which party is unknown (rule `relation-enrolment`).
 pub const UNKNOWN_PARTY_HINTS: u16 = 6;
 
+/// A donor pays a relative's premium from the own quota, and the insuring agency pays one at its counter (rule
+/// `premium-payers`).
+pub const PREMIUMS_FOR_RELATIVES: u16 = 6;
+
+/// A person reverses a premium only while the insured could refund it (rule `premium-refund`).
+pub const PREMIUM_REVERSAL_LIMIT: u16 = 6;
+
+/// An account that was left behind prevents no enrolment, and can be transferred to its owner's area (rules
+/// `person-one-insurance` and `transfer-left-account`).
+pub const LEFT_ACCOUNTS: u16 = 6;
+
+/// A succession can be withdrawn, and ends when the old code accepts the wallet again (rule
+/// `institution-succession-end`).
+pub const SUCCESSIONS_END: u16 = 6;
+
+/// An agency can take back any unused quota, and not only that of the first wallet (rule `correction-import`).
+pub const QUOTA_RECALLS: u16 = 6;
+
+/// A fund keeps what its province owes, and its usage counts against its balance (rules `correction-fund` and
+/// `fund-usage`).
+pub const FUND_GUARANTEE: u16 = 6;
+
+/// A suspension prevents debits, imports and higher limits of direct aid (rule `suspension-person`).
+pub const SUSPENSION_BLOCKS_AGENCIES: u16 = 6;
+
+/// A recovered bill is not paid again, nor is a cancelled one under a successor's code (rule `payment-bill-once`).
+pub const BILLS_STAY_TAKEN: u16 = 6;
+
+/// A quota that a tick has released takes no money back, even after ledger time was set back (rule
+/// `time-set-back`).
+pub const SWEPT_QUOTAS_STAY_EMPTY: u16 = 6;
+
 /// A frozen status outlasts a change of the kind of insurance (rule `person-change-of-insurance`).
 pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;

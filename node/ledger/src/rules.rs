@@ -374,3 +374,11 @@ fn ensure_money_may_leave(state: &State, person: PersonNo) -> RuleResult<()> {
         state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY && state.persons[person].suspended.is_some();
     ensure(!is_blocked, Refusal::PersonSuspended)
 }
+
+/// The refusal if a suspension prevents a debit, an import or a higher limit of direct aid (rule
+/// `suspension-person`).
+fn why_suspended(state: &State, person: PersonNo) -> Option<Refusal> {
+    let is_blocked =
+        state.rule_level() >= level::SUSPENSION_BLOCKS_AGENCIES && state.persons[person].suspended.is_some();
+    is_blocked.then_some(Refusal::PersonSuspended)
+}

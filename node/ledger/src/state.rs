@@ -309,6 +309,17 @@ impl State {
         self.lines.range(month, (from, Bound::Excluded((month.next(), Area::MIN, Area::MIN))))
     }
 
+    /// The clearing lines of a month that the areas of one province must pay.
+    pub(crate) fn lines_payable_by(
+        &self,
+        month: Month,
+        province: Province,
+    ) -> impl Iterator<Item = ((Month, Area, Area), ClearingRecord)> {
+        let from = Bound::Included((month, Area::first_of(province), Area::MIN));
+        let lines = self.lines.range(month, (from, Bound::Excluded((month.next(), Area::MIN, Area::MIN))));
+        lines.take_while(move |((_, payer, _), _)| payer.province() == province)
+    }
+
     /// True if the log has not reached this position, so that no record can have it as its id.
     pub(crate) fn is_in_future(&self, position: Position) -> bool {
         position >= self.position

@@ -154,6 +154,7 @@ fn later_fields() -> Vec<(String, Vec<u8>)> {
     .into_iter()
     .chain(correction_fields(&state))
     .chain(history_fields(&state))
+    .chain(clearing_and_transfer_fields(&state))
     .chain(book_fields(&state))
     .collect()
 }
@@ -171,6 +172,15 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
             encode(&ProvinceRecord { direct_sweep, ..ProvinceRecord::default() }),
         ),
     ]
+}
+
+/// Encoded records with the later fields of closed months and of transfers.
+fn clearing_and_transfer_fields(state: &State) -> Vec<(String, Vec<u8>)> {
+    let mut period = state.periods.iter().map(|(_, period)| period.clone()).next().expect("a period");
+    period.fund_balances = Some(vec![(province(32), fen(8))]);
+    let mut case = state.cases.iter().map(|(_, case)| case.clone()).next().expect("a case");
+    case.kept_status = Some(ledger::command::InsuranceStatus::Arrears);
+    vec![("period.fund_balances".into(), encode(&period)), ("case.kept_status".into(), encode(&case))]
 }
 
 /// Encoded records with the later fields that link a person's history.

@@ -4,6 +4,7 @@ use super::sums::{PersonSum, RelationSum};
 use super::{Auditor, Invariant, signed};
 use crate::command::{Insurance, InsuranceStatus};
 use crate::id::{Area, Person};
+use crate::level;
 use crate::money::Fen;
 use crate::state::{
     Account, CaseState, DirectSweep, OfferState, PersonNo, PersonRecord, RelationRecord, RelationState,
@@ -38,7 +39,9 @@ impl Auditor<'_, '_> {
                 let is_in_range = amounts.iter().all(|amount| *amount <= Fen::MAX);
                 audit.check(Invariant::NoneNegative, id, is_in_range, "an amount is too large");
 
-                let is_home = account.area == record.area || record.insurance == Insurance::Resident;
+                let may_be_left =
+                    record.insurance == Insurance::Resident || state.rule_level() >= level::LEFT_ACCOUNTS;
+                let is_home = account.area == record.area || may_be_left;
                 let message = "the account is in another area than its owner";
                 audit.check(Invariant::Cases, id, is_home, message);
             }
@@ -202,7 +205,8 @@ impl Auditor<'_, '_> {
             let account = person.account.as_ref();
             let in_time = self.is_possible_time(record.applied);
             let home = if record.state == CaseState::Received { record.to } else { record.from };
-            let is_in_right_area = self.are_same_area(person.area, home)
+            let insurer = if record.kept_status.is_some() { record.to } else { home };
+            let is_in_right_area = self.are_same_area(person.area, insurer)
                 && account.is_some_and(|account| self.are_same_area(account.area, home));
             let audit = &mut self.audit;
             audit.check(Invariant::Attributable, id, in_time, "the time of the application is impossible");
@@ -230,6 +234,9 @@ impl Auditor<'_, '_> {
             if open {
                 let message = "the account is in another area than the case says";
                 audit.expect(Invariant::Cases, id, is_in_right_area, message);
+
+                let is_kept = record.kept_status.is_none_or(|status| status == person.status);
+                audit.expect(Invariant::Cases, id, is_kept, "the status has changed during the transfer");
 
                 let arrived = sent || record.state == CaseState::Received;
                 let empty =

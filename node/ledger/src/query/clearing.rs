@@ -85,7 +85,7 @@ pub struct FundUsage {
     pub used: Sum,
     /// The fund, or an empty one if its size was never set.
     pub fund: PrepaymentRecord,
-    /// `used` in percent of the fund's size, rounded down, or none without a fund.
+    /// `used` in percent of the fund's money for that month, rounded down, or none without a fund.
     pub percent: Option<u64>,
     /// The level by the current policy.
     pub level: FundLevel,
@@ -209,11 +209,9 @@ pub fn fund_usage(state: &State, month: Month, province: Province) -> FundUsage 
         None => state.usages.get((month, province)).copied().unwrap_or(Sum::ZERO),
     };
     let fund = state.funds.get(province).copied().unwrap_or_default();
-    let percent = fund.percent(used);
-    let level = match (percent, &state.ledger) {
-        (Some(percent), Some(ledger)) => policy_at(&state.policies, ledger.now).fund_level(percent),
-        (Some(_), None) | (None, _) => FundLevel::Normal,
-    };
+    let share = state.fund_share(month, province, used);
+    let percent = share.map(|share| share.percent);
+    let level = share.map_or(FundLevel::Normal, |share| share.level);
     FundUsage { used, fund, percent, level }
 }
 

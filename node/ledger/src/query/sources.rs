@@ -104,6 +104,7 @@ fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution
         payee: Payee::Institution(any, MedType::OUTPATIENT),
         area: state.home_area(person),
         usage: Use::Institution,
+        only_relation: None,
         amount: Fen::MAX,
         use_own_account: true,
         all_or_nothing: false,
@@ -154,6 +155,10 @@ pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, 
     others.extend(&state.persons[person].donors);
     others.extend(proposed(state, person, None).take(MAX_RELATIONS_EXAMINED));
     others.retain(|relation| state.relations.key(*relation).0 < position);
+    // The donor who pays a premium asks no other quota, so nothing is known about these.
+    if matches!(record.payee, Payee::Premium(..)) && record.legs.len() == 1 {
+        others.retain(|relation| state.relations[*relation].limit.is_zero());
+    }
     others.sort_unstable();
     let others = others.into_iter().rev().map(|relation| {
         let other = &state.relations[relation];

@@ -14,6 +14,7 @@ use crate::command::{Caller, FundLevel};
 use crate::decision::{Event, Events, Refusal};
 use crate::digest::Digest;
 use crate::id::{Area, Province};
+use crate::level;
 use crate::limits::OBLIGATIONS_PER_STEP;
 use crate::money::{Fen, Sum};
 use crate::stamp::Month;
@@ -42,6 +43,8 @@ impl Verb for ClosePeriod {
         ensure(state.month > month, Refusal::PeriodNotOver)?;
 
         // From here on the closing must succeed.
+        let fund_balances = (state.rule_level() >= level::FUND_GUARANTEE)
+            .then(|| state.funds.iter().map(|(province, fund)| (*province, fund.balance)).collect());
         let period = PeriodRecord {
             begun: state.position,
             closed: None,
@@ -52,6 +55,7 @@ impl Verb for ClosePeriod {
             total: Sum::ZERO,
             digest: Digest::default(),
             provinces: Vec::new(),
+            fund_balances,
         };
         state.periods.set(month, period);
         let mut events = Events::new();
@@ -208,12 +212,12 @@ fn finish(state: &mut State, month: Month, period: &mut PeriodRecord, events: &m
     events.push(Event::PeriodClosed { month, lines, total, digest });
 
     for (province, owes, _) in &period.provinces {
-        let Some(percent) = state.funds.get(*province).and_then(|fund| fund.percent(*owes)) else { continue };
-        let red = match state.policy.fund_level(percent) {
+        let Some(share) = state.fund_share(month, *province, *owes) else { continue };
+        let red = match share.level {
             FundLevel::Normal => continue,
             FundLevel::Yellow => false,
             FundLevel::Red => true,
         };
-        events.push(Event::PrepaymentAlarm { month, province: *province, percent, red });
+        events.push(Event::PrepaymentAlarm { month, province: *province, percent: share.percent, red });
     }
 }

@@ -1,12 +1,14 @@
 //! Money is taken out of a personal account.
 
-use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, keeps_account_of};
+use super::{
+    RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, keeps_account_of, why_suspended,
+};
 use crate::command::{Caller, DebitReason};
 use crate::decision::Refusal;
 use crate::id::{Person, Reference};
 use crate::level;
 use crate::money::Fen;
-use crate::state::State;
+use crate::state::{PersonNo, State};
 use serde::{Deserialize, Serialize};
 
 /// Debits available money, whatever the status of the insurance. Frozen and held money is never taken
@@ -42,10 +44,20 @@ impl Verb for DebitAccount {
         let person = state.require_person(person)?;
         let available = state.persons[person].account.ok_or(Refusal::AccountMissing)?.available;
         ensure_none(&[booking::why_reference_used(state, person, reference)])?;
+        if reason != DebitReason::Returned || !has_own_book(state, person) {
+            ensure_none(&[why_suspended(state, person)])?;
+        }
         let amount = amount.unwrap_or(available);
         ensure(!amount.is_zero() && amount <= available, Refusal::BalanceExceeded)?;
 
         // From here on the debit must succeed.
         done(booking::debit(state, person, amount, reason, Some(reference)))
     }
+}
+
+/// True if the province of the account has ever set a changeover to its own book. Its bridge returns money there
+/// shortly before a changeover and after a hand-back, too.
+fn has_own_book(state: &State, person: PersonNo) -> bool {
+    let province = state.provinces.get(state.account_area(person).province());
+    province.is_some_and(|record| record.keeping.iter().flatten().any(|(_, keeping)| keeping.outside))
 }

@@ -52,6 +52,13 @@ impl Verb for EnrolPerson {
     }
 }
 
+/// True if the account may stay in its area with its money, because no insurance there is in force. A transfer
+/// can bring it later (rule `transfer-left-account`).
+fn may_keep_account_elsewhere(state: &State, current: &PersonRecord, areas: Areas) -> bool {
+    let is_left_behind = current.status == InsuranceStatus::Terminated || areas.account != areas.insurance;
+    is_left_behind && state.rule_level() >= level::LEFT_ACCOUNTS
+}
+
 /// The effects of enrolling a known person.
 struct Effects {
     ends_relations: bool,
@@ -80,7 +87,7 @@ impl EnrolPerson {
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
         ensure(record.is_provisional() || !self.is_barred_by(record, areas), Refusal::PersonEnrolled)?;
         let expired_holds = ensure_no_open_hold(state, number)?;
-        let Effects { ends_relations, leaves_money, takes_account } = if record.is_provisional() {
+        let Effects { ends_relations, mut leaves_money, mut takes_account } = if record.is_provisional() {
             self.effects_of_correction(state, number, areas)
         } else {
             self.effects_of_change(state, record, areas)
@@ -88,7 +95,11 @@ impl EnrolPerson {
         // Money of an account that is kept outside stays in that book (rules `person-enrolment` and `outside-leaving`).
         let previous_areas = record.areas();
         let may_leave_money = || state.is_outside(number) && release::all_end_at_once(state, number);
-        ensure(!leaves_money || may_leave_money(), Refusal::TransferNeeded)?;
+        if leaves_money && !may_leave_money() {
+            ensure(may_keep_account_elsewhere(state, record, areas), Refusal::TransferNeeded)?;
+            leaves_money = false;
+            takes_account = false;
+        }
 
         // From here on the enrolment must succeed.
         let mut events = release_expired(state, expired_holds);
@@ -163,15 +174,15 @@ impl EnrolPerson {
         !(current.insurance == Insurance::Employee && current.status == InsuranceStatus::Stopped)
     }
 
-    /// True if this enrolment would strand money in another area. An employee's account (310) must be in the
+    /// True if this enrolment would strand money in another area. An employee's account (310) belongs in the
     /// area of the insurance. A person who changes to resident insurance (390) elsewhere may leave the
     /// account behind, once the old insurance is terminated.
     fn leaves_money(&self, current: &PersonRecord, areas: Areas) -> bool {
-        if current.account.is_none_or(|account| account.is_empty()) {
+        if current.account.is_none_or(|account| account.is_empty()) || areas.account == self.area {
             return false;
         }
         match self.insurance {
-            Insurance::Employee => areas.account != self.area,
+            Insurance::Employee => true,
             Insurance::Resident => {
                 areas.insurance != self.area && current.status != InsuranceStatus::Terminated
             }

@@ -7,7 +7,7 @@ use super::{
     AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
     FundApplication, FundPrepayment, FundQuota, ImportQuota, ImportRelation, PayClearing, PayPremium, Payout,
     ProposeRelation, Recover, ReduceQuota, Refund, ReversePayment, SetQuota, Settle, booking, invoice, pay,
-    pay_premium, recall_clearing, release, set_quota,
+    pay_premium, recall_clearing, recall_import, recall_prepayment, release, set_quota,
 };
 use crate::command::{Caller, PayoutReason, Tariff};
 use crate::decision::{Hint, Refusal, UnknownParty};
@@ -76,7 +76,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             missing_hint(state, &bill)
         }
         (Refusal::NotCovered, Call::PayPremium(premium)) => {
-            let bill = pay::Bill { all_or_nothing: false, ..premium.bill(state).ok()? };
+            let bill = pay::Bill { all_or_nothing: false, ..premium.bill(state, caller).ok()? };
             missing_hint(state, &bill)
         }
         (Refusal::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
@@ -182,10 +182,10 @@ fn used_reference_hint(state: &State, call: &Call) -> Option<Hint> {
 fn largest_correction(state: &State, call: &Call) -> Option<Fen> {
     Some(match call {
         Call::ReturnPayout(request) => state.persons[state.find_person(request.person)?].account?.paid_out,
-        Call::RecallImport(request) => state.relations.get(request.relation)?.historic(),
-        Call::RecallPrepayment(request) => {
-            state.funds.get(request.province).map_or(Fen::ZERO, |fund| fund.balance)
+        Call::RecallImport(request) => {
+            recall_import::max_recall(state, state.relations.get(request.relation)?)
         }
+        Call::RecallPrepayment(request) => recall_prepayment::max_recall(state, request.province),
         Call::RecallClearing(request) => {
             recall_clearing::max_recall(state, (request.month, request.payer, request.payee))
         }

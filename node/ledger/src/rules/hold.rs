@@ -135,9 +135,8 @@ struct ResolvedLeg {
 /// Pays `amount` of a held leg, and releases the rest of it.
 fn resolve_leg(state: &mut State, hold: &HoldRecord, leg: &HeldLeg, amount: Fen) -> ResolvedLeg {
     let freed = less(leg.amount, amount);
-    let quota = &state.relations[leg.relation];
-    let donor = quota.donor;
-    let to_quota = quota.accepts_refunds(&state.persons[donor], &state.persons[hold.beneficiary], state.now);
+    let donor = state.relations[leg.relation].donor;
+    let to_quota = state.accepts_refunds(leg.relation);
 
     let quota = &mut state.relations[leg.relation];
     quota.spend_held(amount);

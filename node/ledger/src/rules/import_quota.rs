@@ -1,7 +1,7 @@
 //! Quota of the first wallet (医保钱包 1.0) is imported.
 
 use super::quota::{Raised, raise};
-use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, keeps_donor_account};
+use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, keeps_donor_account, why_suspended};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -50,7 +50,12 @@ pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleRes
     let record = &state.relations[relation];
     let donor = &state.persons[record.donor];
     let beneficiary = &state.persons[record.beneficiary];
-    ensure_none(&[donor.why_not_insured(), beneficiary.why_not_insured(), record.why_cannot_add(amount)])?;
+    ensure_none(&[
+        donor.why_not_insured(),
+        beneficiary.why_not_insured(),
+        record.why_cannot_add(amount),
+        why_suspended(state, record.donor),
+    ])?;
     ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
     ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
     // Imported quota needs no open areas (rule `quota-first-wallet`).

@@ -1,7 +1,9 @@
 //! A relation that exists in the books of a province is imported.
 
 use super::propose_relation::{Candidate, Parties, activate, check_kinship, open_wallet};
-use super::{ProposeRelation, RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of};
+use super::{
+    ProposeRelation, RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of, why_suspended,
+};
 use crate::command::{Caller, DirectLimits, Kinship};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::Person;
@@ -54,6 +56,7 @@ impl Verb for ImportRelation {
         let donor = state.require_person(donor)?;
         let beneficiary = state.require_person(beneficiary)?;
         ensure_none(&[state.persons[donor].why_not_insured(), state.persons[beneficiary].why_not_insured()])?;
+        ensure_none(&[why_suspended(state, donor), why_suspended(state, beneficiary)])?;
         let candidate = |person| Candidate::known(state, person);
         check_kinship(state, &candidate(donor), &candidate(beneficiary), kinship)?;
         proposal.check_can_add(state, &candidate(donor), &candidate(beneficiary))?;

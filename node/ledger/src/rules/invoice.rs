@@ -9,8 +9,9 @@ use crate::command::{Invoice, Spend};
 use crate::decision::Refusal;
 use crate::id::{Institution, Position};
 use crate::level;
-use crate::limits::MAX_REFERENCES;
-use crate::state::{PaymentNo, Spent, State};
+use crate::limits::{MAX_REFERENCES, MAX_REFUNDS_EXAMINED};
+use crate::state::{Payee, PaymentNo, Spent, State};
+use core::iter::successors;
 
 /// Refuses a bill that is already paid, or for which money is held.
 pub(super) fn ensure_unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
@@ -18,26 +19,54 @@ pub(super) fn ensure_unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
 }
 
 /// The payment or hold that claims the same bill, or else the payment of that bill that is cancelled at a
-/// platform.
+/// platform or was recovered.
 pub(super) fn earlier_claim(state: &State, spend: &Spend) -> Option<Position> {
-    claims(state, spend.institution, spend.invoice.as_deref())
-        .next()
-        .or_else(|| cancelled_payment(state, spend))
+    let invoice = spend.invoice.as_deref();
+    claims(state, spend.institution, invoice).next().or_else(|| {
+        // A late retry of a cancelled settlement must not pay the bill again (rule `reversal-cancellation`).
+        let payment = last_payments(state, spend.institution, invoice)
+            .find(|payment| state.payments[*payment].is_cancelled() || is_recovered(state, *payment))?;
+        Some(state.payments.key(payment).0)
+    })
 }
 
-/// The last payment of the same bill, if one of its cancellations is in force. A late retry of the settlement
-/// must not pay the bill again (rule `reversal-cancellation`).
-fn cancelled_payment(state: &State, spend: &Spend) -> Option<Position> {
-    if state.rule_level() < level::CANCELLATIONS {
-        return None;
-    }
-    let bill = spend.invoice.as_ref()?.bill?;
-    let Spent::Paid(payment) = state.invoices.get((spend.institution, bill))?.billed? else { return None };
+/// True if another payment of the same bill was recovered (rule `correction-recovery`).
+pub(super) fn is_recovered_elsewhere(state: &State, payment: PaymentNo) -> bool {
     let record = &state.payments[payment];
-    if !record.is_cancelled() || record.invoice.as_ref()?.bill != Some(bill) {
-        return None;
+    let Payee::Institution(institution, _) = record.payee else { return false };
+    last_payments(state, institution, record.invoice.as_deref())
+        .any(|other| other != payment && is_recovered(state, other))
+}
+
+/// The last payment of a bill under each code that shares it. Below `level::BILLS_STAY_TAKEN`, only the
+/// institution's own code counts.
+fn last_payments(
+    state: &State,
+    institution: Institution,
+    invoice: Option<&Invoice>,
+) -> impl Iterator<Item = PaymentNo> {
+    let bill = invoice.and_then(|invoice| invoice.bill);
+    let keys = bill
+        .into_iter()
+        .flat_map(move |bill| state.codes_sharing_bills(institution).map(move |code| (code, bill)))
+        .filter(move |(code, _)| *code == institution || state.rule_level() >= level::BILLS_STAY_TAKEN);
+    keys.filter_map(move |key| {
+        let Spent::Paid(payment) = state.invoices.get(key)?.billed? else { return None };
+        // The names of a payment's cancellations lead to it, too.
+        (state.payments[payment].invoice.as_ref()?.bill == bill).then_some(payment)
+    })
+}
+
+/// True if the payee's agency has taken back any part of a payment, and has not reversed that.
+fn is_recovered(state: &State, payment: PaymentNo) -> bool {
+    if state.rule_level() < level::BILLS_STAY_TAKEN {
+        return false;
     }
-    Some(state.payments.key(payment).0)
+    let refunds = successors(state.payments[payment].last_refund, |refund| state.refunds[*refund].previous);
+    refunds.enumerate().any(|(examined, refund)| {
+        let record = &state.refunds[refund];
+        examined == MAX_REFUNDS_EXAMINED || record.recovery.is_some() && !record.undone
+    })
 }
 
 /// The claims on a bill: open holds, and payments that are not refunded in full. Each code has one at most.

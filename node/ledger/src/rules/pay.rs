@@ -41,6 +41,8 @@ pub(crate) struct Bill {
     pub amount: Fen,
     /// False if the own account must not be used.
     pub use_own_account: bool,
+    /// The only relation that may pay, if its donor pays the bill.
+    pub only_relation: Option<RelationNo>,
     /// True if the payment is to be refused when something would be left for cash.
     pub all_or_nothing: bool,
     /// True if the quotas pay before the own account, whatever the policy says.
@@ -96,6 +98,7 @@ pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
         usage: usage(institution_record.kind, med_type),
         amount,
         use_own_account: spend.use_own_account,
+        only_relation: None,
         all_or_nothing: spend.all_or_nothing,
         quota_first: spend.quota_first,
         invoice: spend.invoice.clone(),
@@ -225,6 +228,9 @@ fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -
         if remaining.is_zero() {
             break;
         }
+        if bill.only_relation.is_some_and(|only| only != relation) {
+            continue;
+        }
         let record = &state.relations[relation];
         let donor = &state.persons[record.donor];
         let area = state.effective_area(donor.paying_area());
@@ -340,9 +346,9 @@ fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen)
     if !state.policy.hard_stop || province == payee.province() {
         return true;
     }
-    let Some(fund) = state.funds.get(province).filter(|fund| !fund.size.is_zero()) else { return true };
-
     let month = state.month;
+    let Some(capacity) = state.fund_capacity(month, province) else { return true };
+
     let mut owed = state.usages.get((month, province)).copied().unwrap_or(Sum::ZERO);
     // The debt changes by the net amount between each pair of areas. If the payee's area owes
     // the payer's something, the payment first reduces that debt.
@@ -358,7 +364,7 @@ fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen)
         let net = post::net(state, month, area, payee);
         owed = owed.plus_sum(post::positive(net + amount)).saturating_sub(post::positive(net));
     }
-    owed <= Sum::from(fund.size)
+    owed <= Sum::from(capacity)
 }
 
 /// Takes as much of the remaining amount as is spendable, and returns that part.

@@ -1,18 +1,21 @@
 //! A yearly premium is paid, once for each person, kind and year.
 
 use super::pay::{self, Bill};
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, Verb, acts_for, done, ensure, is_agency};
 use crate::command::{Caller, Insurance, Invoice, Premium, Tariff};
 use crate::decision::Refusal;
 use crate::id::{Area, Person};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{Payee, State, Use};
+use crate::state::{Payee, RelationNo, State, Use};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
 /// The beneficiary pays a yearly premium, in the same way as a personal share. 390 is for
 /// residents, and 410 is for areas that offer it. The payee is the beneficiary's area.
+///
+/// From `level::PREMIUMS_FOR_RELATIVES` on, the insuring agency may pay for the beneficiary. So may a donor, but
+/// only from the own quota (rule `premium-payers`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PayPremium {
     /// The insured person.
@@ -39,13 +42,26 @@ impl Verb for PayPremium {
         *caller == Caller::Person(self.beneficiary)
     }
 
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
+        matches!(caller, Caller::Person(_)) || is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        let is_relative_or_counter =
+            || acts_for(state, caller, self.beneficiary) || self.relation_of(state, caller).is_some();
+        self.permits(caller)
+            || state.rule_level() >= level::PREMIUMS_FOR_RELATIVES && is_relative_or_counter()
+    }
+
     fn level(&self) -> u16 {
         self.invoice.as_ref().map_or(level::GENESIS, |invoice| invoice.level())
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let bill = self.bill(state)?;
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        let bill = self.bill(state, caller)?;
         let plan = pay::plan(state, &bill)?;
+        // A donor who gives nothing must not record the premium as paid in cash.
+        ensure(bill.only_relation.is_none() || !plan.parts.is_empty(), Refusal::NotCovered)?;
 
         // From here on the payment must succeed.
         state.premiums.set((bill.beneficiary, self.premium, self.year), state.payments.next_number());
@@ -54,8 +70,16 @@ impl Verb for PayPremium {
 }
 
 impl PayPremium {
-    /// Checks that the premium can be paid, and returns its bill.
-    pub(super) fn bill(&self, state: &State) -> RuleResult<Bill> {
+    /// The active relation in which the caller is the beneficiary's donor.
+    fn relation_of(&self, state: &State, caller: &Caller) -> Option<RelationNo> {
+        let Caller::Person(id) = *caller else { return None };
+        let donor = state.find_person(id)?;
+        let beneficiary = &state.persons[state.find_person(self.beneficiary)?];
+        beneficiary.donors.iter().copied().find(|relation| state.relations[*relation].donor == donor)
+    }
+
+    /// Checks that the caller can pay the premium, and returns its bill.
+    pub(super) fn bill(&self, state: &State, caller: &Caller) -> RuleResult<Bill> {
         let &PayPremium { premium, year, amount, .. } = self;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let beneficiary = pay::require_spender(state, self.beneficiary)?;
@@ -77,13 +101,15 @@ impl PayPremium {
         if let Tariff::Exactly(price) = tariff {
             ensure(amount == price, Refusal::PremiumDiffers)?;
         }
+        let only_relation = self.relation_of(state, caller);
         Ok(Bill {
             beneficiary,
             payee: Payee::Premium(premium, year),
             area,
             usage,
             amount,
-            use_own_account: self.use_own_account,
+            use_own_account: self.use_own_account && only_relation.is_none(),
+            only_relation,
             all_or_nothing: self.all_or_nothing,
             quota_first: self.quota_first,
             invoice: self.invoice.clone(),

@@ -1,4 +1,4 @@
-//! Quota of the first wallet that was imported by mistake is taken back.
+//! Quota that was imported or funded by mistake is taken back.
 
 use super::{RuleResult, Verb, ensure, is_agency, keeps_donor_account};
 use crate::command::Caller;
@@ -6,16 +6,17 @@ use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, RelationId};
 use crate::level;
 use crate::money::Fen;
-use crate::state::State;
+use crate::state::{RelationRecord, State};
 use serde::{Deserialize, Serialize};
 
 /// Returns unused quota of the first wallet to the donor, also where quotas are final. If all of it returns,
-/// the relation may import the right amount (rule `correction-import`).
+/// the relation may import the right amount. From `level::QUOTA_RECALLS` on, a larger amount takes the relation's
+/// other unused quota, too (rule `correction-import`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallImport {
     /// The relation.
     pub relation: RelationId,
-    /// The amount. None takes back all that is unused.
+    /// The amount. None takes back all unused quota of the first wallet.
     pub amount: Option<Fen>,
     /// The case number.
     pub file: FileNumber,
@@ -45,10 +46,10 @@ impl Verb for RecallImport {
             record.is_usable(&state.persons[donor], &state.persons[record.beneficiary]),
             Refusal::RelationNotActive,
         )?;
-        ensure(!amount.is_zero() && amount <= record.historic(), Refusal::CorrectionTooLarge)?;
+        ensure(!amount.is_zero() && amount <= max_recall(state, record), Refusal::CorrectionTooLarge)?;
 
         // From here on it must succeed.
-        state.relations[relation].recall_import(amount);
+        state.relations[relation].recall(amount);
         let account = state.persons[donor].account_mut();
         account.unfreeze(amount);
         let available = account.available;
@@ -56,4 +57,9 @@ impl Verb for RecallImport {
         let reduced = Event::QuotaReduced { relation: id, amount, unused, available };
         Ok([reduced, Event::ImportRecalled { relation: id, file }].into_iter().collect())
     }
+}
+
+/// The largest amount of a quota that can be taken back.
+pub(super) fn max_recall(state: &State, relation: &RelationRecord) -> Fen {
+    if state.rule_level() >= level::QUOTA_RECALLS { relation.unused } else { relation.historic() }
 }

@@ -7,7 +7,7 @@ use crate::decision::Refusal;
 use crate::id::PaymentId;
 use crate::level;
 use crate::money::Fen;
-use crate::state::{Payee, State};
+use crate::state::{Payee, PaymentNo, State};
 use serde::{Deserialize, Serialize};
 
 /// Refunds a payment. The institution that was paid does this, or its successor, or the beneficiary for a
@@ -33,14 +33,18 @@ impl Verb for Refund {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         ensure(self.amount != Some(Fen::ZERO), Refusal::AmountZero)?;
         let payment = state.payments.find(self.payment).ok_or(Refusal::PaymentUnknown)?;
-        let record = &state.payments[payment];
-        if let Payee::Premium(_, year) = record.payee
-            && state.rule_level() >= level::PREMIUM_YEARS
-        {
-            let status = state.persons[state.owner(record.beneficiary)].status;
-            ensure(status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
-            ensure(state.month.year < year, Refusal::RefundTooLate)?;
+        if state.rule_level() >= level::PREMIUM_YEARS {
+            ensure_insured_may_refund(state, payment)?;
         }
         done(refund_payment(state, payment, self.amount, RefundWindow::Enforced)?)
     }
+}
+
+/// Refuses a premium whose year has begun, or whose insured has died (rule `premium-refund`).
+pub(super) fn ensure_insured_may_refund(state: &State, payment: PaymentNo) -> RuleResult<()> {
+    let record = &state.payments[payment];
+    let Payee::Premium(_, year) = record.payee else { return Ok(()) };
+    let status = state.persons[state.owner(record.beneficiary)].status;
+    ensure(status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
+    ensure(state.month.year < year, Refusal::RefundTooLate)
 }

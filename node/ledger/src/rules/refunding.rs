@@ -179,11 +179,9 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
 fn refund_leg(state: &mut State, record: &PaymentRecord, leg: &Leg, amount: Fen) -> Destination {
     let quota = &state.relations[leg.relation];
     let donor = quota.donor;
-    let accepts_refunds =
-        quota.accepts_refunds(&state.persons[donor], &state.persons[record.beneficiary], state.now);
     // The used quota may be too small: a leg that an undoing has taken from the account is not a part of it
     // (rule `reversal-of-refund`).
-    if !accepts_refunds || quota.used < amount {
+    if !state.accepts_refunds(leg.relation) || quota.used < amount {
         state.relations[leg.relation].uncount_direct_use(amount, record.authorised.month());
         return refund_to_account(state, record.usage, leg.area, donor, amount);
     }

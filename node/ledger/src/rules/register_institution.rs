@@ -1,5 +1,6 @@
 //! An institution is designated (定点).
 
+use super::replace_institution::end_succession;
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, InstitutionKind};
 use crate::decision::{Event, Refusal};
@@ -8,7 +9,8 @@ use crate::state::{InstitutionRecord, State};
 use serde::{Deserialize, Serialize};
 
 /// Designates an institution, or changes whether it accepts the wallet. The kind cannot change, and
-/// only [`MoveInstitution`](super::MoveInstitution) changes the area.
+/// only [`MoveInstitution`](super::MoveInstitution) changes the area. A code that accepts the wallet has no
+/// successor any more (rule `institution-succession-end`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterInstitution {
     /// Its code.
@@ -47,6 +49,9 @@ impl Verb for RegisterInstitution {
                 let record = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
                 state.institutions.add(institution, record);
             }
+        }
+        if wallet_open {
+            end_succession(state, institution);
         }
         done(Event::InstitutionRegistered { institution, kind, wallet_open })
     }

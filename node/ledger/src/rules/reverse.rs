@@ -1,12 +1,14 @@
 //! An earlier request is reversed (冲正), whatever its result was (rule `reversal-request`).
 
 use super::hold::resolve;
+use super::refund::ensure_insured_may_refund;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::undo_refund;
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Original, Outcome, Refusal};
 use crate::id::{HoldId, PaymentId, RefundId, RequestId};
+use crate::level;
 use crate::money::Fen;
 use crate::state::{HoldState, PaymentNo, RequestRecord, State};
 use alloc::boxed::Box;
@@ -42,6 +44,12 @@ impl Verb for Reverse {
             Outcome::Done(events) => match reversible(&events).ok_or(Refusal::NotReversible)? {
                 Reversible::Paid(payment) => {
                     let payment = state.payments.find(payment).expect("payments are never deleted");
+                    if matches!(caller, Caller::Person(_))
+                        && state.rule_level() >= level::PREMIUM_REVERSAL_LIMIT
+                        && !state.payments[payment].unrefunded().is_zero()
+                    {
+                        ensure_insured_may_refund(state, payment)?;
+                    }
                     reverse_payment(state, payment, RefundWindow::Ignored)?.into_iter().collect()
                 }
                 Reversible::Held(hold) => reverse_hold(state, hold)?.into_iter().collect(),

@@ -1,6 +1,6 @@
 //! The donor sets the limits of direct aid.
 
-use super::{RuleResult, Verb, acts_for_party, done, ensure, ensure_none, is_agency};
+use super::{RuleResult, Verb, acts_for_party, done, ensure, ensure_none, is_agency, why_suspended};
 use crate::command::{Caller, DirectLimits};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -38,7 +38,8 @@ impl Verb for SetDirectLimits {
         let record = &state.relations[relation];
         let raises_limit = record.direct.as_ref().is_some_and(|direct| self.raises_limit(direct.limits));
         if raises_limit && state.rule_level() >= level::DONOR_STATUS_CHECKS {
-            ensure_none(&[state.persons[record.donor].why_cannot_give(&state.policy)])?;
+            let cannot_give = state.persons[record.donor].why_cannot_give(&state.policy);
+            ensure_none(&[cannot_give, why_suspended(state, record.donor)])?;
         }
         let is_usable = record.is_usable(&state.persons[record.donor], &state.persons[record.beneficiary]);
         ensure(is_usable, Refusal::RelationNotActive)?;

@@ -96,6 +96,7 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
     let id = state.cases.key(case);
     let person = record.person;
     let returned = record.balance;
+    let status = record.kept_status.unwrap_or(InsuranceStatus::Normal);
     let (ended, keeper, event) = match record.state {
         CaseState::Applied | CaseState::Accepted => {
             (CaseState::Abandoned, record.from, Event::TransferAbandoned { case: id })
@@ -113,7 +114,7 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
     }
     if ended == CaseState::Completed {
         owner.failed_transfer = None;
-        owner.status = InsuranceStatus::Normal;
+        owner.status = status;
     }
 
     let mut waiting = Vec::new();

@@ -29,6 +29,9 @@ pub(super) fn undo_refund(state: &mut State, caller: &Caller, undoes: RefundNo) 
     let is_blocked = matches!(record.payee, Payee::Institution(payee, _) if is_payee_blocked(state, payee))
         || matches!(*caller, Caller::Institution(caller) if is_payee_blocked(state, caller));
     ensure(!is_blocked, Refusal::InstitutionSuspended)?;
+    let revives_recovered_bill =
+        record.unrefunded().is_zero() && invoice::is_recovered_elsewhere(state, payment);
+    ensure(!revives_recovered_bill, Refusal::ReversalImpossible)?;
     ensure(
         !is_paid_again(state, record) && can_take_back(state, record, original),
         Refusal::ReversalImpossible,
@@ -153,8 +156,7 @@ fn is_in_quota(state: &State, record: &PaymentRecord, part: &RefundPart) -> bool
     if state.rule_level() < level::UNDO_AFTER_QUOTA_ENDED {
         return true;
     }
-    let quota = &state.relations[record.legs[usize::from(part.place)].relation];
-    quota.accepts_refunds(&state.persons[quota.donor], &state.persons[record.beneficiary], state.now)
+    state.accepts_refunds(record.legs[usize::from(part.place)].relation)
 }
 
 /// The expired quotas that still hold money of a refund, because no tick has released them yet. The undoing

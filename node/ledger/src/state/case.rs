@@ -1,6 +1,8 @@
 //! Transfers of an insurance to another province (转移接续).
 
 use super::{CaseNo, PersonNo, Use};
+use crate::codec;
+use crate::command::InsuranceStatus;
 use crate::decision::CaseStep;
 use crate::id::Area;
 use crate::money::Fen;
@@ -37,6 +39,10 @@ pub struct CaseRecord {
     /// Refunds that arrived after the balance was sent, by the area and the use of their legs.
     /// These areas will owe the money to the area that gets the balance (rule `refund-during-transfer`).
     pub waiting: Vec<(Area, Use, Fen)>,
+    /// Set if only an account moves, to the area that insures its owner already. The insurance keeps this status
+    /// (rule `transfer-left-account`).
+    #[serde(with = "codec::later")]
+    pub kept_status: Option<InsuranceStatus>,
 }
 
 impl CaseRecord {

@@ -1,10 +1,11 @@
 //! Records of a month: obligations, clearing lines, prepayment funds and statistics.
 
-use crate::command::DisputeReason;
+use super::{State, policy_at};
+use crate::command::{DisputeReason, FundLevel};
 use crate::id::{Area, FileNumber, Position, Province};
 use crate::money::{Fen, Sum};
 use crate::stamp::{Month, Stamp};
-use crate::{codec, digest::Digest};
+use crate::{codec, digest::Digest, level};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
@@ -119,6 +120,9 @@ pub struct PeriodRecord {
     /// For each province, in their order: the sum that it owes to others, and the sum that others owe to it.
     /// Lines inside a province do not count.
     pub provinces: Vec<(Province, Sum, Sum)>,
+    /// The balances of the funds when the closing began, from `level::FUND_GUARANTEE` on.
+    #[serde(with = "codec::later")]
+    pub fund_balances: Option<Vec<(Province, Fen)>>,
 }
 
 /// A clearing line: the total debt of a payer to a payee for a closed month.
@@ -177,12 +181,6 @@ pub struct PrepaymentRecord {
 }
 
 impl PrepaymentRecord {
-    /// A debt in percent of the fund's size, rounded down, or none without a fund.
-    pub fn percent(&self, owed: Sum) -> Option<u64> {
-        let percent = owed.get().saturating_mul(100).checked_div(u128::from(self.size.get()))?;
-        Some(u64::try_from(percent).unwrap_or(u64::MAX))
-    }
-
     /// The balance and the advances together.
     pub(crate) fn total(&self) -> Sum {
         self.drawn.plus(self.balance)
@@ -200,6 +198,47 @@ impl PrepaymentRecord {
     pub(crate) fn refill(&mut self, amount: Fen) {
         self.drawn = self.drawn.saturating_sub(Sum::from(amount));
         self.balance = self.balance.checked_add(amount).expect("no more than was paid in");
+    }
+}
+
+/// The share of a fund that the debts of a month need (rule `fund-usage`).
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FundShare {
+    /// The debts in percent, rounded down. Any debt needs 100 percent of an empty fund.
+    pub percent: u64,
+    pub level: FundLevel,
+}
+
+impl State {
+    /// The money against which a province's debts of a month count, or none without a fund. It is the balance that
+    /// the closing of the month has found or would find. Below `level::FUND_GUARANTEE`, it is the agreed size.
+    pub(crate) fn fund_capacity(&self, month: Month, province: Province) -> Option<Fen> {
+        let fund = self.funds.get(province).filter(|fund| !fund.size.is_zero())?;
+        Some(match self.periods.get(month).map(|period| &period.fund_balances) {
+            Some(Some(balances)) => balances
+                .iter()
+                .find(|(other, _)| *other == province)
+                .map_or(Fen::ZERO, |(_, balance)| *balance),
+            None if self.rule_level() >= level::FUND_GUARANTEE => fund.balance,
+            Some(None) | None => fund.size,
+        })
+    }
+
+    /// The share of its fund that a province needs if it owes this sum for a month, or none without a fund.
+    pub(crate) fn fund_share(&self, month: Month, province: Province, owed: Sum) -> Option<FundShare> {
+        let capacity = Sum::from(self.fund_capacity(month, province)?);
+        let exceeds_fund = owed > capacity;
+        let percent = match owed.get().saturating_mul(100).checked_div(capacity.get()) {
+            Some(percent) => u64::try_from(percent).unwrap_or(u64::MAX),
+            None if exceeds_fund => 100,
+            None => 0,
+        };
+        let level = if exceeds_fund && self.rule_level() >= level::FUND_GUARANTEE {
+            FundLevel::Red
+        } else {
+            policy_at(&self.policies, self.time()).fund_level(percent)
+        };
+        Some(FundShare { percent, level })
     }
 }
 

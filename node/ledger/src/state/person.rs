@@ -230,8 +230,8 @@ impl PersonRecord {
 /// A personal account (个人账户).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
-    /// The area that keeps the account. It is the area of insurance, unless the person changed
-    /// to 390 elsewhere.
+    /// The area that keeps the account. It is the area of insurance, unless the person was enrolled
+    /// elsewhere and has left the account behind.
     pub area: Area,
     /// Money that the owner can spend or freeze.
     pub available: Fen,

@@ -1,10 +1,11 @@
 //! Relations between donors and beneficiaries, with their quotas and offers.
 
-use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo, limit_usage};
+use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo, State, limit_usage};
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Expiry, Kinship};
 use crate::decision::{Refusal, ReleaseCause};
 use crate::id::Position;
+use crate::level;
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
 use alloc::boxed::Box;
@@ -164,6 +165,19 @@ fn excess(amount: Fen, other: Fen) -> Fen {
     amount.checked_sub(other).unwrap_or(Fen::ZERO)
 }
 
+impl State {
+    /// True if refunded or released money can return to a quota (rule `refund-destination`). After ledger time was set
+    /// back, a quota that a tick has released may look unexpired. No tick would release its money again.
+    pub(crate) fn accepts_refunds(&self, relation: RelationNo) -> bool {
+        let record = &self.relations[relation];
+        let is_swept = record.swept && self.rule_level() >= level::SWEPT_QUOTAS_STAY_EMPTY;
+        record.is_usable(&self.persons[record.donor], &self.persons[record.beneficiary])
+            && !record.is_expired(self.now)
+            && !is_swept
+            && record.direct.is_none()
+    }
+}
+
 impl RelationRecord {
     /// True for an active relation. `RelationRecord::is_usable` also looks at its parties.
     pub fn is_active(&self) -> bool {
@@ -192,17 +206,6 @@ impl RelationRecord {
     /// releases it (rule `time-expiry`).
     pub fn is_expired(&self, now: Stamp) -> bool {
         self.expires.is_some_and(|expires| expires <= now)
-    }
-
-    /// True if refunded money can return to the quota (rule `refund-destination`). `donor` and `beneficiary` are
-    /// the relation's parties.
-    pub(crate) fn accepts_refunds(
-        &self,
-        donor: &PersonRecord,
-        beneficiary: &PersonRecord,
-        now: Stamp,
-    ) -> bool {
-        self.is_usable(donor, beneficiary) && !self.is_expired(now) && self.direct.is_none()
     }
 
     /// Records the agency that acts for a party in the field that `step` selects. Nothing is recorded if a
@@ -279,10 +282,12 @@ impl RelationRecord {
             self.used_or_held().checked_add(amount).expect("the parts of a quota never exceed its limit");
     }
 
-    /// Removes unused quota of the first wallet. If none is left, the relation can import again.
-    pub(crate) fn recall_import(&mut self, amount: Fen) {
-        self.imported = self.imported.map(|imported| excess(imported, amount)).filter(|left| !left.is_zero());
-        self.historic_until = excess(self.historic_until, amount);
+    /// Removes unused quota, that of the first wallet first. If none of that is left, the relation can import again.
+    pub(crate) fn recall(&mut self, amount: Fen) {
+        let historic = amount.min(self.historic());
+        self.imported =
+            self.imported.map(|imported| excess(imported, historic)).filter(|left| !left.is_zero());
+        self.historic_until = excess(self.historic_until, historic);
         self.release(amount);
     }
 

@@ -60,6 +60,11 @@ impl TryFrom<u32> for Area {
 impl Area {
     /// The smallest code, as a bound of ranges.
     pub(crate) const MIN: Area = Area(110_000);
+
+    /// The lowest code in a province.
+    pub(crate) fn first_of(province: Province) -> Area {
+        Area(u32::from(province.code()) * 10_000)
+    }
     /// The last four digits number the areas of a province.
     const CODES_PER_PROVINCE: u32 = 10_000;
 

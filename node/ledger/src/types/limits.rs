@@ -60,6 +60,12 @@ pub const MAX_MOVES_FOLLOWED: usize = 16;
 /// The most changes of a person's id and joined records together.
 pub const MAX_IDS: usize = 32;
 
+/// Refunds of one payment that are searched for a recovery. The bill of a payment with more is not paid again.
+pub const MAX_REFUNDS_EXAMINED: usize = 256;
+
+/// The last closed months whose unpaid lines a prepayment fund guarantees. A recall reads all of these lines.
+pub const GUARANTEED_MONTHS: usize = 12;
+
 /// Former codes of one institution.
 pub const MAX_PREDECESSORS: usize = 16;
 

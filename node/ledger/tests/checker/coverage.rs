@@ -4,13 +4,14 @@ use super::pairs::{RARE, equivalent_verb, is_possible, touched_relations};
 use crate::model::{Model, is_counter_verb};
 use crate::random::Verb;
 use crate::variants::{name_of, variant_names};
+use ledger::command::Insurance;
 use ledger::state::Payee;
 use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Cases of later levels that no event, verb or refusal shows by itself. Each is a verb with one of its events,
 /// or with a label from [`Coverage::note_cases`].
-const CASES: [(Verb, &str); 20] = [
+const CASES: &[(Verb, &str)] = &[
     (Verb::EnrolPerson, "AccountDebited"),
     (Verb::SendTransfer, "AccountDebited"),
     (Verb::Tick, "ApplicationLapsed"),
@@ -25,6 +26,11 @@ const CASES: [(Verb, &str); 20] = [
     (Verb::SetAccountKeeping, "back inside"),
     (Verb::ReplaceId, "joined"),
     (Verb::MergeArea, "withdrawn"),
+    (Verb::ReplaceInstitution, "withdrawn"),
+    (Verb::PayPremium, "by a donor"),
+    (Verb::PayPremium, "by an agency"),
+    (Verb::EnrolPerson, "account left behind"),
+    (Verb::CompleteTransfer, "account only"),
     (Verb::Settle, "last bill"),
     (Verb::Refund, "by a successor"),
     (Verb::Refund, "after a merger"),
@@ -103,6 +109,17 @@ impl Coverage {
         match event {
             Event::IdReplaced { joined: true, .. } => cases.push("joined".to_owned()),
             Event::AreaMergerSet { area, pool, .. } if area == pool => cases.push("withdrawn".to_owned()),
+            Event::InstitutionReplaced { institution, successor, .. } if institution == successor => {
+                cases.push("withdrawn".to_owned());
+            }
+            Event::TransferCompleted { case } if model.cases[case].kept_status.is_some() => {
+                cases.push("account only".to_owned());
+            }
+            Event::PersonEnrolled { person, insurance: Insurance::Employee, area }
+                if model.insured(model.first_id(*person)).account != Some(*area) =>
+            {
+                cases.push("account left behind".to_owned());
+            }
             Event::Refunded { payment, .. } => {
                 let record = &model.payments[payment];
                 let found = [
@@ -125,6 +142,15 @@ impl Coverage {
                         .death
                         .map(|_| "last bill".to_owned()),
                 );
+                cases.extend(match *caller {
+                    Caller::Person(sender)
+                        if model.first_id(sender) != model.payments[payment].beneficiary =>
+                    {
+                        Some("by a donor".to_owned())
+                    }
+                    Caller::Agency(_) => Some("by an agency".to_owned()),
+                    _ => None,
+                });
                 self.skipped.extend(skipped.iter().map(|skip| skip.reason));
                 cases.extend(skipped.iter().map(|skip| format!("skipped {}", skip.reason.name())));
                 cases.extend(own_skipped.map(|_| OWN_SKIPPED.to_owned()));

@@ -9,7 +9,7 @@ use ledger::query::reconcile::{self, Reconciler};
 use ledger::query::relations;
 use ledger::query::statistics::{Figure, ReportLine, report};
 use ledger::state::{ObligationRecord, RelationNo, Scope, Use};
-use ledger::{Area, FundLevel, Month, PaymentId, Position, Province, Sum};
+use ledger::{Area, Month, PaymentId, Position, Province, Sum};
 use std::collections::BTreeMap;
 
 /// The number of months, up to the current one, whose queries are compared.
@@ -96,13 +96,8 @@ impl Checker {
             }
             let usage = clearing::fund_usage(state, month, province);
             let fund = model.funds.get(&province).copied().unwrap_or_default();
-            let percent = (owes * 100).checked_div(fund.size.get().into());
-            let level = match percent {
-                Some(percent) if percent >= model.policy().red_percent.into() => FundLevel::Red,
-                Some(percent) if percent >= model.policy().yellow_percent.into() => FundLevel::Yellow,
-                _ => FundLevel::Normal,
-            };
-            let actual = (usage.used.get(), usage.fund, usage.percent.map(u128::from), usage.level);
+            let (percent, level) = model.fund_usage(month, province, owes);
+            let actual = (usage.used.get(), usage.fund, usage.percent, usage.level);
             expect_equal("the use of a fund", actual, (owes, fund, percent, level))?;
         }
         let lines = clearing::province_lines(state, month).into_iter();

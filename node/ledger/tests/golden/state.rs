@@ -141,6 +141,7 @@ fn relation(state: &mut State, donor: PersonNo, beneficiary: PersonNo) -> Relati
 
 fn case(state: &mut State, person: PersonNo) -> CaseNo {
     let record = CaseRecord {
+        kept_status: None,
         person,
         from: area(320_500),
         to: area(410_100),
@@ -236,6 +237,7 @@ fn clearing(state: &mut State) {
     let payee = area(410_100);
     let province = province(32);
     let period = PeriodRecord {
+        fund_balances: None,
         begun: Position { index: 300, offset: 1 },
         closed: Some(AT),
         posted: true,

@@ -6,7 +6,7 @@ use super::{Model, PaymentRecord, RuleResult};
 use ledger::command::{CancellationStep as Step, Invoice, Spend};
 use ledger::rules::TrackCancellation;
 use ledger::state::Cancellation;
-use ledger::{Caller, PaymentId, Position, RefundId, Refusal};
+use ledger::{Caller, Position, RefundId, Refusal};
 
 /// The most cancellations of a payment.
 const MAX_CANCELLATIONS: usize = 16;
@@ -35,18 +35,15 @@ fn after_step(old: Cancellation, params: &TrackCancellation) -> Cancellation {
 }
 
 impl Model {
-    /// The payments and holds that keep a bill from being paid. A cancelled one comes last.
+    /// The payments and holds that keep a bill from being paid. Cancelled and recovered ones come last.
     pub(super) fn bill_conflicts(&self, spend: &Spend) -> Vec<Position> {
         let institution = spend.institution;
         let invoice = spend.invoice.as_deref();
-        let name = invoice.and_then(|noted| noted.bill);
-        let is_cancelled = |payment: &PaymentRecord| {
-            payment.cancellations.iter().any(may_be_done)
-                && payment.invoice.as_ref().and_then(|facts| facts.bill) == name
-        };
-        let last = name.and_then(|name| self.billed.get(&(institution, name)).copied());
-        let cancelled = last.filter(|last| self.payments.get(&PaymentId(*last)).is_some_and(is_cancelled));
-        self.bill_claims(institution, invoice).into_iter().chain(cancelled).collect()
+        let mut taken = self.last_payments_of_bill(institution, invoice);
+        taken.retain(|id| {
+            self.payments[id].cancellations.iter().any(may_be_done) || self.stays_recovered(*id)
+        });
+        self.bill_claims(institution, invoice).into_iter().chain(taken.into_iter().map(|id| id.0)).collect()
     }
 
     /// True if a payment is cancelled, and its money cannot be taken again.

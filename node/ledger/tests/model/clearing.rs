@@ -1,16 +1,19 @@
 //! Closed months, their lines, and the funds of provinces.
 
 use super::verbs::LineKey;
-use super::{Model, ObligationSums, Reasons, RuleResult, fen};
+use super::{Model, ObligationSums, Reasons, RuleResult, fen, level, total_owed};
 use ledger::command::{Caller, DisputeReason};
 use ledger::digest::Digest;
 use ledger::stamp::Month;
 use ledger::state::{ClearingRecord, PeriodRecord, PrepaymentRecord};
-use ledger::{Area, Event, FileNumber, Position, Province, Refusal, Sum};
-use std::collections::BTreeMap;
+use ledger::{Area, Event, FileNumber, FundLevel, Position, Province, Refusal, Sum};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most disputes of a line.
 const MAX_DISPUTES: usize = 16;
+
+/// The closed months whose lines a fund guarantees.
+const GUARANTEED_MONTHS: usize = 12;
 
 /// The first bytes of the key and of the value with which an obligation enters the digest of its month.
 const DIGEST_KEY_TAG: u8 = 12;
@@ -39,6 +42,7 @@ impl Model {
         reasons.add_if(month != self.first_open_month || known.is_some(), Refusal::PeriodOutOfOrder);
         reasons.add_if(self.now.month() <= month, Refusal::PeriodNotOver);
         reasons.check()?;
+        let balances = self.funds.iter().map(|(province, fund)| (*province, fund.balance)).collect();
         let period = PeriodRecord {
             begun: at,
             closed: None,
@@ -49,6 +53,7 @@ impl Model {
             total: Sum::ZERO,
             digest: Digest::default(),
             provinces: vec![],
+            fund_balances: (self.rule_level >= level::FUND_GUARANTEE).then_some(balances),
         };
         self.periods.insert(month, period);
         Ok(self.finish_closing(month))
@@ -109,17 +114,11 @@ impl Model {
         let lines = amounts.len() as u32;
         let total = Sum::new(total);
         events.push(Event::PeriodClosed { month, lines, total, digest });
-        let policy = self.policy();
-        for (province, ProvinceDebts { owes, .. }) in &positions {
-            let size = self.funds.get(province).map_or(0, |fund| fund.size.get());
-            if size == 0 {
-                continue;
-            }
-            let percent = owes * 100 / u128::from(size);
-            let red = percent >= u128::from(policy.red_percent);
-            if red || percent >= u128::from(policy.yellow_percent) {
-                let province = *province;
-                let percent = percent as u64;
+        for (&province, ProvinceDebts { owes, .. }) in &positions {
+            if let (Some(percent), alarm @ (FundLevel::Yellow | FundLevel::Red)) =
+                self.fund_usage(month, province, *owes)
+            {
+                let red = alarm == FundLevel::Red;
                 events.push(Event::PrepaymentAlarm { month, province, percent, red });
             }
         }
@@ -136,6 +135,57 @@ impl Model {
         }
         self.first_open_month = month.next();
         events
+    }
+
+    /// The money that a fund has for a month, if the province has a fund (rule `fund-usage`).
+    pub(super) fn fund_money(&self, month: Month, province: Province) -> Option<u128> {
+        let fund = self.funds.get(&province).filter(|fund| fund.size.get() > 0)?;
+        let mut money = if self.rule_level >= level::FUND_GUARANTEE { fund.balance } else { fund.size };
+        if let Some(period) = self.periods.get(&month) {
+            money = period.fund_balances.as_ref().map_or(fund.size, |balances| {
+                let balances: BTreeMap<_, _> = balances.iter().copied().collect();
+                balances.get(&province).copied().unwrap_or_default()
+            });
+        }
+        Some(money.get().into())
+    }
+
+    /// The usage of a fund in percent, and its alarm.
+    pub fn fund_usage(&self, month: Month, province: Province, owes: u128) -> (Option<u64>, FundLevel) {
+        let Some(money) = self.fund_money(month, province) else { return (None, FundLevel::Normal) };
+        let percent = match (owes, money) {
+            (0, _) => 0,
+            (_, 0) => 100,
+            _ => (owes * 100 / money).min(u64::MAX.into()) as u64,
+        };
+        let falls_short = owes > money && self.rule_level >= level::FUND_GUARANTEE;
+        let alarm = if falls_short || percent >= self.policy().red_percent.into() {
+            FundLevel::Red
+        } else if percent >= self.policy().yellow_percent.into() {
+            FundLevel::Yellow
+        } else {
+            FundLevel::Normal
+        };
+        (Some(percent), alarm)
+    }
+
+    /// The money that a province may take out of its fund (rule `correction-fund`).
+    pub(super) fn free_in_fund(&self, province: Province) -> u64 {
+        let balance = self.funds.get(&province).map_or(0, |fund| fund.balance.get());
+        if self.rule_level < level::FUND_GUARANTEE {
+            return balance;
+        }
+        let mut open: BTreeSet<Month> = self.obligations.keys().map(|(month, ..)| *month).collect();
+        open.retain(|month| !self.periods.contains_key(month));
+        let mut owes: u128 = open.iter().map(|month| total_owed(&self.debts(*month, &[]), province)).sum();
+        let guaranteed: Vec<&Month> = self.periods.keys().rev().take(GUARANTEED_MONTHS).collect();
+        for ((month, payer, payee), line) in &self.lines {
+            if guaranteed.contains(&month) && payer.province() == province && payee.province() != province {
+                // The payee has the advance, and the payments that did not refill the fund.
+                owes += line.amount.get() - line.advanced.get() - (line.paid.get() - line.refilled.get());
+            }
+        }
+        u128::from(balance).saturating_sub(owes) as u64
     }
 
     pub(super) fn line(&self, reasons: &mut Reasons, line: LineKey) -> Result<ClearingRecord, Refusal> {

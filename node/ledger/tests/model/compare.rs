@@ -455,6 +455,7 @@ impl Model {
             ended: record.ended,
             overdue: record.overdue,
             waiting: record.waiting.clone(),
+            kept_status: record.kept_status,
         })
     }
 

@@ -2,7 +2,7 @@
 
 use super::refunds::refundable;
 use super::verbs::LineKey;
-use super::{Insured, Model, Pocket, Reasons, RuleResult, fen};
+use super::{Insured, Model, Pocket, Reasons, RuleResult, fen, level};
 use ledger::command::{InsuranceStatus, Spend};
 use ledger::rules::*;
 use ledger::state::{Death, Recall, Recovery};
@@ -25,6 +25,15 @@ impl Model {
             }
             _ => reasons.check_may_act(insured),
         }
+    }
+
+    /// Notes a suspension, which prevents debits, imports and higher limits from level 6 on.
+    pub(super) fn check_not_suspended(&self, reasons: &mut Reasons, person: Person) {
+        let is_suspended = self.persons.get(&person).is_some_and(|insured| insured.suspended.is_some());
+        reasons.add_if(
+            is_suspended && self.rule_level >= level::SUSPENSION_BLOCKS_AGENCIES,
+            Refusal::PersonSuspended,
+        );
     }
 
     /// The status that a deceased person had, unless there is a reason against the request.
@@ -81,7 +90,10 @@ impl Model {
             Call::ReturnPayout(params) => self.pocket(Pocket::PaidOut(params.person)),
             Call::RecallClearing(params) => of_line((params.month, params.payer, params.payee)),
             Call::ConfirmRecall(params) => of_line((params.month, params.payer, params.payee)),
-            Call::RecallPrepayment(params) => in_fund(params.province),
+            Call::RecallPrepayment(params) => self.free_in_fund(params.province),
+            Call::RecallImport(params) if self.rule_level >= level::QUOTA_RECALLS => {
+                self.unused(params.relation)
+            }
             Call::RecallImport(params) => self.unused_imported_quota(params.relation),
             other => panic!("{other:?} takes nothing back"),
         }
@@ -154,26 +166,26 @@ impl Model {
         Ok(vec![Event::PrepaymentRecalled { province, amount, balance: fund.balance, file }])
     }
 
-    pub(super) fn recall_import(
-        &mut self,
-        &RecallImport { relation, amount, file }: &RecallImport,
-    ) -> RuleResult {
+    pub(super) fn recall_import(&mut self, params: &RecallImport) -> RuleResult {
+        let &RecallImport { relation, amount, file } = params;
         let mut reasons = Reasons::new();
         reasons.add_if(amount == Some(fen(0)), Refusal::AmountZero);
         let Some(record) = self.relations.get(&relation) else {
             return reasons.refuse(Refusal::RelationUnknown);
         };
         let donor = record.donor;
-        let max_amount = self.unused_imported_quota(relation);
-        let recalled = amount.map_or(max_amount, Fen::get);
+        let max_amount = self.max_correction(&params.clone().into());
+        let imported = self.unused_imported_quota(relation);
+        let recalled = amount.map_or(imported, Fen::get);
         reasons.add_if(!self.is_active(record), Refusal::RelationNotActive);
-        reasons.add_if(max_amount == 0 || recalled > max_amount, Refusal::CorrectionTooLarge);
+        reasons.add_if(recalled == 0 || recalled > max_amount, Refusal::CorrectionTooLarge);
         reasons.check()?;
 
         self.move_money(recalled, Pocket::Quota(relation), Pocket::Available(donor));
         let record = self.relation_mut(relation);
-        record.historic_until -= recalled;
-        record.imported = record.imported.map(|imported| imported - recalled).filter(|left| *left > 0);
+        let of_first_wallet = recalled.min(imported);
+        record.historic_until -= of_first_wallet;
+        record.imported = record.imported.map(|all| all - of_first_wallet).filter(|left| *left > 0);
         let unused = fen(self.unused(relation));
         let available = fen(self.available(donor));
         let reduced = Event::QuotaReduced { relation, amount: fen(recalled), unused, available };

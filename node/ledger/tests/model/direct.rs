@@ -133,6 +133,7 @@ impl Model {
             && max_of(limits).into_iter().zip(max_of(aid.limits)).any(|(new, old)| new > old)
         {
             reasons.check_may_give(self.insured(relation.donor), &self.policy());
+            self.check_not_suspended(&mut reasons, relation.donor);
         }
         reasons.check()?;
         self.relation_mut(id).direct = Some(DirectAid { limits, ..aid });

@@ -13,6 +13,12 @@ impl Model {
         self.available(person) + self.reserved(person) + self.held_own(person) > 0
     }
 
+    /// True if an account with money may stay in an area that does not insure its owner any more.
+    fn may_leave_account(&self, insured: &Insured) -> bool {
+        let insurer = insured.is_insured().then_some(insured.area);
+        self.rule_level >= level::LEFT_ACCOUNTS && insured.account != insurer
+    }
+
     pub(super) fn enrol(
         &mut self,
         at: Position,
@@ -69,8 +75,10 @@ impl Model {
         // A province that keeps the account outside keeps the money, too. All of it must be free in this step.
         let money_stays_outside =
             self.is_outside(person) && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP;
-        reasons.add_if(stranded && !money_stays_outside, Refusal::TransferNeeded);
+        let stays_behind = stranded && !money_stays_outside;
+        reasons.add_if(stays_behind && !self.may_leave_account(&insured), Refusal::TransferNeeded);
         reasons.check()?;
+        let new_account = if stays_behind { None } else { new_account };
 
         let turns_to_resident = insured.insurance == Insurance::Employee && insurance == Insurance::Resident;
         let turns_to_employee = insured.insurance == Insurance::Resident && insurance == Insurance::Employee;
@@ -78,7 +86,7 @@ impl Model {
         if moves || turns_to_resident || turns_to_employee && self.policy().change_releases {
             events.extend(self.release_all(person, ReleaseCause::InsuranceChange));
         }
-        if stranded {
+        if stranded && !stays_behind {
             events.extend(self.return_to_province(at, person));
         }
         let stays_frozen =
@@ -116,7 +124,8 @@ impl Model {
             let mut reasons = Reasons::new();
             reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
             let money_stays_outside = self.is_outside(person) && relations.len() <= MAX_RELEASES_PER_STEP;
-            reasons.add_if(stranded && !money_stays_outside, Refusal::TransferNeeded);
+            let stays_behind = stranded && !money_stays_outside;
+            reasons.add_if(stays_behind && !self.may_leave_account(&insured), Refusal::TransferNeeded);
             reasons.check()?;
 
             let gives = relations.iter().any(|id| self.relations[id].donor == person);
@@ -127,14 +136,14 @@ impl Model {
             {
                 events.extend(self.release_all(person, ReleaseCause::InsuranceChange));
             }
-            if stranded {
+            if stranded && !stays_behind {
                 events.extend(self.return_to_province(at, person));
             }
             let insured = self.insured_mut(person);
             insured.insurance = insurance;
             insured.area = area;
             insured.recorded_areas.insurance = area;
-            if account_follows {
+            if account_follows && !stays_behind {
                 insured.account = Some(area);
                 insured.recorded_areas.account = Some(area);
             }

@@ -95,7 +95,7 @@ impl Model {
             }
             (Call::PayPremium(params), Refusal::NotCovered) => {
                 let area = self.insured(params.beneficiary).area;
-                Some(missing(self.split(&Demand::premium(params, area))))
+                Some(missing(self.split(&Demand::premium(caller, params, area))))
             }
             (Call::PayPremium(params), Refusal::PremiumDiffers) => {
                 match self.tariff(self.insured(params.beneficiary).area, params.premium, params.year) {

@@ -1,7 +1,7 @@
 //! Bills and references: an institution pays a bill once, and finds its payments again.
 
 use super::refunds::refundable;
-use super::{Model, PaymentRecord, Reasons, RememberedRequest, RuleResult};
+use super::{Model, PaymentRecord, Reasons, RememberedRequest, RuleResult, level};
 use ledger::command::{Invoice, Premium};
 use ledger::decision::Original;
 use ledger::state::Payee;
@@ -10,6 +10,9 @@ use std::collections::BTreeSet;
 
 /// The most payments that are found by one reference.
 const MAX_PAYMENTS_PER_REFERENCE: usize = 16;
+
+/// The most refunds of a payment whose bill can be paid again.
+const MAX_REFUNDS_PER_BILL: usize = 256;
 
 pub(super) fn payee(payment: &PaymentRecord) -> Option<Institution> {
     match payment.payee {
@@ -64,6 +67,32 @@ impl Model {
             .filter_map(|institution| self.billed.get(&(institution, name)).copied())
             .filter(is_in_force)
             .collect()
+    }
+
+    /// The last payment of a bill under each code that counts, whether it stands or not.
+    pub(super) fn last_payments_of_bill(
+        &self,
+        institution: Institution,
+        facts: Option<&Invoice>,
+    ) -> Vec<PaymentId> {
+        let Some(name) = facts.and_then(|facts| facts.bill) else { return vec![] };
+        let codes = match self.rule_level {
+            level::BILLS_STAY_TAKEN.. => self.codes_sharing_bills(institution),
+            _ => vec![institution],
+        };
+        let has_bill =
+            |payment: &PaymentRecord| payment.invoice.as_ref().and_then(|facts| facts.bill) == Some(name);
+        let last =
+            codes.into_iter().filter_map(|code| self.billed.get(&(code, name)).copied().map(PaymentId));
+        last.filter(|id| self.payments.get(id).is_some_and(has_bill)).collect()
+    }
+
+    /// True if a recovery keeps the bill of this payment from being paid again (rule `correction-recovery`).
+    pub(super) fn stays_recovered(&self, payment: PaymentId) -> bool {
+        let mut refunds: Vec<_> = self.listed_refunds.iter().map(|id| &self.refunds[id]).collect();
+        refunds.retain(|refund| refund.payment == payment);
+        let is_recovered = refunds.iter().any(|refund| refund.recovery.is_some() && !refund.undone);
+        self.rule_level >= level::BILLS_STAY_TAKEN && (is_recovered || refunds.len() > MAX_REFUNDS_PER_BILL)
     }
 
     /// The payment of a premium, under any id of the person.

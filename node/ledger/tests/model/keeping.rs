@@ -113,6 +113,11 @@ impl Model {
         reasons.add_if(requested == Some(fen(0)), Refusal::AmountZero);
         reasons.add_if(self.insured(person).account.is_none(), Refusal::AccountMissing);
         reasons.add_if(self.booking_with_reference(person, reference).is_some(), Refusal::ReferenceUsed);
+        let keeping = self.account_keeping.get(&account_area(self.insured(person)).province());
+        let has_book = keeping.into_iter().flatten().any(|(_, keeping)| keeping.outside);
+        if !(has_book && reason == DebitReason::Returned) {
+            self.check_not_suspended(&mut reasons, person);
+        }
         reasons.add_if(available == 0 || amount > available, Refusal::BalanceExceeded);
         reasons.check()?;
         Ok(vec![self.book_debit(at, person, amount, reason, Some(reference))])

@@ -25,6 +25,15 @@ pub const SUSPENSION_BLOCKS_MONEY: u16 = 5;
 pub const TERMINATION_REASONS: u16 = 5;
 pub const UNDO_AFTER_QUOTA_ENDED: u16 = 5;
 
+pub const BILLS_STAY_TAKEN: u16 = 6;
 pub const DIRECT_AID_ENDS_OUTSIDE: u16 = 6;
 pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;
+pub const FUND_GUARANTEE: u16 = 6;
+pub const LEFT_ACCOUNTS: u16 = 6;
+pub const PREMIUM_REVERSAL_LIMIT: u16 = 6;
+pub const PREMIUMS_FOR_RELATIVES: u16 = 6;
+pub const QUOTA_RECALLS: u16 = 6;
+pub const SUCCESSIONS_END: u16 = 6;
+pub const SUSPENSION_BLOCKS_AGENCIES: u16 = 6;
+pub const SWEPT_QUOTAS_STAY_EMPTY: u16 = 6;
 pub const UNKNOWN_PARTY_HINTS: u16 = 6;

@@ -1,7 +1,7 @@
 //! Areas that are merged, and institutions that move or get another code. The model moves every person when a
 //! merger begins, which the ledger cannot afford.
 
-use super::{Model, Reasons, RuleResult};
+use super::{Model, Reasons, RuleResult, level};
 use ledger::rules::{MergeArea, MoveInstitution, ReplaceInstitution};
 use ledger::{Area, Event, Institution, Refusal};
 
@@ -97,12 +97,32 @@ impl Model {
         )
     }
 
+    pub(super) fn can_end_succession(&self, institution: Institution) -> bool {
+        self.rule_level >= level::SUCCESSIONS_END && self.codes_sharing_bills(institution)[0] != institution
+    }
+
+    /// Removes a code's successor. Every code keeps the predecessors that still lead to it.
+    pub(super) fn end_succession(&mut self, institution: Institution) {
+        self.institutions.get_mut(&institution).expect("known").lineage.get_or_insert_default().successor =
+            None;
+        for (code, mut record) in self.institutions.clone() {
+            if let Some(lineage) = &mut record.lineage {
+                lineage.predecessors.retain(|old| self.succeeds(code, *old));
+            }
+            self.institutions.insert(code, record);
+        }
+    }
+
     pub(super) fn replace_institution(&mut self, params: &ReplaceInstitution) -> RuleResult {
         let &ReplaceInstitution { institution, successor, file } = params;
         let (Some(old), Some(new)) = (self.institutions.get(&institution), self.institutions.get(&successor))
         else {
             return Err(Refusal::InstitutionUnknown);
         };
+        if institution == successor && self.can_end_succession(institution) {
+            self.end_succession(institution);
+            return Ok(vec![Event::InstitutionReplaced { institution, successor, file }]);
+        }
         let before = self.codes_sharing_bills(institution);
         let after = self.codes_sharing_bills(successor);
         let mut reasons = Reasons::new();

@@ -197,6 +197,7 @@ impl Model {
         let Some(relation) = self.relations.get(&id) else { return reasons.refuse(Refusal::RelationUnknown) };
         let parties = [self.insured(relation.donor), self.insured(relation.beneficiary)];
         parties.iter().for_each(|party| reasons.check_insured(party));
+        self.check_not_suspended(&mut reasons, relation.donor);
         reasons.add_if(self.overflows(id, amount), Refusal::AmountOverflow);
         reasons.add_if(!self.is_active(relation), Refusal::RelationNotActive);
         reasons.add_if(relation.direct.is_some(), Refusal::RelationKindDiffers);

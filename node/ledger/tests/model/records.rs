@@ -1,6 +1,6 @@
 //! Records of the model. They refer to each other by id.
 
-use ledger::command::{Expiry, Insurance, Invoice};
+use ledger::command::{Expiry, Insurance, InsuranceStatus, Invoice};
 use ledger::decision::Skipped;
 use ledger::stamp::Day;
 use ledger::state::{CaseState, OfferState, OwnPart, Payee, Recovery, Use};
@@ -133,6 +133,8 @@ pub struct CaseRecord {
     pub ended: Option<Stamp>,
     pub overdue: [bool; 2],
     pub waiting: Vec<(Area, Use, Fen)>,
+    /// The status of the insurance, if only the account moves.
+    pub kept_status: Option<InsuranceStatus>,
 }
 
 /// The debts that were posted at the end of a transfer.

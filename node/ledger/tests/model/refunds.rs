@@ -46,12 +46,8 @@ impl Model {
         reasons.add_if(requested == Some(0), Refusal::AmountZero);
         let Some(payment) = self.payments.get(&id) else { return reasons.refuse(Refusal::PaymentUnknown) };
         reasons.add_if(self.is_past_refund_deadline(payment), Refusal::RefundTooLate);
-        if let Payee::Premium(_, year) = payment.payee
-            && self.rule_level >= level::PREMIUM_YEARS
-        {
-            let status = self.insured(self.first_id(payment.beneficiary)).status;
-            reasons.add_if(status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
-            reasons.add_if(year <= self.now.month().year, Refusal::RefundTooLate);
+        if self.rule_level >= level::PREMIUM_YEARS {
+            self.check_premium_return(&mut reasons, payment);
         }
         let left = refundable(payment);
         reasons.add_if(
@@ -60,6 +56,15 @@ impl Model {
         );
         reasons.check()?;
         Ok(vec![self.post_refund(at, id, requested.unwrap_or(left))])
+    }
+
+    /// Notes the reasons for which no person can take a premium back.
+    fn check_premium_return(&self, reasons: &mut Reasons, payment: &PaymentRecord) {
+        if let Payee::Premium(_, year) = payment.payee {
+            let status = self.insured(self.first_id(payment.beneficiary)).status;
+            reasons.add_if(status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
+            reasons.add_if(year <= self.now.month().year, Refusal::RefundTooLate);
+        }
     }
 
     /// True if the policy allows no refund of the payment any more.
@@ -181,7 +186,9 @@ impl Model {
     /// True if money can return to the quota.
     pub(super) fn quota_takes_refunds(&self, relation: RelationId) -> bool {
         let record = &self.relations[&relation];
-        record.direct.is_none() && self.is_active(record) && !self.is_expired(record)
+        let is_over =
+            self.is_expired(record) || record.swept && self.rule_level >= level::SWEPT_QUOTAS_STAY_EMPTY;
+        record.direct.is_none() && self.is_active(record) && !is_over
     }
 
     fn refund_to_account(
@@ -279,7 +286,9 @@ impl Model {
             .is_some_and(|(person, premium, year)| self.premium_paid(person, premium, year).is_some())
             || refundable(&payment) == 0
                 && payee(&payment).is_some_and(|institution| {
+                    let last = self.last_payments_of_bill(institution, payment.invoice.as_deref());
                     !self.bill_claims(institution, payment.invoice.as_deref()).is_empty()
+                        || last.into_iter().any(|other| other != first.payment && self.stays_recovered(other))
                 });
         if taken || !self.can_be_debited_again(&first) {
             return Err(Refusal::ReversalImpossible);
@@ -408,7 +417,18 @@ impl Model {
                 .rfind(|event| !matches!(event, Event::Recovered { .. }))
                 .ok_or(Refusal::NotReversible)?
             {
-                Event::Settled { payment, .. } => self.reverse_settlement(at, *payment),
+                Event::Settled { payment, .. } => {
+                    let record = &self.payments[payment];
+                    if self.rule_level >= level::PREMIUM_REVERSAL_LIMIT
+                        && matches!(caller, Caller::Person(_))
+                        && refundable(record) > 0
+                    {
+                        let mut reasons = Reasons::new();
+                        self.check_premium_return(&mut reasons, record);
+                        reasons.check()?;
+                    }
+                    self.reverse_settlement(at, *payment)
+                }
                 Event::SpendAuthorised { hold, .. } => self.reverse_hold(*hold)?,
                 Event::Refunded { refund, payment, .. } => {
                     let is_cancelled = self.payments[payment].cancellations.iter().any(may_be_done);

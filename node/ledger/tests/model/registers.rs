@@ -199,6 +199,9 @@ impl Model {
         reasons.check()?;
         let new = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
         self.institutions.entry(institution).or_insert(new).wallet_open = wallet_open;
+        if wallet_open && self.can_end_succession(institution) {
+            self.end_succession(institution);
+        }
         Ok(vec![Event::InstitutionRegistered { institution, kind, wallet_open }])
     }
 }

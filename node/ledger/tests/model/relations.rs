@@ -202,6 +202,8 @@ impl Model {
         let relation = RelationId(at);
         let mut reasons = Reasons::new();
         reasons.add_if(since > self.now.day(), Refusal::DateInFuture);
+        self.check_not_suspended(&mut reasons, donor);
+        self.check_not_suspended(&mut reasons, beneficiary);
         self.check_relation(&mut reasons, &params, Consent::Earlier, None)?;
         reasons.check()?;
         let mut events = self.add_proposal(at, caller, &params);

@@ -1,7 +1,7 @@
 //! The callers who may send each verb (rule `rights-table`).
 
 use super::terms::account_area;
-use super::{Model, Relation, RelationPhase};
+use super::{Model, Relation, RelationPhase, level};
 use ledger::command::{Enrolment, InsuranceStatus, Party};
 use ledger::rules::*;
 use ledger::state::Payee;
@@ -185,7 +185,15 @@ impl Model {
                     || self.speaks_for_party(caller, params.beneficiary, params.beneficiary_enrolment)
             }
             Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
-                matches!(caller, Caller::Person(_)) || self.insures(caller, *person)
+                let keeps =
+                    self.persons.get(person).is_some_and(|insured| acts_for(caller, account_area(insured)));
+                matches!(caller, Caller::Person(_))
+                    || self.insures(caller, *person)
+                    || keeps && self.rule_level >= level::LEFT_ACCOUNTS
+            }
+            Call::PayPremium(PayPremium { beneficiary, .. }) => {
+                let gives = |id: &RelationId| *caller == Caller::Person(self.relations[id].donor);
+                self.speaks_for(caller, *beneficiary) || self.donors(*beneficiary).iter().any(gives)
             }
             Call::AcceptTransfer(AcceptTransfer { case })
             | Call::ReceiveTransfer(ReceiveTransfer { case })

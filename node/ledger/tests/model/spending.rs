@@ -11,7 +11,7 @@ use ledger::command::{InstitutionKind, Insurance, InsuranceStatus, Premium, Spen
 use ledger::decision::{LegPaid, Skipped};
 use ledger::rules::PayPremium;
 use ledger::state::{InstitutionRecord, OwnPart, Payee, Use};
-use ledger::{Area, Event, HoldId, MedType, PaymentId, Person, Position, Refusal, RelationId};
+use ledger::{Area, Caller, Event, HoldId, MedType, PaymentId, Person, Position, Refusal, RelationId};
 
 /// A payment that somebody asks for.
 pub struct Demand {
@@ -22,6 +22,8 @@ pub struct Demand {
     amount: u64,
     use_own: bool,
     quota_first: bool,
+    /// The donor who pays, and asks nobody else.
+    donor: Option<Person>,
 }
 
 impl Demand {
@@ -33,16 +35,22 @@ impl Demand {
             amount: spend.amount.get(),
             use_own: spend.use_own_account,
             quota_first: spend.quota_first,
+            donor: None,
         }
     }
 
-    pub fn premium(params: &PayPremium, area: Area) -> Demand {
+    pub fn premium(caller: &Caller, params: &PayPremium, area: Area) -> Demand {
+        let donor = match *caller {
+            Caller::Person(sender) if sender != params.beneficiary => Some(sender),
+            _ => None,
+        };
         Demand {
             person: params.beneficiary,
             area,
             is_premium: true,
             amount: params.amount.get(),
-            use_own: params.use_own_account,
+            use_own: donor.is_none() && params.use_own_account,
+            donor,
             quota_first: params.quota_first,
         }
     }
@@ -99,15 +107,15 @@ impl Model {
     /// True if the fund of the donor's province covers another part, or if no hard stop applies.
     fn fund_covers(&self, from: Area, payee: Area, part: u64, taken: &[(Area, u64)]) -> bool {
         let province = from.province();
-        let size = self.funds.get(&province).map_or(0, |fund| fund.size.get());
-        if !self.policy().hard_stop || province == payee.province() || size == 0 {
+        let Some(money) = self.fund_money(self.now.month(), province) else { return true };
+        if !self.policy().hard_stop || province == payee.province() {
             return true;
         }
         let mut more: Vec<(Area, Area, u64)> = vec![(from, payee, part)];
         // Payments by other provinces count against their own funds.
         let here = taken.iter().filter(|(area, _)| area.province() == province);
         more.extend(here.map(|(area, amount)| (*area, payee, *amount)));
-        total_owed(&self.debts(self.now.month(), &more), province) <= u128::from(size)
+        total_owed(&self.debts(self.now.month(), &more), province) <= money
     }
 
     /// The first reason for which a donor is skipped. Reasons of the donor come first, then those of
@@ -160,7 +168,10 @@ impl Model {
         let mut short = vec![];
         // The own part counts against the fund of its province, too.
         let mut taken = vec![(account_area(insured), own)];
-        let donors = if insured.is_insured() { self.donors(demand.person) } else { vec![] };
+        let mut donors = if insured.is_insured() { self.donors(demand.person) } else { vec![] };
+        if let Some(donor) = demand.donor {
+            donors.retain(|id| self.relations[id].donor == donor);
+        }
         for id in donors {
             let part = if remaining > 0 { self.max_payable(id).min(remaining) } else { 0 };
             if part == 0 {
@@ -318,7 +329,7 @@ impl Model {
         Ok(vec![settled(at, None, None, &split, legs)])
     }
 
-    pub(super) fn pay_premium(&mut self, at: Position, params: &PayPremium) -> RuleResult {
+    pub(super) fn pay_premium(&mut self, at: Position, caller: &Caller, params: &PayPremium) -> RuleResult {
         let &PayPremium { beneficiary: person, premium, year, amount, .. } = params;
         let mut reasons = Reasons::new();
         reasons.add_if(amount.is_zero(), Refusal::AmountZero);
@@ -337,7 +348,9 @@ impl Model {
         let is_far = ![0, 1].map(|years| self.now.month().year + years).contains(&year) && priced.is_none();
         reasons.add_if(is_far && self.rule_level >= level::PREMIUM_YEARS, Refusal::PremiumYearNotOpen);
         let area = insured.area;
-        let split = self.split(&Demand::premium(params, area));
+        let demand = Demand::premium(caller, params, area);
+        let split = self.split(&demand);
+        reasons.add_if(demand.donor.is_some() && split.cash == amount.get(), Refusal::NotCovered);
         reasons.add_if(params.all_or_nothing && split.cash > 0, Refusal::NotCovered);
         reasons.check()?;
         let usage = match premium {

@@ -2,7 +2,7 @@
 
 use super::obligations::Side;
 use super::records::{CaseRecord, PortabilityRecord};
-use super::{Model, Pocket, Reasons, RecordedAreas, RuleResult, fen, level};
+use super::{Insured, Model, Pocket, Reasons, RecordedAreas, RuleResult, fen, level};
 use ledger::command::{Insurance, InsuranceStatus};
 use ledger::decision::{CaseStep, ReleaseCause};
 use ledger::stamp::Day;
@@ -19,23 +19,29 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.add_if(!self.areas.contains_key(&to), Refusal::AreaUnknown);
         let Some(insured) = self.persons.get(&person) else { return reasons.refuse(Refusal::PersonUnknown) };
-        reasons.check_insured(insured);
+        let from = insured.account.unwrap_or(insured.area);
+        let follows_owner = self.rule_level >= level::LEFT_ACCOUNTS && insured.area == to && from != to;
         reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
-        reasons.add_if(insured.status == InsuranceStatus::Normal, Refusal::NotStopped);
-        reasons.add_if(insured.status == InsuranceStatus::Arrears, Refusal::InArrears);
         reasons.add_if(insured.status == InsuranceStatus::Frozen, Refusal::AccountFrozen);
-        reasons.add_if(insured.retired, Refusal::RetireeStays);
-        reasons.add_if(insured.area == to, Refusal::SameArea);
-        reasons.add_if(insured.area.province() == to.province(), Refusal::SameProvince);
-        let account = insured.account.filter(|_| insured.insurance == Insurance::Employee);
-        reasons.add_if(account.is_none(), Refusal::AccountMissing);
+        if follows_owner {
+            reasons.check_insured(&Insured { status: InsuranceStatus::Normal, ..insured.clone() });
+            reasons.add_if(insured.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
+        } else {
+            reasons.check_insured(insured);
+            reasons.add_if(insured.status == InsuranceStatus::Normal, Refusal::NotStopped);
+            reasons.add_if(insured.status == InsuranceStatus::Arrears, Refusal::InArrears);
+            reasons.add_if(insured.retired, Refusal::RetireeStays);
+            reasons.add_if(insured.area == to, Refusal::SameArea);
+            reasons.add_if(insured.area.province() == to.province(), Refusal::SameProvince);
+            let account = insured.account.filter(|_| insured.insurance == Insurance::Employee);
+            reasons.add_if(account != Some(insured.area), Refusal::AccountMissing);
+        }
         reasons.add_if(
             self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && insured.suspended.is_some(),
             Refusal::PersonSuspended,
         );
         reasons.check()?;
         let case = CaseId(at);
-        let from = insured.area;
         let record = CaseRecord {
             person,
             from,
@@ -48,6 +54,7 @@ impl Model {
             ended: None,
             overdue: [false; 2],
             waiting: vec![],
+            kept_status: follows_owner.then_some(insured.status),
         };
         let mut events = self.sweep_holds_of(person);
         events.extend(self.release_all(person, ReleaseCause::Transfer));
@@ -156,8 +163,11 @@ impl Model {
         let person = self.cases[&case].person;
         let to = self.cases[&case].to;
         self.end_case(at, case, CaseState::Completed, to);
+        let begins_insurance = self.cases[&case].kept_status.is_none();
         let insured = self.insured_mut(person);
-        insured.status = InsuranceStatus::Normal;
+        if begins_insurance {
+            insured.status = InsuranceStatus::Normal;
+        }
         insured.failed_transfer = None;
         Event::TransferCompleted { case }
     }

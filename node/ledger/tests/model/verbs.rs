@@ -19,7 +19,10 @@ impl Model {
     /// `person-enrolment`).
     fn admits(&self, caller: &Caller, call: &Call) -> bool {
         let enrols = *caller == Caller::National && matches!(call, Call::EnrolPerson(_));
+        let pays_premium =
+            matches!(call, Call::PayPremium(_)) && (is_agency(caller) || matches!(caller, Caller::Person(_)));
         kind_may_send(caller, call)
+            || self.rule_level >= level::PREMIUMS_FOR_RELATIVES && pays_premium
             || self.rule_level >= level::AGENCY_COUNTERS
                 && (enrols || is_agency(caller) && is_counter_verb(call))
     }
@@ -111,7 +114,7 @@ impl Model {
             Call::AuthoriseSpend(AuthoriseSpend(spend)) => self.authorise(at, &spend),
             Call::ConfirmSpend(ConfirmSpend { hold, amount }) => self.confirm(at, hold, amount.map(Fen::get)),
             Call::VoidSpend(VoidSpend { hold }) => self.void(hold),
-            Call::PayPremium(params) => self.pay_premium(at, &params),
+            Call::PayPremium(params) => self.pay_premium(at, caller, &params),
             Call::Refund(Refund { payment, amount }) => self.refund(at, payment, amount.map(Fen::get)),
             Call::Reverse(Reverse { original }) => {
                 self.reverse(at, &transaction.caller, transaction.request, original)

@@ -1,5 +1,6 @@
 //! Turns a random step into a call that fits the present ledger, with its usual caller.
 
+use super::insurance::has_left_account;
 use super::{RequestPlan, Sender, Verb};
 use crate::model::{Model, RelationPhase};
 use ledger::command::InsuranceStatus;
@@ -163,7 +164,11 @@ fn prerequisite(model: &Model, verb: Verb) -> Verb {
         Verb::ReceiveTransfer | Verb::FailTransfer if !case(CaseState::Sent) => Verb::SendTransfer,
         Verb::SendTransfer if !case(CaseState::Accepted) => Verb::AcceptTransfer,
         Verb::AcceptTransfer | Verb::AbandonTransfer if !case(CaseState::Applied) => Verb::ApplyTransfer,
-        Verb::ApplyTransfer if !model.persons.values().any(stopped) => Verb::SetInsuranceStatus,
+        Verb::ApplyTransfer
+            if !model.persons.values().any(|insured| stopped(insured) || has_left_account(insured)) =>
+        {
+            Verb::SetInsuranceStatus
+        }
         Verb::DateDeath | Verb::RevokeDeath
             if model.persons.values().all(|insured| insured.status != InsuranceStatus::Deceased) =>
         {

@@ -71,9 +71,10 @@ impl Sender {
             Verb::ReplaceInstitution => {
                 let [_, successor_pick, pair_pick, ..] = plan.picks;
                 // Only the first and the last institution are of one kind and province.
-                let [institution, successor] = [[0, 6], [0, 6], [6, 0], [subject_pick, successor_pick]]
-                    [usize::from(pair_pick) % 4]
-                    .map(institution);
+                let [institution, successor] =
+                    [[0, 6], [0, 6], [6, 0], [0, 0], [6, 6], [subject_pick, successor_pick]]
+                        [usize::from(pair_pick) % 6]
+                        .map(institution);
                 let by = Caller::Province(institution.province().expect("a province"));
                 (by, ReplaceInstitution { institution, successor, file }.into())
             }
@@ -121,8 +122,10 @@ impl Sender {
             Verb::RecallPrepayment => {
                 let [_, amount_pick, ..] = plan.picks;
                 let province = province(if subject_pick > 250 { 9 } else { subject_pick % 8 });
-                let amount = self
-                    .pick_part(model.funds.get(&province).map_or(0, |fund| fund.balance.get()), amount_pick);
+                let balance = model.funds.get(&province).map_or(0, |fund| fund.balance.get());
+                let free =
+                    model.max_correction(&RecallPrepayment { province, amount: Fen::ZERO, file }.into());
+                let amount = self.pick_part(if variation < 128 { free } else { balance }, amount_pick);
                 (Caller::Province(province), RecallPrepayment { province, amount, file }.into())
             }
             Verb::RecallImport => {
@@ -136,8 +139,10 @@ impl Sender {
                     imported.filter(|id| variation < 200 && model.unused_imported_quota(*id) > 0).collect();
                 let relation = imported.get(usize::from(subject_pick) % imported.len().max(1)).copied();
                 let relation = relation.unwrap_or_else(|| self.pick_relation(model, subject_pick));
-                let amount = (partial_pick > 80)
-                    .then(|| self.pick_part(model.unused_imported_quota(relation), amount_pick));
+                let imported = model.unused_imported_quota(relation);
+                let total =
+                    if imported == 0 || partial_pick > 200 { model.unused(relation) } else { imported };
+                let amount = (partial_pick > 80).then(|| self.pick_part(total, amount_pick));
                 let donor = model.relations.get(&relation).map_or(person(0), |record| record.donor);
                 (agency_of(keeper(donor)), RecallImport { relation, amount, file }.into())
             }

@@ -14,6 +14,14 @@ pub(super) fn area_in_same_province(home_area: Area, pick: u8) -> Area {
     if found.is_empty() { area(pick) } else { area(found[usize::from(pick) % found.len()]) }
 }
 
+/// True if the account is in another area than the insurance, and no transfer is open.
+pub(super) fn has_left_account(insured: &Insured) -> bool {
+    insured.account.is_some_and(|area| area != insured.area)
+        && insured.transfer.is_none()
+        && insured.life.joined_to.is_none()
+        && insured.status != InsuranceStatus::Deceased
+}
+
 impl Sender {
     pub(super) fn insurance_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let [person_pick, variation, value_pick, caller_pick, ..] = plan.picks;
@@ -28,6 +36,7 @@ impl Sender {
             _ => {}
         }
         let mut person = self.pick_person(model, person_pick);
+        let fetches_account = value_pick.is_multiple_of(2) && model.persons.values().any(has_left_account);
         let mut prefer = |pick: u8, condition: &dyn Fn(&Insured) -> bool| {
             if let (0..190, Some(found)) =
                 (pick, self.pick_person_where(model, person_pick, |model, id| condition(model.insured(id))))
@@ -42,6 +51,7 @@ impl Sender {
                 waits.contains(&insured.status) && insured.transfer.is_none()
                     || variation > 100 && insured.is_insured()
             }),
+            Verb::ApplyTransfer if fetches_account => prefer(0, &has_left_account),
             Verb::ApplyTransfer => prefer(variation, &|insured| {
                 insured.status == InsuranceStatus::Stopped
                     && insured.insurance == Insurance::Employee
@@ -95,7 +105,12 @@ impl Sender {
             }
             Verb::ApplyTransfer => {
                 let to = if value_pick < 235 { area(value_pick % 8) } else { area(value_pick) };
-                let by = if caller_pick < 128 { Caller::Person(person) } else { agency };
+                let to = if fetches_account && variation < 230 { home_area } else { to };
+                let by = match (caller_pick, insured.and_then(|insured| insured.account)) {
+                    (0..128, _) => Caller::Person(person),
+                    (200.., Some(keeper)) => Caller::Agency(keeper),
+                    _ => agency,
+                };
                 return (by, Call::ApplyTransfer(ApplyTransfer { person, to }));
             }
             other => panic!("{other:?} is no verb of persons"),

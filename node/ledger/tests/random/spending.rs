@@ -11,7 +11,7 @@ use ledger::rules::{
     VoidSpend,
 };
 use ledger::state::Payee;
-use ledger::{Call, Caller, Day, Fen, HoldId, PaymentId, Person, Position, Reference};
+use ledger::{Call, Caller, Day, Fen, HoldId, Institution, PaymentId, Person, Position, Reference};
 
 impl Sender {
     pub(super) fn spending_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
@@ -137,6 +137,12 @@ impl Sender {
             } else {
                 institution_pick % 6
             });
+        // A bill whose payment was recovered or cancelled comes again, if possible under a successor's code.
+        let taken = bill_taken_back(model).filter(|_| variation % 16 == 1);
+        let institution = taken.map_or(institution, |(code, _)| code);
+        if let (Some(invoice), Some((_, bill))) = (&mut invoice, taken) {
+            invoice.bill = Some(bill);
+        }
         let usual = if institution.as_str().starts_with('P') { 1 } else { 0 };
         Spend {
             beneficiary,
@@ -185,7 +191,7 @@ impl Sender {
     }
 
     fn premium(&self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [person_pick, premium_pick, terms_pick, amount_pick, variation, ..] = plan.picks;
+        let [person_pick, premium_pick, terms_pick, amount_pick, variation, caller_pick, ..] = plan.picks;
         let beneficiary = self.beneficiary(model, person_pick, variation);
         let resident =
             model.persons.get(&beneficiary).is_some_and(|insured| insured.insurance == Insurance::Resident);
@@ -212,7 +218,16 @@ impl Sender {
             quota_first: variation.is_multiple_of(5),
             invoice: self.invoice(model, variation),
         });
-        (Caller::Person(beneficiary), call)
+        let donors = model.donors(beneficiary);
+        let donor = donors.get(usize::from(caller_pick) % donors.len().max(1));
+        // Below level 6, only the insured may pay, so others try it rarely.
+        let tries_other = model.rule_level >= 6 || caller_pick.is_multiple_of(8);
+        let by = match (caller_pick, donor, model.persons.get(&beneficiary)) {
+            (0..110, Some(relation), _) if tries_other => Caller::Person(model.relations[relation].donor),
+            (110..160, _, Some(insured)) if tries_other => Caller::Agency(insured.area),
+            _ => Caller::Person(beneficiary),
+        };
+        (by, call)
     }
 
     fn invoice(&self, model: &Model, pick: u8) -> Option<Box<Invoice>> {
@@ -227,6 +242,17 @@ impl Sender {
         invoice.fund = pick.is_multiple_of(7).then(|| amount(pick / 2));
         (pick < 230).then(|| Box::new(invoice))
     }
+}
+
+/// The newest code of an institution, and the last of its bills whose payment was recovered or cancelled.
+fn bill_taken_back(model: &Model) -> Option<(Institution, Reference)> {
+    model.refunds.values().rev().take(30).find_map(|refund| {
+        let payment = &model.payments[&refund.payment];
+        let Payee::Institution(code, _) = payment.payee else { return None };
+        let bill = payment.invoice.as_ref()?.bill?;
+        let is_taken = refund.recovery.is_some() || !payment.cancellations.is_empty();
+        is_taken.then(|| (model.institutions[&code].successor().unwrap_or(code), bill))
+    })
 }
 
 /// A step of a cancellation, usually for a payment that has one already.

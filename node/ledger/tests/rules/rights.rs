@@ -7,7 +7,7 @@ use ledger::Call;
 use std::collections::BTreeMap;
 
 /// The son is a donor in Suzhou (32). The mother and the father are beneficiaries in Zhengzhou
-/// (41). The mover goes from Suzhou to Jinan (37).
+/// (41). The mover goes from Suzhou to Jinan (37). The leaver is there, and has left an account in Suzhou.
 const SETUP: &[&str] = &[
     "world",
     "insure son employee suzhou 50000",
@@ -24,6 +24,9 @@ const SETUP: &[&str] = &[
     "set-quota as=O relation=R amount=10",
     "set-insurance-status person=mover status=stopped",
     "apply-transfer as=C person=mover to=jinan",
+    "insure leaver employee suzhou 100",
+    "terminate-insurance person=leaver",
+    "enrol-person person=leaver insurance=resident area=jinan",
     "activate-rules level=6",
     "set-account-keeping province=32 outside=yes",
     "set-quota as=A relation=R amount=10",
@@ -133,6 +136,15 @@ fn commands() -> Vec<(String, Roles)> {
         (of("payout", "reason=estate"), KEEPER),
         (of("move-within-province", "to=lianyungang"), INSURER),
         (of("apply-transfer", "to=jinan"), INSURED_OR_INSURER),
+        (
+            "apply-transfer person=leaver to=jinan".into(),
+            &[
+                ("32", OF_THE_ACCOUNT),
+                ("suzhou", OF_THE_ACCOUNT),
+                ("37", OF_THE_INSURED),
+                ("jinan", OF_THE_INSURED),
+            ],
+        ),
         (case("accept-transfer"), &[("37", OF_NEW_AREA), ("jinan", OF_NEW_AREA)]),
         (case("send-transfer"), &[("32", OF_OLD_AREA), ("suzhou", OF_OLD_AREA)]),
         (case("receive-transfer"), &[("37", OF_NEW_AREA), ("jinan", OF_NEW_AREA)]),
@@ -178,7 +190,12 @@ fn commands() -> Vec<(String, Roles)> {
         ("void-spend hold=H".into(), &[("hospital", THE_PAYEE)]),
         (
             "pay-premium beneficiary=mother premium=resident year=2027 amount=1".into(),
-            &[("mother", THE_INSURED)],
+            &[
+                ("41", OF_THE_INSURED),
+                ("zhengzhou", OF_THE_INSURED),
+                ("mother", THE_INSURED),
+                ("son", THE_DONOR),
+            ],
         ),
         ("refund payment=P".into(), &[("hospital", THE_PAYEE)]),
         ("refund payment=M".into(), &[("mother", PAYER_OF_A_PREMIUM)]),
