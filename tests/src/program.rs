@@ -16,12 +16,22 @@ pub fn gongji() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| match std::env::var_os("GONGJI_TEST_BIN") {
         Some(path) => PathBuf::from(path),
-        None => build(),
+        None => build("gongji", "gongji", "commands"),
     })
 }
 
-/// Builds the program next to this test: `TARGET/PROFILE/gongji` beside `TARGET/PROFILE/deps/TEST`.
-fn build() -> PathBuf {
+/// The same for `gongji-bridge`, and `GONGJI_TEST_BRIDGE_BIN`.
+pub fn gongji_bridge() -> &'static Path {
+    static BUILT: OnceLock<PathBuf> = OnceLock::new();
+    BUILT.get_or_init(|| match std::env::var_os("GONGJI_TEST_BRIDGE_BIN") {
+        Some(path) => PathBuf::from(path),
+        None => build("gongji-bridge", "bridge", "bridge"),
+    })
+}
+
+/// Builds a program next to this test: `TARGET/PROFILE/PROGRAM` beside `TARGET/PROFILE/deps/TEST`. `test` is an
+/// integration test of its package.
+fn build(program: &str, package: &str, test: &str) -> PathBuf {
     let test_binary = std::env::current_exe().expect("a test knows its own path");
     let folder = test_binary.parent().and_then(Path::parent).expect("a test lies in TARGET/PROFILE/deps");
     let target = folder.parent().expect("a profile lies in a target folder");
@@ -29,16 +39,16 @@ fn build() -> PathBuf {
     let mut build = published::cargo();
     if !folder.ends_with("debug") {
         let profile = folder.file_name().expect("it is named after the profile");
-        build.args(["build", "--package", "gongji", "--profile"]).arg(profile);
+        build.args(["build", "--package", package, "--profile"]).arg(profile);
     } else {
         // Uses the features of `cargo test --workspace`, because with others all libraries are
         // built again.
-        build.args(["test", "--no-run", "--workspace", "--test", "commands"]);
+        build.args(["test", "--no-run", "--workspace", "--test", test]);
     }
     build.arg("--target-dir").arg(target).current_dir(workspace);
     let built = build.stdin(Stdio::null()).output().expect("cargo runs");
-    assert!(built.status.success(), "gongji does not build:\n{}", String::from_utf8_lossy(&built.stderr));
-    folder.join("gongji")
+    assert!(built.status.success(), "{program} does not build:\n{}", String::from_utf8_lossy(&built.stderr));
+    folder.join(program)
 }
 
 /// The program with these arguments. Settings from the environment are removed.

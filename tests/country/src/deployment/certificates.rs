@@ -1,0 +1,82 @@
+//! The national authority, which gives each role a certificate of its own, and those of the provinces' servers.
+
+use client::trust::Name;
+use node::trust::issue::{self, Authority};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+const VALIDITY: Duration = Duration::from_secs(365 * 86_400);
+
+/// The files of a certificate and its key.
+#[derive(Clone, Debug)]
+pub struct KeyPair {
+    pub cert_file: PathBuf,
+    pub key_file: PathBuf,
+}
+
+impl KeyPair {
+    fn at(stem: &Path) -> KeyPair {
+        KeyPair { cert_file: stem.with_extension("crt"), key_file: stem.with_extension("key") }
+    }
+
+    /// The certificate of a client of the ledger, in its folder.
+    pub fn of_client(folder: &Path) -> KeyPair {
+        KeyPair::at(&folder.join("client"))
+    }
+
+    /// Makes a certificate for this machine, which the other end of its connections pins.
+    pub fn self_signed(stem: &Path) -> KeyPair {
+        let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
+        let files = KeyPair::at(stem);
+        fs::write(&files.cert_file, made.cert.pem()).expect("written");
+        write_secret(&files.key_file, &made.signing_key.serialize_pem());
+        files
+    }
+}
+
+/// Writes a file that only its owner can read.
+pub fn write_secret(file: &Path, secret: &str) {
+    use std::os::unix::fs::PermissionsExt;
+    fs::write(file, secret).expect("written");
+    fs::set_permissions(file, fs::Permissions::from_mode(0o600)).expect("the owner may change the mode");
+}
+
+#[derive(Clone, Debug)]
+pub struct Certificates {
+    root: PathBuf,
+}
+
+impl Certificates {
+    /// Makes the authority, and the operator's certificate where the cluster looks for it.
+    pub fn create(root: &Path) -> Certificates {
+        Authority::create(&root.join("authority"), "gongji", issue::from_now(VALIDITY))
+            .expect("an authority");
+        let certificates = Certificates { root: root.to_owned() };
+        certificates.issue(&root.join("certs"), "client", "operator", &[]);
+        certificates
+    }
+
+    pub fn issue_for_node(&self, node: u64, host: &str) {
+        self.issue(&self.root.join(format!("certs/{node}")), "node", &format!("node/{node}"), &[host.into()]);
+    }
+
+    /// The folder that has the certificate with a name, such as `agency/320500`, and no other.
+    pub fn folder_of(&self, name: &str) -> PathBuf {
+        let folder = self.root.join("roles").join(name);
+        if !folder.exists() {
+            self.issue(&folder, "client", name, &[]);
+        }
+        folder
+    }
+
+    fn issue(&self, folder: &Path, file: &str, name: &str, hosts: &[String]) {
+        let name: Name = name.parse().expect("a name");
+        issue::request(folder, file, &name).expect("a key");
+        let key = issue::read_request_key(&folder.join(file).with_extension("csr")).expect("a request");
+        let authority = Authority::open(&self.root.join("authority")).expect("the authority");
+        let certificate = authority.issue(&[name], hosts, &key, issue::from_now(VALIDITY));
+        fs::write(folder.join(file).with_extension("crt"), certificate.expect("issued")).expect("written");
+        fs::copy(self.root.join("authority/ca.crt"), folder.join("ca.crt")).expect("copied");
+    }
+}

@@ -1,0 +1,146 @@
+//! The ledger as a party reaches it: by HTTP and JSON, with the certificate of its own role.
+
+use super::certificates::{Certificates, KeyPair};
+use super::https;
+use crate::calendar::Clock;
+use crate::money::{items, text};
+use bytes::Bytes;
+use client::RequestId;
+use hyper::{Method, Request, StatusCode};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use std::collections::HashMap;
+use std::fmt;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+use tests::harness::wait_for;
+
+/// The longest wait for an answer. It only ends a test that hangs.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Role {
+    Nation,
+    Province(&'static str),
+    Agency(&'static str),
+    Institution(String),
+    /// The app, for a person who has logged in.
+    App(String),
+}
+
+impl Role {
+    /// The name in its certificate.
+    pub fn name(&self) -> String {
+        match self {
+            Role::Nation => "national".into(),
+            Role::Province(code) => format!("province/{code}"),
+            Role::Agency(area) => format!("agency/{area}"),
+            Role::Institution(code) => format!("institution/{code}"),
+            Role::App(_) => "platform".into(),
+        }
+    }
+
+    fn caller(&self) -> Value {
+        match self {
+            Role::Nation => json!({"national": {}}),
+            Role::Province(code) => json!({"province": code}),
+            Role::Agency(area) => json!({"agency": area}),
+            Role::Institution(code) => json!({"institution": code}),
+            Role::App(person) => json!({"person": person}),
+        }
+    }
+}
+
+impl fmt::Display for Role {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Role::App(person) => write!(f, "the app of {person}"),
+            role => f.write_str(&role.name()),
+        }
+    }
+}
+
+/// The result of a transaction that was done.
+#[derive(Clone, Debug)]
+pub struct Done(Value);
+
+impl Done {
+    pub fn request_id(&self) -> &str {
+        text(&self.0["request_id"])
+    }
+
+    pub fn find(&self, event: &str) -> Option<&Value> {
+        items(&self.0["events"]).iter().find_map(|found| found.get(event))
+    }
+
+    pub fn event(&self, event: &str) -> &Value {
+        self.find(event).unwrap_or_else(|| panic!("no event {event} in {}", self.0))
+    }
+}
+
+pub struct Ledger {
+    pub certificates: Certificates,
+    pub addresses: Vec<String>,
+    clock: Clock,
+    clients: Mutex<HashMap<String, https::Client>>,
+    /// The number of requests so far. Each goes to the next node.
+    requests: AtomicUsize,
+}
+
+impl Ledger {
+    pub fn new(certificates: Certificates, addresses: Vec<String>, clock: Clock) -> Ledger {
+        Ledger { certificates, addresses, clock, clients: Mutex::default(), requests: AtomicUsize::new(0) }
+    }
+
+    /// Sends a transaction until it is decided. The error is the reason of a refusal.
+    pub async fn submit(&self, role: &Role, verb: &str, fields: &Value) -> Result<Done, String> {
+        let request_id = RequestId::at(self.clock.now()).to_string();
+        let transaction = json!({"request_id": request_id, "caller": role.caller(), verb: fields});
+        let answer = self.exchange(role, Method::POST, "/v1/transactions", transaction.to_string()).await;
+        let mut answer = answer.unwrap_or_else(|error| panic!("{transaction}: {error}"));
+        let result = answer["result"].take();
+        if result["outcome"] == "OUTCOME_DONE" {
+            Ok(Done(result))
+        } else {
+            Err(text(&result["reason"]).into())
+        }
+    }
+
+    /// Reads a record or a list. The error says why there is none.
+    pub async fn get(&self, role: &Role, path: &str) -> Result<Value, String> {
+        let answer = self.exchange(role, Method::GET, path, String::new()).await;
+        answer.map_err(|error| format!("{role} cannot read {path}: {error}"))
+    }
+
+    async fn exchange(&self, role: &Role, method: Method, path: &str, body: String) -> Result<Value, String> {
+        let client = self.client(role);
+        let attempt = async || {
+            let node = self.requests.fetch_add(1, Ordering::Relaxed) % self.addresses.len();
+            let mut request = Request::builder().method(&method);
+            request = request.uri(format!("https://{}{path}", self.addresses[node]));
+            request = request.header("accept", "application/vnd.gongji+json");
+            if let Role::App(person) = role {
+                request = request.header(proto::PERSON, person);
+            }
+            let (status, answer) =
+                client.send(request.body(Bytes::from(body.clone())).expect("a request")).await?;
+            let answer: Value = serde_json::from_slice(&answer).expect("JSON");
+            // In the morning, a node's clock may not have jumped yet.
+            let is_early = answer["error"]["reason"] == "REASON_REQUEST_TOO_EARLY";
+            match status {
+                StatusCode::OK => Some(Ok(answer)),
+                _ if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS || is_early => None,
+                _ => Some(Err(format!("{status} {}", answer["error"]["message"]))),
+            }
+        };
+        wait_for(ANSWER_TIMEOUT, format!("an answer to {path} {body}"), attempt).await
+    }
+
+    fn client(&self, role: &Role) -> https::Client {
+        let connect = |name: &String| {
+            let folder = self.certificates.folder_of(name);
+            https::Client::new(&folder.join("ca.crt"), Some(&KeyPair::of_client(&folder)))
+        };
+        self.clients.lock().entry(role.name()).or_insert_with_key(connect).clone()
+    }
+}

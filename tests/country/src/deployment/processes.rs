@@ -1,0 +1,253 @@
+//! Starts the nodes, the gateways and the bridges, kills them, and moves their clocks.
+
+use super::certificates::{Certificates, KeyPair, write_secret};
+use super::https;
+use super::ledger::{Ledger, Role};
+use super::programs::{Invocation, Service};
+use crate::calendar::Clock;
+use crate::parties::hospital::{Balancer, Hospital};
+use crate::parties::people::PERSON_KEY;
+use crate::parties::province::{OwnSystems, Province};
+use crate::parties::{book, platform};
+use futures::future::join_all;
+use rand::RngExt;
+use rand::rngs::StdRng;
+use serde_json::json;
+use std::fs;
+use std::path::{Path, PathBuf};
+use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
+use tests::program;
+
+const NODES: [u64; 3] = [32_000_001, 41_000_001, 44_000_001];
+const GATEWAYS_PER_PROVINCE: usize = 2;
+
+/// The processes that one kill ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Victim {
+    Node,
+    AllNodes,
+    Gateways,
+    Bridges,
+    /// The bridges, which lose their stores, too.
+    BridgesAndStores,
+}
+
+impl Victim {
+    /// All victims, each with its weight. Nodes are rare, because an election takes seconds.
+    pub const ALL: [(Victim, u32); 5] = [
+        (Victim::Node, 4),
+        (Victim::AllNodes, 1),
+        (Victim::Gateways, 20),
+        (Victim::Bridges, 10),
+        (Victim::BridgesAndStores, 2),
+    ];
+}
+
+/// A gateway or a bridge.
+struct Daemon {
+    invocation: Invocation,
+    log: PathBuf,
+    kind: Kind,
+    running: Option<Service>,
+}
+
+enum Kind {
+    Gateway(Balancer),
+    Bridge { store: PathBuf },
+}
+
+impl Daemon {
+    fn kill(&mut self) {
+        let Some(mut service) = self.running.take() else { return };
+        if let Some(exit) = service.server.try_wait() {
+            panic!("the process of {} has ended by itself: {exit}", self.log.display());
+        }
+        if let Kind::Gateway(balancer) = &self.kind {
+            balancer.remove(gateway_address(&service));
+        }
+    }
+
+    /// Starts it, unless it runs.
+    async fn start(&mut self, clock: &Clock) {
+        if self.running.is_some() {
+            return;
+        }
+        let service = self.invocation.start(clock, &self.log).await;
+        if let Kind::Gateway(balancer) = &self.kind {
+            balancer.add(gateway_address(&service));
+        }
+        self.running = Some(service);
+    }
+}
+
+fn gateway_address(service: &Service) -> &str {
+    let mut words = service.ready_line.split(' ');
+    words.find_map(|word| word.strip_prefix("gateway=")).expect("a gateway names its address")
+}
+
+pub struct Processes {
+    folder: PathBuf,
+    clock: Clock,
+    cluster: Cluster,
+    daemons: Vec<Daemon>,
+    /// The commands with which the bridges take the accounts over, until they have run.
+    take_overs: Vec<Invocation>,
+}
+
+impl Processes {
+    /// Forms the cluster.
+    pub async fn start(folder: &Path, clock: &Clock) -> (Processes, Ledger) {
+        let certificates = Certificates::create(folder);
+        let settings = Settings {
+            program: program::gongji().to_owned(),
+            folder: folder.to_owned(),
+            nodes: NODES.to_vec(),
+            voters: NODES.len(),
+            flags: vec!["--clock-ahead".into(), folder.join("clock").display().to_string()],
+            insecure: false,
+            ready_timeout: READY_TIMEOUT,
+        };
+        let mut cluster = Cluster::create(settings).expect("the certificates exist");
+        for node in &cluster.nodes {
+            certificates.issue_for_node(node.id, node.clients.split(':').next().expect("a host"));
+        }
+        set_node_clocks(folder, clock);
+        cluster.start_all().await.expect("the nodes start");
+        cluster.form().await.expect("a cluster");
+
+        let addresses = (0..NODES.len()).map(|node| cluster.address(node)).collect();
+        let ledger = Ledger::new(certificates, addresses, clock.clone());
+        let processes = Processes {
+            folder: folder.to_owned(),
+            clock: clock.clone(),
+            cluster,
+            daemons: Vec::new(),
+            take_overs: Vec::new(),
+        };
+        (processes, ledger)
+    }
+
+    /// Serves the platform and the book of a province, and sets up its gateways and its bridge for the next morning.
+    pub async fn install(&mut self, ledger: &Ledger, province: &Province, hospitals: &[Hospital]) {
+        let Some(systems) = &province.systems else { return };
+        let folder = self.folder.join(format!("province-{}", province.code));
+        fs::create_dir(&folder).expect("a folder");
+        let certs = ledger.certificates.folder_of(&Role::Province(province.code).name());
+
+        let config = gateway_settings(&folder, systems, province.code, hospitals).await;
+        let nodes = ledger.addresses.join(",");
+        for number in 0..GATEWAYS_PER_PROVINCE {
+            let invocation = Invocation::new(
+                program::gongji(),
+                &[&"gateway", &"--config", &config, &"--certs", &certs, &"--addr", &nodes],
+            );
+            let log = folder.join(format!("gateway-{number}.log"));
+            let kind = Kind::Gateway(systems.gateways.clone());
+            self.daemons.push(Daemon { invocation, log, kind, running: None });
+        }
+
+        let own = KeyPair::self_signed(&folder.join("book"));
+        let bridge = KeyPair::self_signed(&folder.join("bridge"));
+        let book = systems.book.clone();
+        let url =
+            https::serve(&own, Some(&bridge), move |path, call| book::answer(book.clone(), path, call)).await;
+        let config = folder.join("bridge.toml");
+        let settings = format!(
+            "province = {}\nmonitor.listen = '127.0.0.1:0'\n[ledger]\nnodes = {:?}\ncerts = {certs:?}\n[book]\n\
+             url = '{url}/gongji'\nca_file = 'book.crt'\ncert_file = 'bridge.crt'\nkey_file = 'bridge.key'\nstore = 'store'\n",
+            province.code, ledger.addresses,
+        );
+        fs::write(&config, settings).expect("written");
+        let bridge =
+            |command: &str| Invocation::new(program::gongji_bridge(), &[&"--config", &config, &command]);
+        self.take_overs.push(bridge("take-over"));
+        let kind = Kind::Bridge { store: folder.join("store") };
+        self.daemons.push(Daemon {
+            invocation: bridge("run"),
+            log: folder.join("bridge.log"),
+            kind,
+            running: None,
+        });
+    }
+
+    /// Lets a night pass, after which the clocks show a later day. Gateways and bridges read theirs at the start.
+    pub async fn pass_night(&mut self, ledger: &Ledger, day: time::Date) {
+        self.daemons.iter_mut().for_each(Daemon::kill);
+        self.clock.jump_to(day);
+        set_node_clocks(&self.folder, &self.clock);
+        // This changes nothing, and is decided only once ledger time has jumped, too.
+        let nothing = json!({"original": client::RequestId::at(self.clock.now()).to_string()});
+        ledger.submit(&Role::Nation, "reverse", &nothing).await.expect("any request can be reversed");
+        for take_over in std::mem::take(&mut self.take_overs) {
+            take_over.run(&self.clock).await;
+        }
+        self.start_daemons().await;
+    }
+
+    async fn start_daemons(&mut self) {
+        join_all(self.daemons.iter_mut().map(|daemon| daemon.start(&self.clock))).await;
+    }
+
+    /// Kills processes, and starts them again.
+    pub async fn kill_and_restart(&mut self, victim: Victim, rng: &mut StdRng) {
+        match victim {
+            Victim::Node => {
+                let node = rng.random_range(0..NODES.len());
+                self.cluster.kill(node);
+                self.cluster.restart(node).await.expect("the node starts");
+            }
+            Victim::AllNodes => {
+                self.cluster.kill_all();
+                self.cluster.start_all().await.expect("the nodes start");
+            }
+            Victim::Gateways | Victim::Bridges | Victim::BridgesAndStores => {
+                for daemon in &mut self.daemons {
+                    if matches!(daemon.kind, Kind::Gateway(_)) == (victim == Victim::Gateways) {
+                        daemon.kill();
+                    }
+                    if let (Kind::Bridge { store }, Victim::BridgesAndStores) = (&daemon.kind, victim) {
+                        fs::remove_dir_all(store).expect("the store is removed");
+                    }
+                }
+                self.start_daemons().await;
+            }
+        }
+    }
+}
+
+fn set_node_clocks(folder: &Path, clock: &Clock) {
+    fs::write(folder.join("clock"), clock.lead().as_millis().to_string()).expect("written");
+}
+
+/// Serves a platform, and writes the settings of the gateways in front of it. Returns their file.
+async fn gateway_settings(
+    folder: &Path,
+    systems: &OwnSystems,
+    province: &str,
+    hospitals: &[Hospital],
+) -> PathBuf {
+    let own = KeyPair::self_signed(&folder.join("platform"));
+    let served = systems.platform.clone();
+    let url = https::serve(&own, None, move |_, message| platform::answer(served.clone(), message)).await;
+    let KeyPair { cert_file, key_file } = KeyPair::self_signed(&folder.join("gateway"));
+    systems.gateways.trust(&cert_file);
+    let person_key = folder.join("person.key");
+    write_secret(&person_key, PERSON_KEY);
+
+    let mut settings = format!(
+        "listen = '127.0.0.1:0'\ntls_cert_file = {cert_file:?}\ntls_key_file = {key_file:?}\n\
+         upstream = '{url}'\nupstream_ca_file = {:?}\nperson_key_file = {person_key:?}\n",
+        own.cert_file
+    );
+    for hospital in hospitals.iter().filter(|hospital| hospital.area.starts_with(province)) {
+        for code in hospital.possible_codes() {
+            let secret = folder.join(format!("{code}.key"));
+            write_secret(&secret, &Hospital::secret(&code));
+            settings += &format!("[institution.{code}]\nsignature = '{}'\n", hospital.signature.0);
+            settings += &format!("secret_file = {secret:?}\n");
+        }
+    }
+    let file = folder.join("gateway.toml");
+    fs::write(&file, settings).expect("written");
+    file
+}

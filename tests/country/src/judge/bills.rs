@@ -1,0 +1,71 @@
+//! Each payee is owed what it was told, and each till has the same rows as its platform.
+
+use super::Finding;
+use super::readings::Readings;
+use crate::country::Country;
+use crate::money::{Fen, fen, sum, yuan};
+use crate::parties::bill::Bill;
+use crate::parties::rows::Row;
+use crate::story::Subject;
+
+pub fn compare(country: &Country, readings: &Readings) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for bill in &country.bills {
+        let texts = [compare_owed(bill, readings), compare_app(bill, readings), compare_rows(country, bill)];
+        let finding = |text| Finding {
+            subject: country.subject_of(bill),
+            text: format!("bill {}: {text}", bill.number),
+        };
+        findings.extend(texts.into_iter().flatten().map(finding));
+    }
+    for (hospital, owed) in readings.owed.iter().enumerate() {
+        let is_known = |number: &str| {
+            country.bills.iter().any(|bill| bill.number == number && bill.hospital == Some(hospital))
+        };
+        for number in owed.keys().filter(|number| !is_known(number)) {
+            let text = format!(
+                "{} has rows of the bill {number}, which is not its own",
+                country.hospitals[hospital].code()
+            );
+            findings.push(Finding { subject: Subject::hospital(hospital), text });
+        }
+    }
+    findings
+}
+
+fn compare_owed(bill: &Bill, readings: &Readings) -> Option<String> {
+    let owed = readings.owed[bill.hospital?].get(&bill.number).copied().unwrap_or_default();
+    (owed != bill.owed())
+        .then(|| format!("the hospital is owed {}, and its till was told {}", yuan(owed), yuan(bill.owed())))
+}
+
+/// The patient sees in the app what the payee was told.
+fn compare_app(bill: &Bill, readings: &Readings) -> Option<String> {
+    let payments =
+        || readings.people[bill.patient].payments.iter().filter(|payment| payment["bill"] == bill.number);
+    let aid: Fen =
+        payments().map(|payment| sum(&payment["legs"], "amount") - sum(&payment["legs"], "refunded")).sum();
+    let own_parts = payments().map(|payment| &payment["own"]).filter(|own| !own.is_null());
+    let own: Fen = own_parts.map(|own| fen(&own["amount"]) - fen(&own["refunded"])).sum();
+    let shown = [aid, own].map(yuan);
+    let told = [bill.aid, bill.own].map(yuan);
+    (shown != told).then(|| {
+        format!("the app shows {shown:?} from relatives and the own account, and the payee has {told:?}")
+    })
+}
+
+fn compare_rows(country: &Country, bill: &Bill) -> Option<String> {
+    let platform = country.province(bill.province).systems.as_ref()?.platform.lock();
+    let is_of_bill = |row: &&Row| row.bill() == bill.number;
+    let theirs: Vec<Row> = platform.rows.iter().filter(is_of_bill).cloned().collect();
+    let rows = &country.hospitals[bill.hospital?].rows;
+    let till = || rows.iter().filter(is_of_bill);
+    let ours: Vec<Row> = till().map(Row::without_aid).collect();
+    if ours != theirs {
+        return Some(format!("the till has the rows {ours:?}, and the platform {theirs:?}"));
+    }
+    let cash: Fen = till().map(|row| row.cash).sum();
+    let is_cancelled = ours.last()?.cancels.is_some();
+    (is_cancelled && cash != 0)
+        .then(|| format!("it is cancelled, and the till has paid out {} too much cash", yuan(-cash)))
+}

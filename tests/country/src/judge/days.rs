@@ -1,0 +1,92 @@
+//! Every hospital's days balance with its platform: by their sums (3201), and row by row (9101, 3202, 9102).
+
+use super::Finding;
+use crate::country::Country;
+use crate::parties::hospital::Hospital;
+use crate::parties::rows::{self, Row};
+use crate::story::Subject;
+use bytes::Bytes;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use time::Date;
+
+pub async fn compare(country: &Country, first: Date) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (index, hospital) in country.hospitals.iter().enumerate() {
+        let classes: BTreeSet<_> =
+            hospital.rows.iter().map(|row| (&row.code, &row.insutype, &row.clr_type)).collect();
+        for (code, insutype, clr_type) in classes {
+            let mut data = json!({
+                "insutype": insutype, "clr_type": clr_type, "setl_optins": code[1..7],
+                "stmt_begndate": first.to_string(), "stmt_enddate": country.clock.today().to_string(),
+            });
+            if let Some(flag) = hospital.refund_flag {
+                data["REFD_SETL_FLAG"] = flag.into();
+            }
+            let comparison = Comparison { country, hospital, code, data };
+            if let Err(difference) = comparison.run().await {
+                let text = format!("{code} compares {}: {difference}", comparison.data);
+                findings.push(Finding { subject: Subject::hospital(index), text });
+            }
+        }
+    }
+    findings
+}
+
+/// The comparison of one class of rows under one code.
+struct Comparison<'a> {
+    country: &'a Country,
+    hospital: &'a Hospital,
+    code: &'a str,
+    data: Value,
+}
+
+impl Comparison<'_> {
+    async fn run(&self) -> Result<(), String> {
+        let rows = rows::selected(&self.hospital.rows, self.code, &self.data);
+        self.compare_sums(&rows).await?;
+        match rows.split_first() {
+            Some((left_out, others)) => self.compare_rows(left_out, others).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn compare_sums(&self, rows: &[&Row]) -> Result<(), String> {
+        let mut data = self.data.clone();
+        for (name, sum) in rows::sums(rows) {
+            data[name] = sum.into();
+        }
+        let output = self.ask("3201", json!({"data": data})).await?;
+        let result = &output["stmtinfo"];
+        if result["stmt_rslt"] == "000000" { Ok(()) } else { Err(result["stmt_rslt_dscr"].to_string()) }
+    }
+
+    /// Sends all rows but one. The platform must miss just that one, and show it as the till has it.
+    async fn compare_rows(&self, left_out: &Row, others: &[&Row]) -> Result<(), String> {
+        let file = rows::pack(&others.iter().map(|row| row.upload_line()).collect::<String>());
+        let stored = self.ask("9101", json!({"fsUploadIn": {"filename": "rows.zip", "in": file}})).await?;
+        let mut data = self.data.clone();
+        data["file_qury_no"] = stored["file_qury_no"].clone();
+        let compared = self.ask("3202", json!({"data": data})).await?;
+        let differences =
+            rows::unpack(&self.send("9102", json!({"fsDownloadIn": compared["fileinfo"]})).await?);
+        let expected = left_out.difference_line();
+        if differences == expected {
+            Ok(())
+        } else {
+            Err(format!("{differences:?} differ, instead of {expected:?}"))
+        }
+    }
+
+    async fn send(&self, infno: &'static str, input: Value) -> Result<Bytes, String> {
+        let message = self.country.message(self.code, infno, input);
+        self.hospital.send(&self.country.clock, &message).await.ok_or(format!("{infno} has no answer"))
+    }
+
+    /// Returns the output of a message that must be done without a warning.
+    async fn ask(&self, infno: &'static str, input: Value) -> Result<Value, String> {
+        let mut answer: Value = serde_json::from_slice(&self.send(infno, input).await?).expect("JSON");
+        let is_clean = answer["infcode"] == 0 && answer["warn_msg"].is_null();
+        if is_clean { Ok(answer["output"].take()) } else { Err(format!("{infno} is answered with {answer}")) }
+    }
+}

@@ -1,0 +1,103 @@
+//! What the parties see when each asks the ledger with its own certificate.
+
+use super::Finding;
+use crate::calendar;
+use crate::country::Country;
+use crate::deployment::ledger::Role;
+use crate::money::{Fen, fen, items, sum, text};
+use crate::parties::people::Person;
+use crate::story::Subject;
+use futures::future::try_join_all;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+pub struct Readings {
+    /// By the index of the person.
+    pub people: Vec<PersonReading>,
+    /// For each hospital and bill, what the rows of its days add up to.
+    pub owed: Vec<BTreeMap<String, Fen>>,
+    /// For each province, its receivables less its payables in all months that have no statement yet.
+    pub open_positions: Vec<Fen>,
+}
+
+pub struct PersonReading {
+    /// The payments for this person, as the app shows them.
+    pub payments: Vec<Value>,
+    /// The unused quotas that this person has given, as the app shows them.
+    pub quotas: Fen,
+    /// The account as its agency reads it, if the ledger keeps it.
+    pub account: Option<Value>,
+}
+
+impl Readings {
+    pub async fn take(country: &Country) -> Result<Readings, Finding> {
+        let people = country.people.iter().map(async |person| {
+            read_person(country, person)
+                .await
+                .map_err(|text| Finding { subject: Subject::family(person.family), text })
+        });
+        let owed = (0..country.hospitals.len()).map(async |hospital| {
+            read_days(country, hospital)
+                .await
+                .map_err(|text| Finding { subject: Subject::hospital(hospital), text })
+        });
+        let positions = country.provinces.iter().map(async |province| {
+            read_position(country, province.code)
+                .await
+                .map_err(|text| Finding { subject: Subject::default(), text })
+        });
+        let (people, owed, open_positions) =
+            tokio::try_join!(try_join_all(people), try_join_all(owed), try_join_all(positions))?;
+        Ok(Readings { people, owed, open_positions })
+    }
+}
+
+async fn read_person(country: &Country, person: &Person) -> Result<PersonReading, String> {
+    let ledger = &country.ledger;
+    let path = format!("/v1/persons/{}", person.id);
+    let payments =
+        ledger.get(&person.app(), &format!("{path}/payments?side=SIDE_BENEFICIARY&page_size=1000")).await?;
+    let mut reading =
+        PersonReading { payments: items(&payments["payments"]).to_vec(), quotas: 0, account: None };
+    let Some(area) = person.account_area else { return Ok(reading) };
+    let relations = ledger.get(&person.app(), &format!("{path}/relations?side=SIDE_DONOR")).await?;
+    reading.quotas = sum(&relations["relations"], "unused");
+    if country.province(area).systems.is_none() {
+        reading.account = Some(ledger.get(&Role::Agency(area), &path).await?["person"]["account"].take());
+    }
+    Ok(reading)
+}
+
+/// Reads all days under all codes of a hospital. A row that two codes show counts once.
+async fn read_days(country: &Country, hospital: usize) -> Result<BTreeMap<String, Fen>, String> {
+    let mut rows = BTreeMap::new();
+    for code in &country.hospitals[hospital].codes {
+        for day in &country.days {
+            let path = format!("/v1/institutions/{code}/days/{day}");
+            let listed = country.ledger.get(&Role::Institution(code.clone()), &path).await?;
+            rows.extend(
+                items(&listed["rows"]).iter().map(|row| (text(&row["position"]).to_owned(), row.clone())),
+            );
+        }
+    }
+    let mut owed = BTreeMap::new();
+    for row in rows.values() {
+        *owed.entry(text(&row["bill"]).to_owned()).or_default() +=
+            fen(&row["parts"]["aid"]) + fen(&row["parts"]["own"]);
+    }
+    Ok(owed)
+}
+
+async fn read_position(country: &Country, province: &'static str) -> Result<Fen, String> {
+    let mut months: Vec<String> = country.days.iter().copied().map(calendar::month).collect();
+    months.dedup();
+    months.retain(|month| !country.statements.contains_key(&(month.clone(), province)));
+    let mut net = 0;
+    for month in months {
+        let listed =
+            country.ledger.get(&Role::Province(province), &format!("/v1/months/{month}/positions")).await?;
+        let own = items(&listed["positions"]).iter().find(|position| position["province"] == province);
+        net += own.map_or(0, |position| fen(&position["net"]));
+    }
+    Ok(net)
+}

@@ -1,0 +1,118 @@
+//! A hospital or a pharmacy, and its line to the gateways of its province.
+
+use super::platform::Treatment;
+use super::rows::Row;
+use crate::calendar::Clock;
+use crate::deployment::https;
+use crate::deployment::ledger::Role;
+use bytes::Bytes;
+use gateway::signature::{Family, Key};
+use hyper::{Request, StatusCode};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use std::path::Path;
+use std::sync::Arc;
+use testbed::cluster::READY_TIMEOUT;
+use tests::harness::wait_for;
+
+/// The most codes that an institution has in its life.
+const MAX_CODES: usize = 4;
+
+/// The load balancer in front of a province's gateways.
+#[derive(Clone, Default)]
+pub struct Balancer(Arc<Mutex<Backends>>);
+
+#[derive(Default)]
+struct Backends {
+    addresses: Vec<String>,
+    client: Option<https::Client>,
+}
+
+impl Balancer {
+    pub fn trust(&self, cert_file: &Path) {
+        self.0.lock().client = Some(https::Client::new(cert_file, None));
+    }
+
+    pub fn add(&self, address: &str) {
+        self.0.lock().addresses.push(address.to_owned());
+    }
+
+    pub fn remove(&self, address: &str) {
+        self.0.lock().addresses.retain(|other| other != address);
+    }
+
+    /// Takes the running gateways in turn.
+    fn next(&self) -> Option<(https::Client, String)> {
+        let mut backends = self.0.lock();
+        let address = backends.addresses.pop()?;
+        backends.addresses.insert(0, address.clone());
+        Some((backends.client.clone()?, address))
+    }
+}
+
+/// A message of the national interface.
+pub struct Message {
+    pub infno: &'static str,
+    pub code: String,
+    pub msgid: String,
+    pub input: Value,
+}
+
+pub struct Hospital {
+    pub area: &'static str,
+    /// Its codes so far. The last one is in use.
+    pub codes: Vec<String>,
+    pub treatments: &'static [Treatment],
+    /// None in a province without a platform, whose hospitals call the ledger themselves.
+    pub gateways: Option<Balancer>,
+    /// The name and the family of its signatures.
+    pub signature: (&'static str, &'static dyn Family),
+    /// What its program sends as `REFD_SETL_FLAG`.
+    pub refund_flag: Option<&'static str>,
+    /// The book of its tills, with the answers that they got from the gateways.
+    pub rows: Vec<Row>,
+}
+
+impl Hospital {
+    pub fn code(&self) -> &str {
+        self.codes.last().expect("it has a code")
+    }
+
+    pub fn role(&self) -> Role {
+        Role::Institution(self.code().to_owned())
+    }
+
+    pub fn kind(&self) -> &'static str {
+        if self.code().starts_with('P') { "INSTITUTION_KIND_PHARMACY" } else { "INSTITUTION_KIND_HOSPITAL" }
+    }
+
+    pub fn possible_codes(&self) -> Vec<String> {
+        (1..=MAX_CODES).map(|number| format!("{}{number}", &self.codes[0][..11])).collect()
+    }
+
+    pub fn secret(code: &str) -> String {
+        format!("made-up-secret-of-{code}")
+    }
+
+    /// Sends a message once. Returns the body of the answer, or none if the outcome is unknown.
+    pub async fn send(&self, clock: &Clock, message: &Message) -> Option<Bytes> {
+        let Message { infno, code, msgid, input } = message;
+        let gateways = self.gateways.as_ref().expect("its province has a platform");
+        let (client, address) = wait_for(READY_TIMEOUT, "a gateway", async || gateways.next()).await;
+        let body = json!({
+            "infno": infno, "msgid": msgid, "mdtrtarea_admvs": self.area, "fixmedins_code": code, "input": input,
+        });
+        let body = Bytes::from(body.to_string());
+        let key = Key { id: code.clone(), secret: Hospital::secret(code) };
+        let mut request = Request::post(format!("https://{address}/fsi/api"));
+        for (name, value) in self.signature.1.sign(&key, &body, clock.now(), msgid) {
+            request = request.header(name, value);
+        }
+        let (status, answer) = client.send(request.body(body).expect("a request")).await?;
+        assert!(
+            matches!(status, StatusCode::OK | StatusCode::GATEWAY_TIMEOUT),
+            "{msgid}: {status} {answer:?}"
+        );
+        (status == StatusCode::OK).then_some(answer)
+    }
+}

@@ -1,0 +1,144 @@
+//! Lets three months go by: draws the working days, their steps and the kills from a seed, and calls the judge.
+
+use crate::calendar::{self, Clock};
+use crate::country::Country;
+use crate::deployment::processes::{Processes, Victim};
+use crate::judge;
+use crate::steps::{self, STEPS, Step, clearing, founding};
+use crate::story::Counts;
+use futures::FutureExt;
+use rand::RngExt;
+use rand::rngs::StdRng;
+use rand::seq::{IndexedRandom, IteratorRandom};
+use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::time::Duration;
+use tests::harness;
+use time::Date;
+
+const MONTHS: usize = 3;
+const WORKING_DAYS_PER_MONTH: usize = 3;
+/// The judge comes after each round.
+const ROUNDS_PER_DAY: usize = 2;
+const STEPS_PER_ROUND: usize = 30;
+/// Steps of this weight or more occur in every seed.
+const COMMON_WEIGHT: u32 = 10;
+/// The share of the steps in the middle of which processes are killed.
+const KILL_PROBABILITY: f64 = 0.06;
+/// The day of the fourth month on which the last one is cleared. No refund can be undone by then.
+const LAST_DAY: i64 = 10;
+
+struct Run {
+    country: Country,
+    processes: Processes,
+    /// The steps with their weights in this seed.
+    mix: Vec<(&'static Step, u32)>,
+    rng: StdRng,
+}
+
+/// The kinds of steps and of trouble that a long run must meet.
+pub fn expected_kinds() -> Vec<String> {
+    let kills = Victim::ALL.map(|(victim, _)| kill_kind(victim));
+    STEPS.iter().map(|step| step.name.to_owned()).chain(kills).chain(steps::rare_outcomes()).collect()
+}
+
+fn kill_kind(victim: Victim) -> String {
+    format!("killed: {victim:?}")
+}
+
+/// A seed has more of some steps, and none of some rare ones, so that no kind of step always hides another.
+fn draw_weight(step: &Step, rng: &mut StdRng) -> u32 {
+    let factors = if step.weight < COMMON_WEIGHT { [0, 2, 4] } else { [1, 2, 3] };
+    step.weight * factors.choose(rng).expect("a factor")
+}
+
+/// Plays a seed. After a failure, the folder with the logs and the whole story stays.
+pub async fn three_months(seed: u64) -> Counts {
+    let mut folder = tempfile::Builder::new().prefix("gongji-country-").tempdir().expect("a folder");
+    let clock = Clock::default();
+    clock.jump_to(calendar::first_of_next_month(calendar::add_days(clock.today(), 1)));
+    let (processes, ledger) = Processes::start(folder.path(), &clock).await;
+    let country = founding::parties(harness::rng(seed, 0), clock, folder.path(), ledger);
+    let mut rng = harness::rng(seed, 1);
+    let mix = STEPS.iter().map(|step| (step, draw_weight(step, &mut rng))).collect();
+    let mut run = Run { country, processes, mix, rng };
+
+    if let Err(panic) = AssertUnwindSafe(run.all_months()).catch_unwind().await {
+        std::fs::write(folder.path().join("story.txt"), run.country.story.whole()).expect("written");
+        folder.disable_cleanup(true);
+        eprintln!("seed {seed}: the logs and story.txt are kept in {}", folder.path().display());
+        resume_unwind(panic);
+    }
+    run.country.story.counts.clone()
+}
+
+impl Run {
+    async fn all_months(&mut self) {
+        let mut first = self.country.clock.today();
+        founding::register(&mut self.country).await;
+        for province in &self.country.provinces {
+            self.processes.install(&self.country.ledger, province, &self.country.hospitals).await;
+        }
+
+        let mut last_month = None;
+        for _ in 0..MONTHS {
+            let mut offsets = (1..28).sample(&mut self.rng, WORKING_DAYS_PER_MONTH);
+            offsets.sort_unstable();
+            for offset in offsets {
+                self.begin_day(calendar::add_days(first, offset)).await;
+                if self.country.people.is_empty() {
+                    founding::populate(&mut self.country).await;
+                }
+                if let Some(month) = last_month.take() {
+                    clearing::clear(&mut self.country, month).await;
+                }
+                self.work().await;
+            }
+            judge::compare_days(&self.country, first).await;
+            last_month = Some(first);
+            first = calendar::first_of_next_month(first);
+        }
+
+        self.begin_day(calendar::add_days(first, LAST_DAY)).await;
+        clearing::clear(&mut self.country, last_month.expect("a month has passed")).await;
+        judge::compare_books(&self.country).await;
+    }
+
+    async fn begin_day(&mut self, day: Date) {
+        self.processes.pass_night(&self.country.ledger, day).await;
+        self.country.days.push(day);
+        self.country.story.begin_step();
+    }
+
+    async fn work(&mut self) {
+        for _ in 0..ROUNDS_PER_DAY {
+            for _ in 0..STEPS_PER_ROUND {
+                self.step().await;
+            }
+            judge::compare_books(&self.country).await;
+        }
+        judge::compare_days(&self.country, self.country.clock.today()).await;
+    }
+
+    async fn step(&mut self) {
+        let Run { country, processes, mix, rng } = self;
+        let (step, _) = mix.choose_weighted(rng, |(_, weight)| *weight).expect("there are steps");
+        let (victim, _) =
+            *Victim::ALL.choose_weighted(rng, |(_, weight)| *weight).expect("there are victims");
+        let victim = rng.random_bool(KILL_PROBABILITY).then_some(victim);
+        let kill = async {
+            let Some(victim) = victim else { return };
+            tokio::time::sleep(Duration::from_micros(1 << rng.random_range(9..17))).await;
+            processes.kill_and_restart(victim, rng).await;
+        };
+
+        country.story.begin_step();
+        let (happened, ()) = tokio::join!((step.take)(country), kill);
+        if happened.is_some() {
+            country.story.counts.add(step.name);
+        }
+        if let Some(victim) = victim {
+            country.tell(format!("during this step, {}", kill_kind(victim)));
+            country.story.counts.add(kill_kind(victim));
+        }
+    }
+}

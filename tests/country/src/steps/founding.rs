@@ -1,0 +1,154 @@
+//! The country's parties, and its first two days.
+
+use super::{accounts, families};
+use crate::calendar::{self, Clock};
+use crate::country::Country;
+use crate::deployment::ledger::{Ledger, Role};
+use crate::deployment::programs::Invocation;
+use crate::parties::book::Book;
+use crate::parties::hospital::{Balancer, Hospital};
+use crate::parties::people::{Insurance, Person, id_of};
+use crate::parties::platform::{INPATIENT, OUTPATIENT, PHARMACY, Platform};
+use crate::parties::province::{OwnSystems, Province};
+use gateway::signature::{Csb, Family, Tif, XCa};
+use parking_lot::Mutex;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use serde_json::{Value, json};
+use std::path::Path;
+use std::sync::Arc;
+use tests::program;
+
+const OUTSIDE: [(&str, [&str; 2]); 2] = [("32", ["320100", "320500"]), ("41", ["410100", "410300"])];
+const INSIDE: (&str, [&str; 2]) = ("44", ["440100", "440300"]);
+/// The first code of each institution, and its area.
+const INSTITUTIONS: [(&str, &str); 4] = [
+    ("H32050000001", "320500"),
+    ("H41010000001", "410100"),
+    ("P41030000001", "410300"),
+    ("H44010000001", "440100"),
+];
+const SIGNATURES: [(&str, &dyn Family); 3] = [("tif", &Tif), ("csb", &Csb), ("x-ca", &XCa)];
+const REFUND_FLAGS: [Option<&str>; 4] = [None, Some(""), Some("0"), Some("1")];
+const FAMILIES: usize = 4;
+const MEMBERS: [Insurance; 4] =
+    [Insurance::Employee, Insurance::Employee, Insurance::Resident, Insurance::Resident];
+
+pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> Country {
+    let own_systems = || {
+        let book = Arc::new(Mutex::new(Book::default()));
+        let platform = Arc::new(Mutex::new(Platform::new(clock.clone(), book.clone())));
+        OwnSystems { book, platform, gateways: Balancer::default() }
+    };
+    let province = |(code, areas), systems| Province { code, areas, systems, booked: Default::default() };
+    let outside = OUTSIDE.into_iter().map(|named| province(named, Some(own_systems())));
+    let provinces: Vec<Province> = outside.chain([province(INSIDE, None)]).collect();
+
+    let refund_flag = *REFUND_FLAGS.choose(&mut rng).expect("a flag");
+    let hospitals = INSTITUTIONS.map(|(code, area)| {
+        let province = provinces.iter().find(|province| province.areas.contains(&area)).expect("a province");
+        Hospital {
+            area,
+            codes: vec![code.to_owned()],
+            treatments: if code.starts_with('P') { &[PHARMACY] } else { &[OUTPATIENT, INPATIENT] },
+            gateways: province.systems.as_ref().map(|systems| systems.gateways.clone()),
+            signature: *SIGNATURES.choose(&mut rng).expect("a family"),
+            refund_flag,
+            rows: Vec::new(),
+        }
+    });
+    Country {
+        rng,
+        clock,
+        folder: folder.to_owned(),
+        ledger,
+        story: Default::default(),
+        provinces,
+        hospitals: hospitals.into(),
+        people: Vec::new(),
+        relations: Vec::new(),
+        bills: Vec::new(),
+        days: Vec::new(),
+        statements: Default::default(),
+        serial: Default::default(),
+    }
+}
+
+/// Registers provinces, areas and institutions from tomorrow on. The first month has the policy of a new ledger, under
+/// which quotas can be reduced and can expire. The later ones have today's.
+pub async fn register(country: &mut Country) {
+    let today = country.clock.today();
+    let tomorrow = calendar::midnight(calendar::add_days(today, 1));
+    for (province, areas) in OUTSIDE.into_iter().chain([INSIDE]) {
+        let scope = json!({"province": province, "kinship": "KINSHIP_SCOPE_WIDE"});
+        country.demand(&Role::Nation, "register_province", scope).await;
+        for area in areas {
+            country.demand(&Role::Nation, "register_area", json!({"area": area})).await;
+            country.demand(&Role::Nation, "set_area_open", json!({"area": area, "from": tomorrow})).await;
+        }
+        country
+            .demand(&Role::Nation, "adjust_prepayment", json!({"province": province, "size": "1000.00"}))
+            .await;
+        let paid_in = json!({"province": province, "amount": "1000.00"});
+        country.demand(&Role::Province(province), "fund_prepayment", paid_in).await;
+    }
+    for (province, _) in OUTSIDE {
+        let keeping = json!({"province": province, "effective": tomorrow, "outside": true});
+        country.demand(&Role::Province(province), "set_account_keeping", keeping).await;
+    }
+    for (hospital, (code, _)) in INSTITUTIONS.into_iter().enumerate() {
+        register_code(country, hospital, code).await;
+    }
+
+    let next_month = calendar::first_of_next_month(today).to_string();
+    let policy =
+        Invocation::new(program::gongji(), &[&"scheme", &"policy", &"2026-10", &"--from", &next_month]);
+    let mut policy: Value = serde_json::from_str(&policy.run(&country.clock).await).expect("a transaction");
+    country.demand(&Role::Nation, "set_policy", policy["set_policy"].take()).await;
+}
+
+pub async fn register_code(country: &mut Country, hospital: usize, code: &str) {
+    let hospital = &country.hospitals[hospital];
+    let fields =
+        json!({"institution": code, "kind": hospital.kind(), "area": hospital.area, "wallet_open": true});
+    country
+        .demand(&Role::Province(country.province(hospital.area).code), "register_institution", fields)
+        .await;
+}
+
+/// Enrols the families, whose members live all over the country, and lets them begin to help each other.
+pub async fn populate(country: &mut Country) {
+    for family in 0..FAMILIES {
+        country.story.subject.family = Some(family);
+        for insurance in MEMBERS {
+            let person = new_person(country, family, insurance);
+            enrol(country, person).await;
+        }
+    }
+    for _ in 0..FAMILIES * MEMBERS.len() {
+        country.story.begin_step();
+        families::bind(country).await;
+    }
+}
+
+/// Somebody with a new card, in any area.
+pub fn new_person(country: &mut Country, family: usize, insurance: Insurance) -> Person {
+    let areas: Vec<&str> = country.provinces.iter().flat_map(|province| province.areas).collect();
+    let area = *areas.choose(&mut country.rng).expect("an area");
+    let number = format!("TEST-ID-{}", country.next_serial());
+    let account_area = (insurance == Insurance::Employee).then_some(area);
+    Person { family, id: id_of(&number), number, insurance, area, account_area, is_alive: true }
+}
+
+/// Enrols a person, and opens the account with some money. Returns the person's index.
+pub async fn enrol(country: &mut Country, person: Person) -> usize {
+    let index = country.people.len();
+    country.people.push(person.clone());
+    let fields = json!({"person": person.id, "insurance": person.insurance.name(), "area": person.area});
+    country.demand(&person.agency(), "enrol_person", fields).await;
+    country.demand(&person.app(), "activate_wallet", json!({"person": person.id})).await;
+    if person.account_area.is_some() {
+        accounts::credit(country, index, 800_000).await;
+    }
+    index
+}

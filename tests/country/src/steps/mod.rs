@@ -1,0 +1,71 @@
+//! The things that happen. To add one, write a function in a file of this folder, and name it in [`STEPS`].
+//!
+//! A step acts for the parties, and enters in their books only what they are told. It returns none if nothing fits it, or
+//! if the ledger refuses.
+
+mod accounts;
+pub mod clearing;
+mod direct;
+mod families;
+pub mod founding;
+mod ids;
+mod institutions;
+mod lives;
+mod till;
+
+use crate::country::Country;
+use futures::future::LocalBoxFuture;
+
+pub struct Step {
+    pub name: &'static str,
+    pub weight: u32,
+    pub take: fn(&mut Country) -> LocalBoxFuture<'_, Option<()>>,
+}
+
+macro_rules! steps {
+    ($($weight:literal $file:ident::$step:ident,)*) => {
+        &[$(Step {
+            name: concat!(stringify!($file), "::", stringify!($step)),
+            weight: $weight,
+            take: |country| Box::pin($file::$step(country)),
+        }),*]
+    };
+}
+
+/// All steps, each with its weight.
+pub static STEPS: &[Step] = steps![
+    24 families::bind,
+    2 families::bind_newcomer,
+    16 families::part,
+    30 families::set_quota,
+    5 families::reduce_quota,
+    50 till::settle,
+    36 till::cancel,
+    8 till::reverse_settlement,
+    12 till::reverse_cancellation,
+    14 direct::settle,
+    4 direct::hold,
+    6 direct::refund,
+    4 direct::refund_by_mistake,
+    3 direct::reverse,
+    6 direct::pay_premium,
+    3 direct::recover,
+    3 direct::recover_by_mistake,
+    6 accounts::contribute,
+    6 accounts::spend_at_home,
+    2 accounts::credit_by_mistake,
+    3 lives::move_within_province,
+    4 lives::transfer,
+    1 lives::die,
+    2 lives::register_death_by_mistake,
+    2 lives::suspend_for_a_while,
+    2 ids::get_new_card,
+    2 institutions::get_new_code,
+    1 institutions::move_to_other_area,
+];
+
+/// The outcomes inside of steps that a long run must meet, too.
+pub fn rare_outcomes() -> Vec<String> {
+    let named = [clearing::PAYMENT_RECALLED, families::EXPIRY_SET, lives::BALANCE_TRANSFERRED];
+    named.into_iter().map(String::from).chain(till::troubles()).collect()
+}

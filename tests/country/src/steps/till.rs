@@ -1,0 +1,196 @@
+//! A till behind a gateway settles, cancels and reverses, by the rules that `docs/gateway.md` gives to vendors.
+
+use crate::country::Country;
+use crate::money::{text, yuan};
+use crate::parties::bill::Bill;
+use crate::parties::hospital::Message;
+use crate::parties::platform::{self, Conduct, PHARMACY, REVERSAL, TREATMENTS, Treatment};
+use crate::parties::rows::Row;
+use crate::story::AIDED_SETTLEMENT;
+use rand::seq::{IndexedRandom, IteratorRandom};
+use serde_json::{Value, json};
+use std::time::{Duration, Instant};
+
+/// The share of the messages with which a platform has trouble.
+const TROUBLE_PROBABILITY: f64 = 0.35;
+/// The longest time for which a till repeats a reversal. It only ends a test that hangs.
+const REVERSAL_TIMEOUT: Duration = Duration::from_secs(120);
+/// The words with which a refusal says that the aid has gone back all the same, so that the till must take cash.
+const TAKE_CASH: &str = "此部分应收现金";
+const PURPOSES: [&str; 3] = ["settlement", "cancellation", "reversal"];
+
+pub fn troubles() -> impl Iterator<Item = String> {
+    PURPOSES.into_iter().flat_map(|purpose| Conduct::TROUBLES.map(|conduct| trouble_kind(purpose, conduct)))
+}
+
+fn trouble_kind(purpose: &str, conduct: Conduct) -> String {
+    format!("at a {purpose}, the platform {conduct:?}")
+}
+
+pub async fn settle(country: &mut Country) -> Option<()> {
+    let (patient, person) = country.pick_patient()?;
+    let behind_gateways =
+        (0..country.hospitals.len()).filter(|index| country.hospitals[*index].gateways.is_some());
+    let hospital = behind_gateways.choose(&mut country.rng)?;
+    let Treatment { settle, class, .. } = *country.hospitals[hospital].treatments.choose(&mut country.rng)?;
+    let data = json!({
+        "psn_no": platform::psn_no(patient), "mdtrt_cert_type": "02", "mdtrt_cert_no": person.number,
+        "insutype": person.insurance.insutype(), "med_type": class, "medfee_sumamt": yuan(country.amount(300)),
+        "mdtrt_id": format!("V{}", country.next_serial()), "chrg_bchno": "1",
+        "acct_used_flag": if country.chance(0.5) { "1" } else { "0" },
+    });
+    let input = if class == PHARMACY.class { json!({"druginfo": data}) } else { json!({"data": data}) };
+    let message = country.message(country.hospitals[hospital].code(), settle, input);
+
+    let province = country.province(country.hospitals[hospital].area).code;
+    let bill = Bill::new(platform::setl_id(&message.msgid), patient, Some(hospital), province);
+    country.story.subject = country.subject_of(&bill);
+    country.bills.push(bill.clone());
+    country.tell(format!("{} comes to {} with the bill {}", person.id, message.code, bill.number));
+    let row = transact(country, &bill, "settlement", message).await?;
+    if row.aid > 0 {
+        country.story.counts.add(AIDED_SETTLEMENT);
+    }
+    Some(())
+}
+
+pub async fn cancel(country: &mut Country) -> Option<()> {
+    let (bill, row) = pick_last_row(country, |row| row.cancels.is_none())?;
+    let data = json!({"psn_no": row.psn_no, "setl_id": row.setl_id, "mdtrt_id": row.mdtrt_id});
+    let code = country.hospitals[bill.hospital?].code();
+    let message = country.message(code, treatment(&row).cancel, json!({"data": data}));
+    transact(country, &bill, "cancellation", message).await.map(drop)
+}
+
+pub async fn reverse_settlement(country: &mut Country) -> Option<()> {
+    let (bill, row) = pick_last_row(country, |row| row.cancels.is_none())?;
+    reverse_row(country, &bill, &row, treatment(&row).settle).await
+}
+
+pub async fn reverse_cancellation(country: &mut Country) -> Option<()> {
+    let (bill, row) = pick_last_row(country, |row| row.cancels.is_some())?;
+    reverse_row(country, &bill, &row, treatment(&row).cancel).await
+}
+
+fn treatment(row: &Row) -> Treatment {
+    TREATMENTS.into_iter().find(|treatment| treatment.class == row.clr_type).expect("a kind of treatment")
+}
+
+/// Chooses a bill by its last row. A hospital leaves a bill alone that its agency has recovered.
+fn pick_last_row(country: &mut Country, fits: fn(&Row) -> bool) -> Option<(Bill, Row)> {
+    let last_row = |country: &Country, bill: &Bill| {
+        country.hospitals[bill.hospital?].rows.iter().rfind(|row| row.bill() == bill.number).cloned()
+    };
+    let bill = country.pick_bill(|country, bill| {
+        !bill.is_recovered && last_row(country, bill).is_some_and(|row| fits(&row))
+    })?;
+    last_row(country, &bill).map(|row| (bill, row))
+}
+
+/// Sends a settlement or a cancellation, and books its answer. If there is none, it reverses the message.
+async fn transact(country: &mut Country, bill: &Bill, purpose: &str, message: Message) -> Option<Row> {
+    let Some(answer) = send(country, bill, purpose, &message, &Conduct::TROUBLES).await else {
+        reverse(country, bill, message.infno, &message.msgid, &[]).await;
+        return None;
+    };
+    if answer["infcode"] != 0 {
+        return None;
+    }
+    let cancels = (purpose == "cancellation").then(|| bill.number.clone());
+    let row = Row::from_setlinfo(&answer["output"]["setlinfo"], &message.code, cancels);
+    change_rows(country, bill, |rows| rows.push(row.clone()));
+    Some(row)
+}
+
+/// Reverses a message whose answer the till has booked.
+async fn reverse_row(country: &mut Country, bill: &Bill, row: &Row, infno: &str) -> Option<()> {
+    let answer = reverse(country, bill, infno, &row.msgid, &[Conduct::Refuses]).await;
+    if answer["infcode"] != 0 {
+        // The aid of a settlement has gone back before the platform is asked.
+        if row.cancels.is_none() && text(&answer["err_msg"]).contains(TAKE_CASH) {
+            let in_cash = |rows: &mut Vec<Row>| {
+                rows.iter_mut().filter(|other| *other == row).for_each(|other| *other = row.without_aid());
+            };
+            change_rows(country, bill, in_cash);
+        }
+        return None;
+    }
+    change_rows(country, bill, |rows| rows.retain(|other| other != row));
+    Some(())
+}
+
+/// Sends 2601 until it is answered.
+///
+/// Only the first one may meet `refusals`. If a platform refused after it had been silent, nobody could tell whether the
+/// original stands, and the manual leaves that to people.
+async fn reverse(
+    country: &mut Country,
+    bill: &Bill,
+    infno: &str,
+    msgid: &str,
+    refusals: &[Conduct],
+) -> Value {
+    let silences = [Conduct::FallsSilentBefore, Conduct::FallsSilentAfter];
+    let mut troubles = [&silences, refusals].concat();
+    let data = json!({"psn_no": platform::psn_no(bill.patient), "omsgid": msgid, "oinfno": infno});
+    let started = Instant::now();
+    loop {
+        let code = country.hospitals[bill.hospital.expect("a hospital")].code();
+        let message = country.message(code, REVERSAL, json!({"data": data}));
+        if let Some(answer) = send(country, bill, "reversal", &message, &troubles).await {
+            return answer;
+        }
+        assert!(
+            started.elapsed() < REVERSAL_TIMEOUT,
+            "no answer:\n{}",
+            country.story.about(&country.story.subject)
+        );
+        troubles = silences.into();
+    }
+}
+
+/// Sends a message, with which the platform may have one of these troubles. Returns none if the outcome is unknown.
+async fn send(
+    country: &mut Country,
+    bill: &Bill,
+    purpose: &str,
+    message: &Message,
+    troubles: &[Conduct],
+) -> Option<Value> {
+    let mut conduct = Conduct::Answers;
+    if country.chance(TROUBLE_PROBABILITY) {
+        conduct = *troubles.choose(&mut country.rng).expect("a trouble");
+        let latency = country.reaction_time();
+        let systems = country.province(bill.province).systems.as_ref().expect("a platform");
+        systems.platform.lock().script.insert(message.msgid.clone(), (conduct, latency));
+        country.story.counts.add(trouble_kind(purpose, conduct));
+    }
+    let answer = country.hospitals[bill.hospital.expect("a hospital")].send(&country.clock, message).await;
+    let answer: Option<Value> = answer.map(|body| serde_json::from_slice(&body).expect("JSON"));
+
+    let original =
+        message.input["data"]["oinfno"].as_str().map(|infno| format!(" ({infno})")).unwrap_or_default();
+    let told = answer.as_ref().map_or("no answer".into(), summary);
+    let Message { code, infno, .. } = message;
+    country.tell(format!(
+        "{code} sends the {purpose} {infno}{original} of {}, the platform {conduct:?}: {told}",
+        bill.number
+    ));
+    answer
+}
+
+fn summary(answer: &Value) -> String {
+    let info = &answer["output"]["setlinfo"];
+    let head = ["infcode", "err_msg", "warn_msg"].map(|name| (name, &answer[name]));
+    let amounts = ["acct_mulaid_pay", "psn_cash_pay"].map(|name| (name, &info[name]));
+    let present = head.into_iter().chain(amounts).filter(|(_, value)| !value.is_null());
+    present.map(|(name, value)| format!("{name} {value}")).collect::<Vec<_>>().join(", ")
+}
+
+/// Changes the till's book, and with it what the hospital is owed for a bill.
+fn change_rows(country: &mut Country, bill: &Bill, change: impl FnOnce(&mut Vec<Row>)) {
+    let rows = &mut country.hospitals[bill.hospital.expect("a hospital")].rows;
+    change(rows);
+    let aid = rows.iter().filter(|row| row.bill() == bill.number).map(|row| row.aid).sum();
+    country.bill_mut(&bill.number).set_aid(aid);
+}
