@@ -5,9 +5,10 @@ use crate::service::authorization::Parties;
 use ::ledger::query::sources::{Obstacle, obstacles};
 use ::ledger::query::{history, movements};
 use ::ledger::state::{PaymentNo, RefundNo, Spent};
-use ::ledger::{Fen, State};
+use ::ledger::{Fen, Institution, Reference, State};
 use proto::v1 as pb;
 use std::collections::BTreeSet;
+use std::iter::once;
 
 /// The maximum number of refunds that are listed for one payment.
 const MAX_REFUNDS: usize = 1_000;
@@ -21,21 +22,18 @@ impl QueryCall<'_> {
         Ok(pb::GetPaymentResponse { header, payment: Some(self.payment_details(&state, payment)) })
     }
 
-    /// Returns an institution's payments with a reference that the viewer may see, the newest first.
+    /// Returns an institution's payments with a reference that the viewer may see, the newest first. Those of the codes
+    /// that it has succeeded follow (rule `institution-successor`).
     pub async fn find_payment(&self, request: pb::FindPaymentRequest) -> Answered<pb::FindPaymentResponse> {
         let institution =
             wire::institution_from_proto("institution", &request.institution).map_err(invalid_field)?;
         let reference = wire::reference_from_proto("reference", &request.reference).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
         // An empty list would hide a typing error in the code.
-        state.institutions.find(institution).ok_or_else(|| not_found("the institution is not registered"))?;
-        let found = state.invoices.get((institution, reference));
-        let referred = found.iter().flat_map(|record| record.payments.iter().map(|(payment, _)| *payment));
-        let billed = found.and_then(|record| match record.billed? {
-            Spent::Paid(payment) => Some(payment),
-            Spent::Held(_) => None,
-        });
-        let payments = referred.chain(billed).collect::<BTreeSet<PaymentNo>>().into_iter().rev();
+        let record = state.institutions.get(institution);
+        let record = record.ok_or_else(|| not_found("the institution is not registered"))?;
+        let codes = once(institution).chain(record.predecessors().iter().copied());
+        let payments = codes.flat_map(|code| indexed_payments(&state, code, reference).into_iter().rev());
         let visible = payments.filter(|payment| self.authorize_read(&state, *payment));
         let payments = visible.map(|payment| self.payment_details(&state, payment)).collect();
         Ok(pb::FindPaymentResponse { header, payments })
@@ -79,6 +77,17 @@ impl QueryCall<'_> {
         });
         visible.collect()
     }
+}
+
+/// The payments to one code that have a reference, and the last one of the bill with this number.
+fn indexed_payments(state: &State, code: Institution, reference: Reference) -> BTreeSet<PaymentNo> {
+    let found = state.invoices.get((code, reference));
+    let referred = found.iter().flat_map(|record| record.payments.iter().map(|(payment, _)| *payment));
+    let billed = found.and_then(|record| match record.billed? {
+        Spent::Paid(payment) => Some(payment),
+        Spent::Held(_) => None,
+    });
+    referred.chain(billed).collect()
 }
 
 /// True if these refunds and their reversals explain all that is refunded of a payment.
