@@ -4,10 +4,11 @@
 use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
-use crate::ledger::{LedgerClient, fen};
+use crate::ledger::{LedgerClient, fen, has_confirmed_cancellation, is_outstanding};
 use client::v1::{Payment, ReconcileRow};
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::{Stream, StreamExt, TryStreamExt, future, stream};
 use std::collections::BTreeMap;
+use std::pin::pin;
 
 /// The limit of payments that are looked up at the same time.
 pub const MAX_CONCURRENT_LOOKUPS: usize = 64;
@@ -74,15 +75,40 @@ pub async fn rows_by_payment(
 }
 
 /// Looks up payments, and leaves out those that were reversed.
-pub async fn payments(ledger: &LedgerClient, ids: Vec<String>) -> Result<Vec<Payment>, GatewayError> {
-    let found = stream::iter(ids).map(async |id| ledger.payment(&id).await).buffered(MAX_CONCURRENT_LOOKUPS);
-    let found: Vec<Option<Payment>> = found.try_collect().await?;
-    Ok(found.into_iter().flatten().filter(|payment| !payment.reversed).collect())
+pub fn payments(
+    ledger: &LedgerClient,
+    ids: Vec<String>,
+) -> impl Stream<Item = Result<Payment, GatewayError>> {
+    let lookups = stream::iter(ids).map(move |id| async move { ledger.payment(&id).await });
+    let found = lookups.buffered(MAX_CONCURRENT_LOOKUPS);
+    found.try_filter_map(|payment| future::ok(payment.filter(|payment| !payment.reversed)))
 }
 
-/// True if `data` asks only for refunds, false if only for payments, and none if for both.
-pub fn wants_refunds(data: &Fields) -> Option<bool> {
-    data.text("refd_setl_flag").map(|flag| is_set(&flag))
+/// What the sums of a hospital make of cancellations. A request says so in `refd_setl_flag`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cancellations {
+    /// 1, empty or absent: each cancellation is a row of its own, and reduces the sums.
+    Counted,
+    /// 0: the sums have neither cancellations nor the settlements that they have cancelled.
+    LeftOut,
+}
+
+impl Cancellations {
+    /// Reads the flag of a request.
+    pub fn of(data: &Fields) -> Cancellations {
+        match data.text("refd_setl_flag") {
+            Some(flag) if flag.bytes().all(|digit| digit == b'0') => Cancellations::LeftOut,
+            _ => Cancellations::Counted,
+        }
+    }
+}
+
+/// True if the settlement of a payment is known to be cancelled, on whatever day. A sandbox and the rules below level 5 only
+/// refund the payment. An agency's recovery cancels no settlement.
+pub fn is_settlement_cancelled(payment: &Payment) -> bool {
+    let is_unanswered = payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0);
+    let is_recovered = payment.refunds.iter().any(|refund| refund.file.is_some() && !refund.undone);
+    has_confirmed_cancellation(payment) || !(is_outstanding(payment) || is_unanswered || is_recovered)
 }
 
 /// Returns the rows for the days between two fields of `data`, and for the ledger's own kinds that `data` names.
@@ -91,25 +117,21 @@ pub async fn rows(
     data: &Fields,
     days: [&str; 2],
 ) -> Result<Vec<BookRow>, GatewayError> {
-    let payments = rows_by_payment(ledger, period(data, days)?).await?;
+    let mut by_payment = rows_by_payment(ledger, period(data, days)?).await?;
     let wanted = |name: &str, found: i32| data.text(name).is_none_or(|text| text == found.to_string());
-    let refunds = wants_refunds(data);
+    let cancellations = Cancellations::of(data);
     let mut rows = Vec::new();
-    for (payment, found) in payments {
-        let has_refund = found.iter().any(|row| row.is_refund);
-        let refunded = if has_refund { ledger.payment(&payment).await? } else { None };
-        if refunded.as_ref().is_some_and(|payment| payment.reversed) {
-            continue;
+    let mut payments = pin!(payments(ledger, by_payment.keys().cloned().collect()));
+    while let Some(payment) = payments.try_next().await? {
+        let mut found = by_payment.remove(&payment.payment).unwrap_or_default();
+        found.retain(|row| wanted("insutype", row.insurance) && wanted("clr_type", row.clearing_type));
+        if cancellations == Cancellations::LeftOut {
+            found.retain(|row| !row.is_refund && !is_settlement_cancelled(&payment));
         }
-        let found = found.into_iter().filter(|row| {
-            wanted("insutype", row.insurance)
-                && wanted("clr_type", row.clearing_type)
-                && refunds.is_none_or(|wanted| wanted == row.is_refund)
-        });
-        rows.extend(found.map(|row| {
+        rows.extend(found.into_iter().map(|row| {
             let parts = row.parts.clone().unwrap_or_default();
             let fen = |amount: &str| fen(amount.trim_start_matches('-'));
-            let refunded = refunded.clone().filter(|_| row.is_refund);
+            let refunded = row.is_refund.then(|| payment.clone());
             BookRow { row, refunded, own: fen(&parts.own), aid: fen(&parts.aid) }
         }));
     }

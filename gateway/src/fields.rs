@@ -13,6 +13,9 @@ use std::fmt;
 /// The largest number of digits before the point. With two decimals, such an amount fits into `i64`.
 const MAX_WHOLE_DIGITS: usize = 14;
 
+/// The limit of the fields of an object, because each takes more memory than its text. Messages have about a hundred.
+pub const MAX_FIELDS: usize = 4_096;
+
 /// A JSON object.
 #[derive(Clone, Default)]
 pub struct Fields(Vec<Field>);
@@ -236,6 +239,9 @@ impl<'de> Deserialize<'de> for Fields {
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Fields, A::Error> {
                 let mut fields = Vec::new();
                 while let Some((name, value)) = map.next_entry()? {
+                    if fields.len() == MAX_FIELDS {
+                        return Err(serde::de::Error::custom("too many fields"));
+                    }
                     fields.push(Field { name, value });
                 }
                 Ok(Fields(fields))

@@ -1,6 +1,7 @@
 //! Handles a hospital's request: authenticates it, passes it to the front or the sandbox, and writes the answer. It also
 //! holds the settings in force, and reloads them.
 
+use crate::budget::MemoryBudget;
 use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
@@ -72,6 +73,7 @@ pub struct Gateway {
     /// False while the last reload has been refused.
     pub(crate) has_current_settings: AtomicBool,
     pub(crate) monitor: Arc<Monitor>,
+    pub(crate) budget: MemoryBudget,
     credentials: RwLock<Arc<Credentials>>,
     platform: Platform,
     client: Client,
@@ -87,19 +89,21 @@ impl Gateway {
     pub fn new(client: Client, settings: &Settings) -> Result<Gateway, CliError> {
         let credentials = Credentials::read(settings)?;
         let monitor = Arc::new(Monitor::new());
+        let budget = MemoryBudget::new(settings.max_request_bytes());
         let platform = match &settings.upstream {
             Some(address) => {
                 let persons = Persons::new(settings.person_key()?);
                 let upstream = Upstream::new(address, credentials.authorities.clone(), monitor.clone());
-                let front = Front::new(client.clone(), upstream.clone(), persons);
+                let front = Front::new(client.clone(), upstream.clone(), persons, budget.clone());
                 Platform::Front { front: Box::new(front), upstream: Box::new(upstream) }
             }
-            None => Platform::Sandbox(Box::new(Sandbox::new(client.clone()))),
+            None => Platform::Sandbox(Box::new(Sandbox::new(client.clone(), budget.clone()))),
         };
         Ok(Gateway {
             settings: settings.clone(),
             has_current_settings: AtomicBool::new(true),
             monitor,
+            budget,
             credentials: RwLock::new(Arc::new(credentials)),
             platform,
             client: client.within(PROBE_TIMEOUT),

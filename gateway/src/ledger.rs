@@ -5,8 +5,10 @@ use crate::error::{GatewayError, into_receipt};
 use crate::ids::{self, MessageHash};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
 use client::v1::{Original, Payment, ReconcileRow, Settle, Settled, TrackCancellation};
-use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Yuan};
+use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Side, Yuan};
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::OnceCell;
 
 /// The timeout of the query for a day's payments.
 const DAY_QUERY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -70,6 +72,11 @@ pub fn is_outstanding(payment: &Payment) -> bool {
     fen(&payment.refunded) < fen(&payment.amount)
 }
 
+/// True if a platform has confirmed a cancellation of a payment, which is not reversed.
+pub fn has_confirmed_cancellation(payment: &Payment) -> bool {
+    payment.cancellations.iter().any(|cancellation| cancellation.confirmed)
+}
+
 /// True if a platform has cancelled the settlement of a payment, or may have.
 fn is_cancelled(payment: &Payment) -> bool {
     !payment.reversed
@@ -118,11 +125,14 @@ pub struct Paid {
     pub parts: Parts,
 }
 
-/// A client of the ledger that acts as one institution.
+/// A client of the ledger that acts as one institution, for one message. The payments under the institution's former codes
+/// count as its own.
 #[derive(Clone, Debug)]
 pub struct LedgerClient {
     client: Client,
     institution: String,
+    /// The codes that it has succeeded, once the ledger was asked for them.
+    former_codes: Arc<OnceCell<Vec<String>>>,
     /// The `psn_no` of the patient. Empty if messages say nothing of it.
     patient: String,
     /// The timeout of queries and forecasts. None for that of the client.
@@ -138,10 +148,34 @@ impl LedgerClient {
         LedgerClient {
             client: client.acting_as(caller),
             institution: institution.to_owned(),
+            former_codes: Arc::default(),
             patient: String::new(),
             read_timeout: None,
             is_strict: false,
         }
+    }
+
+    /// The same client for a message that was sent under another code.
+    pub fn under_code(&self, code: &str) -> LedgerClient {
+        LedgerClient {
+            patient: self.patient.clone(),
+            read_timeout: self.read_timeout,
+            is_strict: self.is_strict,
+            ..LedgerClient::new(&self.client, code)
+        }
+    }
+
+    /// The institution's code, and then those that it has succeeded.
+    pub async fn codes(&self) -> Result<Vec<String>, GatewayError> {
+        let ask = || async {
+            match self.reader().institution(&self.institution).await {
+                Ok(read) => Ok(read.value.predecessors),
+                Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => Ok(Vec::new()),
+                Err(error) => Err(GatewayError::from(error)),
+            }
+        };
+        let former = self.former_codes.get_or_try_init(ask).await?;
+        Ok(std::iter::once(&self.institution).chain(former).cloned().collect())
     }
 
     /// Sets the timeout of queries and forecasts. Transactions keep the timeout of the client, because their outcome matters.
@@ -265,7 +299,11 @@ impl LedgerClient {
     /// A payment of this institution.
     pub async fn payment(&self, payment: &str) -> Result<Option<Payment>, GatewayError> {
         match self.reader().payment(payment).await {
-            Ok(read) => Ok(Some(read.value).filter(|payment| payment.institution == self.institution)),
+            Ok(read) => {
+                let code = &read.value.institution;
+                let is_own = *code == self.institution || self.codes().await?.contains(code);
+                Ok(is_own.then_some(read.value))
+            }
             Err(client::Error::Absent { .. }) => Ok(None),
             Err(error) => Err(error.into()),
         }
@@ -274,16 +312,28 @@ impl LedgerClient {
     /// The payments and refunds of a day ("2026-10-03").
     pub async fn day(&self, day: String) -> Result<Vec<ReconcileRow>, GatewayError> {
         let client = self.client.within(DAY_QUERY_TIMEOUT);
-        match client.reconcile(Payee::Institution(self.institution.clone()), day).await {
-            Ok(read) => Ok(read.value.rows),
-            // The day has not begun, or the ledger does not know the institution.
-            Err(client::Error::Malformed { field, .. }) if field == "day" => Ok(Vec::new()),
-            Err(client::Error::Absent { .. }) => Ok(Vec::new()),
-            Err(error) => Err(error.into()),
+        let mut rows = Vec::new();
+        for code in self.codes().await? {
+            match client.reconcile(Payee::Institution(code), day.clone()).await {
+                Ok(read) => rows.extend(read.value.rows),
+                // The day has not begun, or the ledger does not know the institution.
+                Err(client::Error::Malformed { field, .. }) if field == "day" => {}
+                Err(client::Error::Absent { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
         }
+        Ok(rows)
     }
 
-    /// The payments with this reference or bill, the newest first.
+    /// A person's recent payment of a bill that stands under a code that is not this institution's, if the gateway may read it.
+    pub async fn foreign_payment(&self, person: &str, bill: &str) -> Option<Payment> {
+        let recent = self.reader().payments(person, Side::Beneficiary).next().await.ok()??.value;
+        recent.into_iter().find(|payment| {
+            payment.bill == bill && payment.institution != self.institution && is_outstanding(payment)
+        })
+    }
+
+    /// The payments with this reference or bill, the newest first. Those under former codes follow.
     pub async fn find(&self, reference: &str) -> Result<Vec<Payment>, GatewayError> {
         match self.reader().find_payment(&self.institution, reference).await {
             Ok(read) => Ok(read.value),
@@ -315,11 +365,12 @@ impl LedgerClient {
 
     /// The payments of a message, the newest first. Another patient's message may have the same id.
     pub async fn payments_of_message(&self, msgid: &str) -> Result<Vec<Payment>, GatewayError> {
-        // Programs may leave out `psn_no` in one of two messages, or name another kind of settlement.
-        let hashes = [self, &self.clone().for_patient(None)]
-            .map(|ledger| SETTLEMENTS.map(|infno| ledger.hash(infno, msgid)));
         let reference = ids::reference(msgid);
         let is_ours = |payment: &Payment| {
+            // Programs may leave out `psn_no` in one of two messages, or name another kind of settlement.
+            let hashes = [self.patient.as_str(), ""].map(|patient| {
+                SETTLEMENTS.map(|infno| ids::hash(&payment.institution, infno, msgid, patient))
+            });
             let is_of = |hash| ids::has_hash(&payment.request_id, hash);
             // Nodes that are older than the gateway may not return the request id.
             payment.reference == reference
@@ -393,22 +444,30 @@ impl LedgerClient {
         paid.retain(is_outstanding);
         match &paid[..] {
             [] => Ok(()),
-            [payment] if self.has_unique_reference(payment).await? => {
-                into_receipt(self.client.reverse_payment(&payment.reference).send().await).map(drop)
-            }
-            [payment] => {
-                let reversed = match payment.request_id.parse() {
-                    Ok(request) => into_receipt(self.reverse_request(request).await).is_ok(),
-                    Err(_) => false,
-                };
-                if reversed {
-                    Ok(())
-                } else {
-                    into_receipt(self.client.refund(&payment.payment).send().await).map(drop)
-                }
-            }
+            [payment] if payment.institution == self.institution => self.reverse_payment(payment).await,
+            // Only the code that was paid can reverse a payment. If the gateway does not speak for it, its successor refunds.
+            [payment] => match self.under_code(&payment.institution).reverse_payment(payment).await {
+                Err(error) if error == GatewayError::not_served() => self.refund_rest(payment).await,
+                result => result,
+            },
             _ => Err(GatewayError::invalid_field("psn_no", "不能为空：不止一名患者的结算使用了该 msgid")),
         }
+    }
+
+    /// Reverses a payment by its reference or its request, or else refunds it.
+    async fn reverse_payment(&self, payment: &Payment) -> Result<(), GatewayError> {
+        if self.has_unique_reference(payment).await? {
+            return into_receipt(self.client.reverse_payment(&payment.reference).send().await).map(drop);
+        }
+        let reversed = match payment.request_id.parse() {
+            Ok(request) => into_receipt(self.reverse_request(request).await).is_ok(),
+            Err(_) => false,
+        };
+        if reversed { Ok(()) } else { self.refund_rest(payment).await }
+    }
+
+    async fn refund_rest(&self, payment: &Payment) -> Result<(), GatewayError> {
+        into_receipt(self.client.refund(&payment.payment).send().await).map(drop)
     }
 
     /// Reverses a request.

@@ -8,6 +8,7 @@
 //! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and write messages.
 //! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the platform.
 //! * `document` parses identity documents, and `person` turns them into ids.
+//! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.
 //! * `patient_locks` serializes the messages about one patient.
 //! * `monitor`, `incidents` and `readiness` have the metrics, the log lines and the health checks.
 //!
@@ -16,6 +17,7 @@
 
 mod archive;
 mod book;
+mod budget;
 mod clock;
 mod document;
 mod error;

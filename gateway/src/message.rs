@@ -2,7 +2,7 @@
 
 use crate::clock;
 use crate::error::GatewayError;
-use crate::fields::Fields;
+use crate::fields::{Fields, MAX_FIELDS};
 use crate::ids;
 use encoding_rs::{GB18030, UTF_8};
 use std::borrow::Cow;
@@ -111,6 +111,9 @@ pub fn base_infno(infno: &str) -> &str {
 /// The refusal of a text that is no JSON object. It gives the position but quotes nothing, because the text may have a name.
 fn not_json(text: &str) -> GatewayError {
     match serde_json::from_str::<serde::de::IgnoredAny>(text) {
+        Ok(_) if text.trim_start().starts_with('{') => {
+            GatewayError::refused(format!("报文不正确：字段名无法读取，或字段超过 {MAX_FIELDS} 个"))
+        }
         Ok(_) => GatewayError::refused("报文不正确：不是 JSON 对象"),
         Err(at) => GatewayError::refused(format!(
             "报文不正确：不是 JSON，错误在第 {} 行第 {} 列",
@@ -266,6 +269,12 @@ mod tests {
         assert_eq!(missing, Err(GatewayError::refused("报文不正确：msgid 不能为空")));
         let named = Request::read(r#"{"infno":"9001","msgid":"H41010000001202611231015300001"}"#);
         assert_eq!(named.expect("a request").institution, "H41010000001");
+    }
+
+    #[test]
+    fn a_head_with_endless_fields_is_refused() {
+        let text = format!(r#"{{{}"infno":"9001"}}"#, r#""a":0,"#.repeat(MAX_FIELDS));
+        assert!(format!("{:?}", Request::read(&text)).contains("字段超过 4096 个"));
     }
 
     #[test]

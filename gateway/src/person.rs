@@ -7,10 +7,16 @@ use parking_lot::RwLock;
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+use tokio::time::Instant;
 use uuid::{Builder, Uuid};
 
 /// The capacity of the cache of `psn_no`. A full cache is cleared.
 const MAX_KNOWN_PERSONS: usize = 2_000_000;
+
+/// The time for which the platform's word about a `psn_no` holds. A wrong number may be corrected there, and its id then
+/// goes to the true owner of the number.
+const KNOWN_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The national key from which the ids of persons follow. Everybody who has it can test guesses of
 /// identity numbers, so it is as secret as these numbers.
@@ -73,12 +79,18 @@ pub struct Patient {
     pub is_odd: bool,
 }
 
+#[derive(Debug)]
+struct KnownPatient {
+    patient: Patient,
+    named_at: Instant,
+}
+
 /// A cache from `psn_no` to the patient. It may be lost: the platform's answers to 1101 fill it again.
 #[derive(Debug)]
 pub struct Persons {
     /// The key from which the ids follow.
     pub key: PersonKey,
-    known: RwLock<HashMap<String, Patient>>,
+    known: RwLock<HashMap<String, KnownPatient>>,
     /// The number of patients in a row whom the ledger did not know.
     unknown_in_a_row: AtomicU32,
 }
@@ -89,12 +101,12 @@ impl Persons {
         Persons { key, known: RwLock::default(), unknown_in_a_row: AtomicU32::new(0) }
     }
 
-    /// The patient of an answer: by its identity document, or as an earlier answer has named this `psn_no`. Remembers
+    /// The patient of an answer: by its identity document, or as a recent answer has named this `psn_no`. Remembers
     /// the patient. A masked or odd number never displaces a good one.
     pub fn identify(&self, fields: &Fields, psn_no: Option<String>) -> Option<Patient> {
         let named = self.named_in(fields);
         let Some(psn_no) = psn_no else { return named };
-        let earlier = self.known.read().get(&psn_no).cloned();
+        let earlier = self.recall(&psn_no);
         match (named, earlier) {
             (None, earlier) => earlier,
             (Some(named), Some(mut earlier)) if named.is_odd && !earlier.is_odd => {
@@ -122,12 +134,20 @@ impl Persons {
         Some(Patient { ids, is_odd: document.oddity().is_some() })
     }
 
+    fn recall(&self, psn_no: &str) -> Option<Patient> {
+        let known = self.known.read();
+        known
+            .get(psn_no)
+            .filter(|known| known.named_at.elapsed() < KNOWN_FOR)
+            .map(|known| known.patient.clone())
+    }
+
     fn remember(&self, psn_no: String, patient: Patient) {
         let mut known = self.known.write();
         if known.len() >= MAX_KNOWN_PERSONS {
             known.clear();
         }
-        known.insert(psn_no, patient);
+        known.insert(psn_no, KnownPatient { patient, named_at: Instant::now() });
     }
 
     /// Records if the ledger knew a patient. Warns if it seems to know nobody.
@@ -165,6 +185,24 @@ mod tests {
         assert_eq!(identify("JM2", "01", "12345"), Some(Patient { ids: vec![odd], is_odd: true }));
         assert_eq!(identify("JM2", "01", "TEST-ID-000X"), whole);
         assert_eq!(persons.identify(&Fields::default(), None), None);
+    }
+
+    /// The number may have been corrected meanwhile, so that a stranger's relatives would pay.
+    #[tokio::test(start_paused = true)]
+    async fn an_old_answer_does_not_say_who_has_a_masked_number() {
+        let persons = Persons::new(PersonKey::new("made-up-key"));
+        let identify = |number: &str| {
+            let answer =
+                Fields::default().with("psn_no", "JM1").with("psn_cert_type", "01").with("certno", number);
+            persons.identify(&answer, Some("JM1".to_owned()))
+        };
+        let wrong = identify("TEST-ID-0001");
+        let corrected = identify("TEST-ID-0002");
+        assert_ne!(corrected, wrong);
+        tokio::time::advance(KNOWN_FOR / 2).await;
+        assert_eq!(identify("TEST****0002"), corrected);
+        tokio::time::advance(KNOWN_FOR / 2).await;
+        assert_eq!(identify("TEST****0002"), None);
     }
 
     #[test]

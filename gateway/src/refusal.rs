@@ -60,7 +60,7 @@ impl Refusal {
             Refusal::Broken => "its body breaks off",
             Refusal::TooLarge => "it is larger than max_request_mib",
             Refusal::Connections => "max_connections are open",
-            Refusal::Busy => "too many requests are in progress",
+            Refusal::Busy => "too many requests or files are in progress",
             Refusal::Unreadable => "it is no message of the national interface",
             Refusal::Unlisted => "the settings do not list its institution",
             Refusal::Signature => "its signature is missing or wrong",

@@ -1,5 +1,6 @@
 //! The listeners: connections, timeouts, admission at overload, and the pages for monitoring.
 
+use crate::budget::{LARGE_MESSAGE_BYTES, MESSAGE_COPIES, Reservation};
 use crate::handler::{Gateway, Peer};
 use crate::monitor::GaugeReading;
 use crate::refusal::Refusal;
@@ -38,10 +39,6 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// The limit of the head of a request.
 const MAX_HEAD_BYTES: usize = 400 << 10;
-/// The size above which a request is large.
-const LARGE_REQUEST_BYTES: usize = 1 << 20;
-/// The limit of large requests in progress, so that files neither fill the memory nor keep settlements out.
-const MAX_LARGE_REQUESTS: usize = 16;
 /// The number of connections beyond `max_connections` that get a refusal. Further ones are closed at once.
 const MAX_OVERFLOW_CONNECTIONS: usize = 100;
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -52,9 +49,14 @@ struct Server {
     connections: Arc<Semaphore>,
     overflow: Arc<Semaphore>,
     requests: Arc<Semaphore>,
-    large_requests: Arc<Semaphore>,
     /// True if the metrics have a port of their own.
     has_monitor_port: bool,
+}
+
+/// What a request holds while it is in progress.
+struct Permits {
+    _request: OwnedSemaphorePermit,
+    memory: Reservation,
 }
 
 impl Gateway {
@@ -125,7 +127,6 @@ impl Server {
             connections: permits(gateway.settings.max_connections as usize),
             overflow: permits(MAX_OVERFLOW_CONNECTIONS),
             requests: permits(gateway.settings.max_requests as usize),
-            large_requests: permits(MAX_LARGE_REQUESTS),
             has_monitor_port,
             gateway,
         }
@@ -260,19 +261,19 @@ impl Server {
     }
 
     /// Reads a body. Returns it with the permits that the request holds while it is in progress.
-    async fn read(&self, body: &mut Body) -> Result<(Bytes, Vec<OwnedSemaphorePermit>), Refusal> {
-        let take = |permits: &Arc<Semaphore>| permits.clone().try_acquire_owned().map_err(|_| Refusal::Busy);
+    async fn read(&self, body: &mut Body) -> Result<(Bytes, Permits), Refusal> {
         let max_bytes = usize::try_from(self.gateway.settings.max_request_bytes()).unwrap_or(usize::MAX);
         let announced = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
         let mut bytes = BytesMut::new();
-        let mut permits = vec![take(&self.requests)?];
+        let request = self.requests.clone().try_acquire_owned().map_err(|_| Refusal::Busy)?;
+        let mut permits = Permits { _request: request, memory: self.gateway.budget.reservation() };
         loop {
-            let size = announced.max(bytes.len());
-            if size > max_bytes {
+            if announced.max(bytes.len()) > max_bytes {
                 return Err(Refusal::TooLarge);
             }
-            if size > LARGE_REQUEST_BYTES && permits.len() == 1 {
-                permits.push(take(&self.large_requests)?);
+            // Only what has arrived counts, so that a slow line does not keep the files of others out.
+            if bytes.len() > LARGE_MESSAGE_BYTES {
+                permits.memory.grow_to(bytes.len() * MESSAGE_COPIES).map_err(|_| Refusal::Busy)?;
             }
             let Some(frame) = body.frame().await else { return Ok((bytes.freeze(), permits)) };
             bytes.extend_from_slice(&frame.map_err(|_| Refusal::Broken)?.into_data().unwrap_or_default());
@@ -391,12 +392,13 @@ mod tests {
         );
         assert!(server.gateway.monitor.metrics([]).contains("refusals_total{reason=\"slow\"} 2\n"));
 
-        let large_requests = Bytes::from(vec![0; LARGE_REQUEST_BYTES + 1]);
-        let mut held = Vec::new();
-        for _ in 0..MAX_LARGE_REQUESTS {
-            held.push(server.read(&mut large_requests.clone().into()).await.expect("a permit"));
-        }
-        assert_eq!(server.read(&mut large_requests.into()).await.err(), Some(Refusal::Busy));
+        let large = Bytes::from(vec![0; 2 * LARGE_MESSAGE_BYTES]);
+        let mut others = server.gateway.budget.reservation();
+        others.grow_to((1 << 30) - large.len() * MESSAGE_COPIES).expect("the budget is free");
+        let last = server.read(&mut large.clone().into()).await.expect("it fits");
+        assert_eq!(server.read(&mut large.clone().into()).await.err(), Some(Refusal::Busy));
         assert!(server.read(&mut "{}".into()).await.is_ok());
+        drop(last);
+        assert!(server.read(&mut large.into()).await.is_ok());
     }
 }

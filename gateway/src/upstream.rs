@@ -1,29 +1,38 @@
 //! Forwards requests to the platform, and reads and edits its answers.
 
+use crate::budget::{LARGE_MESSAGE_BYTES, MESSAGE_COPIES, MemoryBudget};
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::message::Charset;
 use crate::monitor::Monitor;
 use crate::readiness::PROBE_TIMEOUT;
+use axum::BoxError;
+use axum::body::Body;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, Request, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full, Limited};
+use futures::{StreamExt, stream};
+use http_body_util::{BodyExt, Full};
+use hyper::body::{Body as _, Incoming};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use language::Message;
 use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tls::Connector;
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_rustls::TlsConnector;
 
 /// The timeout of the platform's answer. Most programs of hospitals wait for a minute.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(55);
-/// The limit of an answer.
-const MAX_RESPONSE_BYTES: usize = 64 << 20;
+/// The limit of an answer that the gateway reads. A larger one can only pass unread.
+const MAX_READ_BYTES: usize = 64 << 20;
+/// The copies of a file that exist at the same time while it is received and rewritten.
+const FILE_COPIES: usize = 3;
+const NO_ANSWER_IN_TIME: &str = "no answer in time";
 /// The time after which an idle connection is closed. Most servers wait longer, so a request is never sent over a
 /// connection that the server is just closing.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -94,9 +103,53 @@ pub struct Answer {
     status: StatusCode,
     headers: HeaderMap,
     body: Bytes,
+    /// The part behind `body` that is still on its way. It goes to the hospital as it comes.
+    unread: Option<Unread>,
     charset: Charset,
-    /// The body as a message. None if it is something else, such as a file.
+    /// The body as a message. None if it is something else, such as a file, or if it is not read to its end.
     pub message: Option<Fields>,
+}
+
+/// The rest of a large answer.
+#[derive(Debug)]
+struct Unread {
+    body: Incoming,
+    /// The length of the whole answer, if the platform has stated it.
+    length: Option<u64>,
+    /// The time until which the gateway waits for it.
+    deadline: Instant,
+}
+
+impl Unread {
+    /// Adds to `bytes` for as long as their length `fits`. Returns what is left then.
+    async fn read_into(
+        mut self,
+        bytes: &mut Vec<u8>,
+        mut fits: impl FnMut(usize) -> bool,
+    ) -> Result<Option<Unread>, String> {
+        while fits(bytes.len()) {
+            let frame = timeout_at(self.deadline, self.body.frame()).await.map_err(|_| NO_ANSWER_IN_TIME)?;
+            let Some(frame) = frame else { return Ok(None) };
+            bytes.extend_from_slice(
+                &frame.map_err(|error| error.to_string())?.into_data().unwrap_or_default(),
+            );
+        }
+        Ok(Some(self))
+    }
+
+    /// The whole body, with its `beginning`. It breaks off if the platform falls silent.
+    fn into_body(self, beginning: Bytes) -> Body {
+        let rest = stream::try_unfold(self.body, |mut body| async move {
+            let frame = timeout(RESPONSE_TIMEOUT, body.frame()).await?.transpose()?;
+            Ok::<_, BoxError>(frame.map(|frame| (frame.into_data().unwrap_or_default(), body)))
+        });
+        Body::from_stream(stream::iter([Ok(beginning)]).chain(rest))
+    }
+}
+
+/// True if a body may be a message. Decoding a file would only take time and memory.
+fn may_be_message(body: &[u8]) -> bool {
+    body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii_start().starts_with(b"{")
 }
 
 impl Upstream {
@@ -123,7 +176,7 @@ impl Upstream {
 
     /// Tries TLS with a whole request, because with TLS 1.3 a server refuses a client only after the handshake.
     pub async fn try_handshake(&self) -> Handshake {
-        match tokio::time::timeout(PROBE_TIMEOUT, self.first_page()).await {
+        match timeout(PROBE_TIMEOUT, self.first_page()).await {
             Ok(Ok(_)) => Handshake::Works,
             Ok(Err(error)) => match tls::explain(&*error) {
                 Some(explanation) => Handshake::Fails(explanation),
@@ -135,7 +188,7 @@ impl Upstream {
 
     /// Forwards a request with its headers, because the platform checks the signature, too. If no connection
     /// could be made, the failure is [`GatewayError::NotSent`]. `charset` is for texts that are added to an answer
-    /// without any of its own.
+    /// without any of its own. Of a large answer, only the beginning is read.
     pub async fn forward(
         &self,
         parts: &Parts,
@@ -148,42 +201,72 @@ impl Upstream {
         *request.headers_mut() = parts.headers.clone();
         remove_hop_by_hop_headers(request.headers_mut());
 
-        let unknown = |why: &str| {
-            self.monitor.platform_failed("no_answer", why);
-            GatewayError::Unknown
-        };
-        let answer = async {
-            let started = Instant::now();
-            let answer = match self.client.request(request).await {
-                Ok(answer) => answer,
-                Err(error) if error.is_connect() => {
-                    self.monitor.platform_failed("not_sent", &with_causes(&error));
-                    return Err(GatewayError::NotSent);
-                }
-                Err(error) => return Err(unknown(&with_causes(&error))),
-            };
-            let (head, body) = answer.into_parts();
-            let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await;
-            let body = body.map_err(|error| unknown(&error.to_string()))?;
-            self.monitor.platform_answered(started.elapsed());
-            if head.status.is_server_error() {
-                self.monitor.platform_failed("status", head.status.as_str());
+        let started = Instant::now();
+        let deadline = started + RESPONSE_TIMEOUT;
+        let answer = match timeout_at(deadline, self.client.request(request)).await {
+            Ok(Ok(answer)) => answer,
+            Ok(Err(error)) if error.is_connect() => {
+                self.monitor.platform_failed("not_sent", &with_causes(&error));
+                return Err(GatewayError::NotSent);
             }
-            Ok(Answer::new(head.status, head.headers, body.to_bytes(), charset))
+            Ok(Err(error)) => return Err(self.no_answer(&with_causes(&error))),
+            Err(_) => return Err(self.no_answer(NO_ANSWER_IN_TIME)),
         };
-        tokio::time::timeout(RESPONSE_TIMEOUT, answer)
-            .await
-            .unwrap_or_else(|_| Err(unknown("no answer in time")))
+        let (mut head, body) = answer.into_parts();
+        let unread = Unread { length: body.size_hint().exact(), body, deadline };
+        let mut bytes = Vec::new();
+        let unread = unread.read_into(&mut bytes, |length| length <= LARGE_MESSAGE_BYTES).await;
+        let unread = unread.map_err(|why| self.no_answer(&why))?;
+        self.monitor.platform_answered(started.elapsed());
+        if head.status.is_server_error() {
+            self.monitor.platform_failed("status", head.status.as_str());
+        }
+
+        remove_hop_by_hop_headers(&mut head.headers);
+        let mut answer = Answer {
+            status: head.status,
+            headers: head.headers,
+            body: bytes.into(),
+            unread,
+            charset,
+            message: None,
+        };
+        answer.parse();
+        Ok(answer)
+    }
+
+    /// Reads a large answer to its end, unless it passes the limit or the budget.
+    pub async fn read_rest(&self, answer: &mut Answer, budget: &MemoryBudget) -> Result<(), GatewayError> {
+        let Some(unread) = answer.unread.take() else { return Ok(()) };
+        let announced = usize::try_from(unread.length.unwrap_or_default()).unwrap_or(usize::MAX);
+        let copies = if may_be_message(&answer.body) { MESSAGE_COPIES } else { FILE_COPIES };
+        let mut reservation = budget.reservation();
+        let fits = |length: usize| {
+            let length = length.max(announced);
+            length <= MAX_READ_BYTES && reservation.grow_to(length * copies).is_ok()
+        };
+        let mut bytes = answer.body.to_vec();
+        answer.unread = unread.read_into(&mut bytes, fits).await.map_err(|why| self.no_answer(&why))?;
+        answer.body = reservation.attach(bytes);
+        answer.parse();
+        Ok(())
+    }
+
+    fn no_answer(&self, why: &str) -> GatewayError {
+        self.monitor.platform_failed("no_answer", why);
+        GatewayError::Unknown
     }
 }
 
 impl Answer {
-    fn new(status: StatusCode, mut headers: HeaderMap, body: Bytes, charset: Charset) -> Answer {
-        remove_hop_by_hop_headers(&mut headers);
-        let charset = if body.is_ascii() { charset } else { Charset::of(&body) };
-        let text = if status.is_success() { Charset::read(&body) } else { None };
-        let message = text.and_then(|text| Fields::parse(&text));
-        Answer { status, headers, body, charset, message }
+    /// Reads the body as a message, if it is a whole one.
+    fn parse(&mut self) {
+        if self.is_whole() && self.status.is_success() && may_be_message(&self.body) {
+            if !self.body.is_ascii() {
+                self.charset = Charset::of(&self.body);
+            }
+            self.message = Charset::read(&self.body).and_then(|text| Fields::parse(&text));
+        }
     }
 
     /// True if the platform has done the transaction.
@@ -211,14 +294,19 @@ impl Answer {
         }
     }
 
+    /// True if the gateway has the whole answer.
+    pub fn is_whole(&self) -> bool {
+        self.unread.is_none()
+    }
+
     /// The file, if the answer is one.
     pub fn file(&self) -> Option<&Bytes> {
         if self.message.is_none() && self.status.is_success() { Some(&self.body) } else { None }
     }
 
     /// Replaces the file.
-    pub fn set_file(&mut self, file: Vec<u8>) {
-        self.body = file.into();
+    pub fn set_file(&mut self, file: Bytes) {
+        self.body = file;
     }
 
     /// Adds a sentence to a text of the head.
@@ -238,8 +326,12 @@ impl Answer {
 }
 
 impl IntoResponse for Answer {
-    fn into_response(self) -> Response {
-        (self.status, self.headers, self.body).into_response()
+    fn into_response(mut self) -> Response {
+        let Some(unread) = self.unread else { return (self.status, self.headers, self.body).into_response() };
+        if let Some(length) = unread.length {
+            self.headers.insert(header::CONTENT_LENGTH, length.into());
+        }
+        (self.status, self.headers, unread.into_body(self.body)).into_response()
     }
 }
 

@@ -2,8 +2,10 @@
 
 mod books;
 mod cancelled;
+mod codes;
 mod day;
 mod documents;
+mod files;
 mod hospital;
 mod killed;
 mod messages;

@@ -6,16 +6,19 @@
 //! (2601), which undoes both.
 //!
 //! The platform knows nothing of the aid. So the sums and files with which hospitals compare their books pass
-//! without it, and the answers get it back (`reconciliation`).
+//! without it, and the answers get it back (`reconciliation`, `files`).
 
 mod double_spending;
+mod files;
 mod pay;
 mod read_timeout;
 mod reconciliation;
+mod rows;
 mod sums;
 mod unaided;
 mod undo;
 
+use crate::budget::MemoryBudget;
 use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
@@ -41,6 +44,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 // The numbers of the transactions that the gateway looks into, apart from those that move money.
 const PERSON_QUERY: &str = "1101";
+const SETTLEMENT_LIST: &str = "4101";
 const SETTLEMENT_QUERY: &str = "5203";
 const FILE_UPLOAD: &str = "9101";
 const FILE_DOWNLOAD: &str = "9102";
@@ -53,6 +57,7 @@ pub struct Front {
     client: Client,
     upstream: Upstream,
     persons: Persons,
+    budget: MemoryBudget,
     patient_locks: PatientLocks,
     unaided: UnaidedCache,
     read_timeout: ReadTimeout,
@@ -117,12 +122,13 @@ impl Exchange<'_> {
 
 impl Front {
     /// Creates a gateway in front of a platform.
-    pub fn new(client: Client, upstream: Upstream, persons: Persons) -> Front {
+    pub fn new(client: Client, upstream: Upstream, persons: Persons, budget: MemoryBudget) -> Front {
         let client = client.within(LEDGER_TIMEOUT);
         Front {
             client,
             upstream,
             persons,
+            budget,
             patient_locks: PatientLocks::default(),
             unaided: UnaidedCache::default(),
             read_timeout: ReadTimeout::default(),
@@ -199,6 +205,7 @@ impl Front {
             _ if money == Some(MoneyTransaction::Cancel) => self.cancel(&exchange).await,
             REVERSAL => self.reverse(&exchange).await,
             _ if SUMS_TRANSACTIONS.contains(&infno) => self.sums(&exchange).await,
+            SETTLEMENT_LIST => self.settlement_list(&exchange).await,
             FILE_UPLOAD => self.upload(&exchange).await,
             _ => self.forward_and_add_aid(&exchange).await,
         }
@@ -240,7 +247,17 @@ impl Front {
 
     /// Sends a request to the platform as it is.
     async fn send(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
-        self.upstream.forward(exchange.head, exchange.body.clone(), exchange.charset()).await
+        let mut answer =
+            self.upstream.forward(exchange.head, exchange.body.clone(), exchange.charset()).await?;
+        // An answer about money must not pass unread, because it would show the aid as cash.
+        let infno = &exchange.request.infno;
+        if infno == REVERSAL || MoneyTransaction::of(infno).is_some() {
+            self.upstream.read_rest(&mut answer, &self.budget).await?;
+            if !answer.is_whole() {
+                return Err(GatewayError::Unknown);
+            }
+        }
+        Ok(answer)
     }
 }
 

@@ -1,10 +1,13 @@
 //! The aid in a hospital's sums, by the platform's own classes, agency and day.
 
+use crate::book::{self, Cancellations};
+use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ledger::{LedgerClient, Parts, fen};
-use crate::{book, clock};
 use client::v1::{Payment, ReconcileRow};
+use futures::TryStreamExt;
+use std::pin::pin;
 
 /// The fields of a settlement by which sums are grouped, and their names in a request for sums.
 const CLASSES: [(&str, &str); 3] =
@@ -48,7 +51,8 @@ pub(super) async fn sum_aid(
     let [before, after] = around.ok_or(GatewayError::Unknown)?;
     let rows = book::rows_by_payment(ledger, [vec![before], days.clone(), vec![after]].concat()).await?;
     let mut sum = AidSum::default();
-    for payment in book::payments(ledger, rows.keys().cloned().collect()).await? {
+    let mut payments = pin!(book::payments(ledger, rows.keys().cloned().collect()));
+    while let Some(payment) = payments.try_next().await? {
         sum.add(&payment, &rows[&payment.payment], data, &days);
     }
     Ok(sum)
@@ -98,6 +102,11 @@ impl AidSum {
     fn add(&mut self, payment: &Payment, rows: &[ReconcileRow], data: &Fields, days: &[String]) {
         let Some(classes) = rows.first().and_then(|row| match_classes(payment, row, data)) else { return };
 
+        let cancellations = Cancellations::of(data);
+        if cancellations == Cancellations::LeftOut && book::is_settlement_cancelled(payment) {
+            return;
+        }
+
         let aid = Parts::from(payment).aid;
         let paid_on = rows.iter().find(|row| !row.is_refund).and_then(ledger_day);
         let mut entries = vec![Entry { platform_day: payment.booked_on.clone(), ledger_day: paid_on, aid }];
@@ -121,7 +130,7 @@ impl AidSum {
         }
 
         for entry in entries {
-            let is_wanted = book::wants_refunds(data).is_none_or(|refunds| refunds == (entry.aid < 0));
+            let is_wanted = entry.aid > 0 || cancellations == Cancellations::Counted;
             let day = entry.platform_day.as_ref().or(entry.ledger_day.as_ref());
             if !is_wanted || entry.aid == 0 || !day.is_some_and(|day| days.contains(day)) {
                 continue;

@@ -12,7 +12,7 @@ use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
 use crate::ids;
 use crate::incidents::{Incident, report};
-use crate::ledger::{LedgerClient, Parts, is_outstanding};
+use crate::ledger::{LedgerClient, Parts, has_confirmed_cancellation, is_outstanding};
 use crate::message::{MoneyTransaction, Request, base_infno};
 use crate::upstream::Answer;
 use client::v1::{Cancellation, CancellationStep as Step, Payment, TrackCancellation};
@@ -32,8 +32,32 @@ impl TrackedCancellation {
     }
 
     fn new(ledger: &LedgerClient, payment: &Payment, msgid: &str) -> TrackedCancellation {
+        TrackedCancellation::named(ledger, payment, TrackedCancellation::name(ledger, msgid))
+    }
+
+    /// Finds the cancellation of an earlier message, with its present state. The message may have been sent under a former
+    /// code, or without `psn_no`.
+    async fn find(
+        ledger: &LedgerClient,
+        msgid: &str,
+    ) -> Result<Option<(TrackedCancellation, Cancellation)>, GatewayError> {
+        for code in ledger.codes().await? {
+            let sender = ledger.under_code(&code);
+            for sender in [sender.clone(), sender.for_patient(None)] {
+                let name = TrackedCancellation::name(&sender, msgid);
+                for payment in ledger.find(&name).await? {
+                    let tracked = TrackedCancellation::named(ledger, &payment, name.clone());
+                    if let Some(state) = tracked.find_in(&payment) {
+                        return Ok(Some((tracked, state)));
+                    }
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn named(ledger: &LedgerClient, payment: &Payment, reference: String) -> TrackedCancellation {
         let payment = payment.payment.clone();
-        let reference = TrackedCancellation::name(ledger, msgid);
         TrackedCancellation {
             ledger: ledger.clone(),
             step: TrackCancellation { payment, reference, ..Default::default() },
@@ -108,14 +132,14 @@ impl TrackedCancellation {
         Ok(())
     }
 
-    /// Follows a cancellation that the platform has done without the ledger.
+    /// Follows a cancellation that the platform has done without the ledger. It takes one step, so that no copy is left without
+    /// an answer if the gateway stops.
     async fn catch_up(&self) -> Result<(), GatewayError> {
-        let is_tracked = self.record(Step::Sent).await?;
-        if is_tracked {
-            self.record(Step::Confirmed).await.map(drop)
-        } else {
-            self.ledger.refund(RequestId::fresh(), &self.step.payment).await.map(drop)
+        let is_tracked = self.record(Step::Confirmed).await?;
+        if !is_tracked {
+            self.ledger.refund(RequestId::fresh(), &self.step.payment).await?;
         }
+        Ok(())
     }
 
     /// The payment, if its aid has gone back.
@@ -127,6 +151,23 @@ impl TrackedCancellation {
 /// The payment of a settlement, unless it was reversed.
 async fn paid(ledger: &LedgerClient, bill: &str) -> Result<Option<Payment>, GatewayError> {
     Ok(ledger.find(bill).await?.into_iter().find(|payment| payment.bill == bill && !payment.reversed))
+}
+
+/// True if a message has paid, and the platform has cancelled its settlement. False if the ledger does not answer.
+async fn is_cancelled(ledger: &LedgerClient, msgid: &str) -> bool {
+    let payments = ledger.payments_of_message(msgid).await.unwrap_or_default();
+    !payments.is_empty()
+        && payments.iter().all(|payment| !payment.reversed && has_confirmed_cancellation(payment))
+}
+
+/// Warns that the platform has undone a message of a code that, for the ledger, this institution has not succeeded.
+fn warn_of_foreign_code(exchange: &Exchange<'_>, answer: &mut Answer, code: &str) {
+    let message = "the platform has undone a message of another code, and its aid has not followed";
+    report(Incident::AidAstray, exchange.request, message, None);
+    let text = format!(
+        "原交易属于机构编码 {code}，共济账本未登记本机构承继该编码，其共济支付（如有）未随之变动。请勿按现金处理，并联系经办机构"
+    );
+    answer.append_message("warn_msg", &text);
 }
 
 /// Turns a refusal of the ledger into an incident, because the platform has decided already.
@@ -173,7 +214,7 @@ impl Front {
         self.unaided.record(message, if is_unaided { AidStatus::Unaided } else { AidStatus::PossiblyAided });
         let payment = match found {
             Ok(Some(payment)) => payment,
-            Ok(None) => return self.forward(exchange).await,
+            Ok(None) => return self.cancel_without_payment(exchange, &bill).await,
             Err(_) if is_unaided => return self.cancel_without_ledger(exchange, bill).await,
             Err(error) if error.is_unreachable() => return Err(ledger_unreachable()),
             Err(refusal) => return Err(refusal),
@@ -198,6 +239,30 @@ impl Front {
             let tracked = tracked.answered(&answer.output("setlinfo").unwrap_or_default());
             after_platform(request, tracked.record(Step::Confirmed).await)?;
             show_aid(exchange, &mut answer, &payment, AnswerSubject::Cancellation);
+        }
+        Ok(answer)
+    }
+
+    /// Cancels a settlement for which the institution has no payment. Nearly always, it had no aid. But the platform may know of a
+    /// new code that the ledger does not, so the patient's own payments are searched, too.
+    async fn cancel_without_payment(
+        &self,
+        exchange: &Exchange<'_>,
+        bill: &str,
+    ) -> Result<Answer, GatewayError> {
+        let mut answer = self.forward(exchange).await?;
+        if !answer.is_done() || self.unaided.is_unaided(settlement_key(&exchange.ledger, bill)) {
+            return Ok(answer);
+        }
+        let info = answer.output("setlinfo").unwrap_or_default();
+        let psn_no = info.text("psn_no").or_else(|| exchange.data.text("psn_no"));
+        let ids = self.persons.identify(&info, psn_no).map(|patient| patient.ids).unwrap_or_default();
+        for person in ids {
+            if let Some(payment) = exchange.ledger.foreign_payment(&person.to_string(), bill).await {
+                show_aid(exchange, &mut answer, &payment, AnswerSubject::Cancellation);
+                warn_of_foreign_code(exchange, &mut answer, &payment.institution);
+                break;
+            }
         }
         Ok(answer)
     }
@@ -262,8 +327,6 @@ impl Front {
 
     /// Reverses a transaction in the ledger, and then at the platform.
     pub(super) async fn reverse(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
-        let request = exchange.request;
-        let ledger = &exchange.ledger;
         let Some((original, infno)) = exchange.data.text("omsgid").zip(exchange.data.text("oinfno")) else {
             return self.forward_unexamined(exchange).await;
         };
@@ -273,6 +336,38 @@ impl Front {
         else {
             return self.forward(exchange).await;
         };
+
+        let mut answer = self.reverse_message(exchange, money, infno, original.clone()).await?;
+        if let Some(code) = ids::institution(&original)
+            && answer.is_done()
+            && Some(code) != ids::institution(&exchange.request.msgid)
+            && code != exchange.request.institution
+            && !exchange.ledger.codes().await.is_ok_and(|codes| codes.iter().any(|own| own == code))
+        {
+            warn_of_foreign_code(exchange, &mut answer, code);
+        }
+        Ok(answer)
+    }
+
+    /// Reverses a settlement or a cancellation. `original` is the id of its message.
+    async fn reverse_message(
+        &self,
+        exchange: &Exchange<'_>,
+        money: MoneyTransaction,
+        infno: &str,
+        original: String,
+    ) -> Result<Answer, GatewayError> {
+        let request = exchange.request;
+        let ledger = &exchange.ledger;
+        // Platforms refuse to reverse a settlement that is cancelled. Its aid has gone back already, so the platform goes first.
+        // Otherwise, the payment would vanish from the sums, and its cancellation could no longer be reversed.
+        if money == MoneyTransaction::Settle && is_cancelled(ledger, &original).await {
+            let answer = self.send_reversal(exchange).await?;
+            if answer.is_done() {
+                after_platform(request, ledger.reverse(infno, &original).await.map(|()| true))?;
+            }
+            return Ok(answer);
+        }
 
         let reversed = ledger.reverse(infno, &original).await;
         match reversed {
@@ -345,13 +440,7 @@ impl Front {
     ) -> Result<Answer, GatewayError> {
         let request = exchange.request;
         let ledger = &exchange.ledger;
-        let found = ledger.find(&TrackedCancellation::name(ledger, original)).await?.into_iter().find_map(
-            |payment| {
-                let tracked = TrackedCancellation::new(ledger, &payment, original);
-                tracked.find_in(&payment).map(|before| (tracked, before))
-            },
-        );
-        let Some((tracked, before)) = found else {
+        let Some((tracked, before)) = TrackedCancellation::find(ledger, original).await? else {
             match reversed {
                 // Below rule level 5, the ledger has forgotten if it was a refund.
                 Err(refusal)

@@ -13,10 +13,12 @@ mod sign;
 mod statement;
 mod visit;
 
+use crate::budget::MemoryBudget;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ledger::LedgerClient;
 use crate::message::{MoneyTransaction, Output, Quirks, Request};
+use bytes::Bytes;
 use client::Client;
 use people::People;
 use statement::StoredFiles;
@@ -42,6 +44,7 @@ pub struct Sandbox {
     client: Client,
     people: People,
     files: StoredFiles,
+    budget: MemoryBudget,
 }
 
 /// A request, with all that the sandbox needs to answer it.
@@ -52,6 +55,7 @@ struct Context<'a> {
     client: &'a Client,
     people: &'a People,
     files: &'a StoredFiles,
+    budget: &'a MemoryBudget,
     now: SystemTime,
 }
 
@@ -63,13 +67,13 @@ pub enum Reply {
     /// The number of the transaction is unknown.
     UnknownInfno,
     /// A file.
-    File(Vec<u8>),
+    File(Bytes),
 }
 
 impl Sandbox {
     /// Creates a sandbox. Its client must be allowed to speak for everybody, because it enrols persons.
-    pub fn new(client: Client) -> Sandbox {
-        Sandbox { client, people: People::default(), files: StoredFiles::default() }
+    pub fn new(client: Client, budget: MemoryBudget) -> Sandbox {
+        Sandbox { client, people: People::default(), files: StoredFiles::default(), budget }
     }
 
     /// Answers a request.
@@ -84,6 +88,7 @@ impl Sandbox {
             client: &self.client,
             people: &self.people,
             files: &self.files,
+            budget: &self.budget,
             now,
         };
         let mut fault = None;
@@ -101,6 +106,7 @@ impl Sandbox {
             "3201" => statement::totals(&context).await,
             "3202" => statement::rows(&context).await,
             "3203" => statement::apply(&context).await,
+            "4101" => query::settlement_list(&context).await,
             "5203" => query::settlement_query(&context).await,
             "5204" => query::fees_query(&context).await,
             "9101" => statement::upload(&context),

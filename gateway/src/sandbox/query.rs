@@ -1,10 +1,11 @@
 //! 1101, 5203 and 5204: a person, a settlement and its fees are looked up (人员信息、结算信息、费用明细查询).
+//! 4101: the list of a settlement is checked against it (结算清单上传).
 
 use super::people::Patient;
 use super::settle::{aid_left, settlement};
 use super::{AREA, Context};
 use crate::error::GatewayError;
-use crate::fields::Fields;
+use crate::fields::{Fields, yuan};
 use crate::ids;
 use crate::ledger::fen;
 use crate::message::Output;
@@ -40,19 +41,21 @@ pub(super) async fn person(context: &Context<'_>) -> Result<Output, GatewayError
 }
 
 /// Finds the settlement that a query names.
-async fn requested_settlement(context: &Context<'_>) -> Result<(Fields, Payment), GatewayError> {
-    let data = context.request.input(&["data"])?;
+async fn requested_settlement(
+    context: &Context<'_>,
+    data: &Fields,
+) -> Result<(Fields, Payment), GatewayError> {
     let payment = match ids::position(&data.required("setl_id")?) {
         Some(payment) => context.ledger.payment(&payment).await?,
         None => None,
     };
     let payment = payment.ok_or_else(|| GatewayError::refused("未找到该结算信息"))?;
-    Ok((settlement(context, &data, Patient::of(&data).ok().as_ref(), &payment, &payment.payment, 1), payment))
+    Ok((settlement(context, data, Patient::of(data).ok().as_ref(), &payment, &payment.payment, 1), payment))
 }
 
 /// Returns the fees of a settlement. The sandbox keeps no single ones, so one line has the whole fee.
 pub(super) async fn fees_query(context: &Context<'_>) -> Result<Output, GatewayError> {
-    let (info, _) = requested_settlement(context).await?;
+    let (info, _) = requested_settlement(context, &context.request.input(&["data"])?).await?;
     let mut line = Fields::default()
         .with("feedetl_sn", "1")
         .with("fee_ocur_time", info.text("setl_time"))
@@ -74,7 +77,7 @@ pub(super) async fn fees_query(context: &Context<'_>) -> Result<Output, GatewayE
 
 /// Returns a settlement. Two amounts have other names than in the settlement itself.
 pub(super) async fn settlement_query(context: &Context<'_>) -> Result<Output, GatewayError> {
-    let (mut info, payment) = requested_settlement(context).await?;
+    let (mut info, payment) = requested_settlement(context, &context.request.input(&["data"])?).await?;
     info.set("medins_setl_id", &payment.reference);
     for (from, to) in [("psn_part_amt", "psn_pay"), ("psn_cash_pay", "cash_payamt")] {
         info.set_fen(to, info.fen(from)?);
@@ -83,4 +86,21 @@ pub(super) async fn settlement_query(context: &Context<'_>) -> Result<Output, Ga
     let is_refunded = fen(&payment.refunded) == fen(&payment.amount);
     info.set("refd_setl_flag", if is_refunded { "1" } else { "0" });
     Ok(Output::with("setlinfo", info))
+}
+
+/// Takes the list of a settlement, if the amounts that it names are those of the settlement.
+pub(super) async fn settlement_list(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let list = context.request.input(&["setlinfo"])?;
+    let (info, _) = requested_settlement(context, &list).await?;
+    for (name, ours) in [("acct_pay", "acct_pay"), ("psn_cashpay", "psn_cash_pay")] {
+        let ours = info.fen(ours)?;
+        if list.text(name).is_some() && list.fen(name)? != ours {
+            return Err(GatewayError::refused(format!(
+                "结算清单的 {name} 与结算信息的 {} 不一致",
+                yuan(ours)
+            )));
+        }
+    }
+    let output = Fields::default().with("setl_list_id", info.text("setl_id"));
+    Ok(Output { output: Some(output), ..Output::default() })
 }

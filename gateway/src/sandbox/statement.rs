@@ -5,19 +5,25 @@
 //! was done.
 
 use super::{AREA, Context};
-use crate::archive::ArchivedText;
+use crate::archive::{self, Archive, Packer};
 use crate::book::{self, BookRow};
+use crate::budget::Reservation;
 use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
 use crate::ids;
 use crate::ledger::fen;
-use crate::message::{Output, Quirks};
+use crate::message::{Charset, Output, Quirks};
+use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The number of files that are kept. The oldest one is evicted first.
 const MAX_FILES: usize = 20;
+/// The limit of their sizes together.
+const MAX_STORED_BYTES: usize = 128 << 20;
+/// The memory of a row that was read, apart from its text.
+const ROW_BYTES: usize = 512;
 
 /// A payment or a refund as the hospital knows it. Amounts of refunds are above zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -173,27 +179,47 @@ pub(super) async fn totals(context: &Context<'_>) -> Result<Output, GatewayError
     Ok(Output::with("stmtinfo", info))
 }
 
+/// Reads the rows of an uploaded file.
+fn read_rows(file: Bytes, reservation: &mut Reservation) -> Result<Vec<Row>, GatewayError> {
+    let mut archive = Archive::open(file)?;
+    archive.check_size()?;
+    let mut lines = archive.lines()?;
+    let mut rows = Vec::new();
+    let mut memory = 0;
+    while let Some(line) = lines.next_line()? {
+        let text = Charset::read(line.bytes)
+            .ok_or_else(|| GatewayError::refused("明细文件不正确：TXT 既不是 UTF-8 也不是 GBK"))?;
+        if !text.trim().is_empty() {
+            memory += ROW_BYTES + text.len();
+            reservation.grow_to(memory)?;
+            rows.push(Row::read(&text)?);
+        }
+    }
+    Ok(rows)
+}
+
 /// Compares an uploaded file row by row. The answer names a file with the rows that differ.
 pub(super) async fn rows(context: &Context<'_>) -> Result<Output, GatewayError> {
     let data = context.request.input(&["data"])?;
     let file = context.files.get(&context.request.institution, &data.required("file_qury_no")?)?;
-    let text = ArchivedText::unpack(&file)?.text;
+    let mut reservation = context.budget.reservation();
+    let (rows, _reservation) =
+        archive::blocking(move || Ok((read_rows(file, &mut reservation)?, reservation))).await?;
     let mut ours: BTreeMap<String, Row> =
         ours(context, &data).await?.into_iter().map(|row| (row.setl_id.clone(), row)).collect();
-    let mut answer = String::new();
+    let mut answer = Packer::new("result.txt")?;
     let mut differs = |row: &Row, result: Comparison, memo: &str| {
-        answer += &row.line(&result.code(context.quirks), memo);
+        answer.write(row.line(&result.code(context.quirks), memo).as_bytes())
     };
-    for line in text.lines().filter(|line| !line.trim().is_empty()) {
-        let theirs = Row::read(line)?;
+    for theirs in rows {
         match ours.remove(&theirs.setl_id) {
             Some(row) if row.agrees(&theirs) => {}
             Some(row) => {
                 let row = Row { psn_no: theirs.psn_no, ..row };
-                differs(&row, Comparison::Differs, "金额不一致，本行为中心端金额");
+                differs(&row, Comparison::Differs, "金额不一致，本行为中心端金额")?;
             }
             None => {
-                differs(&theirs, Comparison::InstitutionMore, missing_memo(context, &theirs.setl_id).await?)
+                differs(&theirs, Comparison::InstitutionMore, missing_memo(context, &theirs.setl_id).await?)?;
             }
         }
     }
@@ -203,9 +229,9 @@ pub(super) async fn rows(context: &Context<'_>) -> Result<Output, GatewayError> 
         } else {
             "中心端多，医药机构无此结算：请用 msgid 冲正（2601）或补记"
         };
-        differs(row, Comparison::CentreMore, memo);
+        differs(row, Comparison::CentreMore, memo)?;
     }
-    let packed = ArchivedText::new("result.txt", answer).pack()?;
+    let packed = answer.finish()?;
     let until = clock::date_time(context.now + std::time::Duration::from_secs(24 * 60 * 60));
     let info = Fields::default()
         .with("file_qury_no", context.files.add(&context.request.institution, packed))
@@ -258,7 +284,7 @@ pub(super) fn upload(context: &Context<'_>) -> Result<Output, GatewayError> {
 }
 
 /// Returns a file.
-pub(super) fn download(context: &Context<'_>) -> Result<Vec<u8>, GatewayError> {
+pub(super) fn download(context: &Context<'_>) -> Result<Bytes, GatewayError> {
     let data = context.request.input(&["fsDownloadIn", "data"])?;
     context.files.get(&context.request.institution, &data.required("file_qury_no")?)
 }
@@ -272,7 +298,7 @@ fn new_id() -> String {
 struct StoredFile {
     number: String,
     institution: String,
-    bytes: Vec<u8>,
+    bytes: Bytes,
 }
 
 /// The latest files of all institutions.
@@ -286,15 +312,16 @@ impl StoredFiles {
         files.push_back(StoredFile {
             number: number.clone(),
             institution: institution.to_owned(),
-            bytes: file,
+            bytes: file.into(),
         });
-        if files.len() > MAX_FILES {
+        let size = |files: &VecDeque<StoredFile>| files.iter().map(|file| file.bytes.len()).sum::<usize>();
+        while files.len() > MAX_FILES || (files.len() > 1 && size(&files) > MAX_STORED_BYTES) {
             files.pop_front();
         }
         number
     }
 
-    fn get(&self, institution: &str, number: &str) -> Result<Vec<u8>, GatewayError> {
+    fn get(&self, institution: &str, number: &str) -> Result<Bytes, GatewayError> {
         let files = self.0.lock();
         let found = files.iter().find(|file| file.number == number && file.institution == institution);
         found
@@ -306,7 +333,6 @@ impl StoredFiles {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::Charset;
     use fuzz::{Decoded, Format, INPUTS};
 
     #[test]
@@ -315,16 +341,19 @@ mod tests {
         let format = Format {
             name: "gateway-rows",
             test: "--lib fuzz_rows",
-            samples: vec![ArchivedText::new("a.txt", line.into()).pack().expect("an archive"), line.into()],
+            samples: vec![archive::packed(line.as_bytes()).to_vec(), line.into()],
             dictionary: &[b"PK", b"\t", b"null", b"-0.01"],
             fix_checksums: None,
             inputs: INPUTS,
             memory_per_byte: 0,
         };
         fuzz::run(&format, |bytes| {
-            let text = ArchivedText::unpack(bytes).map(|file| file.text).ok();
-            let text = text.or_else(|| Charset::read(bytes).map(|text| text.into_owned()));
-            let rows = text.unwrap_or_default().lines().map(Row::read).collect::<Result<Vec<_>, _>>();
+            let text = archive::unpacked(bytes.to_vec()).unwrap_or_else(|_| bytes.to_vec());
+            let rows = Charset::read(&text)
+                .unwrap_or_default()
+                .lines()
+                .map(Row::read)
+                .collect::<Result<Vec<_>, _>>();
             match rows {
                 // The columns of an answer have another order, so they are only written.
                 Ok(rows) => {

@@ -180,6 +180,44 @@ fn each_class_agency_and_day_balances() {
     });
 }
 
+/// The settlement is left out of its own day, though it is cancelled on the next one.
+#[test]
+fn sums_without_cancellations_have_the_settlements_that_stand() {
+    run(async |seed| {
+        let hospital = Hospital::open(seed).await;
+        hospital.platform.books.lock().day = day(1);
+        let standing = hospital.settle("TEST-ID-1", "390", "11").await;
+        let cancelled = hospital.settle("TEST-ID-1", "390", "11").await;
+        hospital.platform.books.lock().day = day(0);
+        hospital.cancel(&cancelled).await;
+        for (day, rows) in [(day(1), vec![standing]), (day(0), vec![])] {
+            let data = json!({"stmt_begndate": day, "stmt_enddate": day, "REFD_SETL_FLAG": "0"});
+            let answer = hospital.send("3201", &Row::sums(&rows, data)).await;
+            assert_eq!(answer["output"]["stmtinfo"]["stmt_rslt"], "0", "{day}: {answer}");
+        }
+    });
+}
+
+/// The platform refuses to reverse a settlement that is cancelled.
+#[test]
+fn a_refused_reversal_leaves_a_cancelled_settlement_in_the_books() {
+    run(async |seed| {
+        let hospital = Hospital::open(seed).await;
+        let [paid, cancel] = [hospital.msgid(), hospital.msgid()];
+        let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 20});
+        hospital.platform.books.lock().day = day(1);
+        let settlement = Row::of(&hospital.send_as("2207", &paid, &fee).await);
+        hospital.platform.books.lock().day = day(0);
+        let refund = Row::of(&hospital.send_as("2208", &cancel, &settlement.cancellation_data()).await);
+        let reversal =
+            |msgid: &str, infno: &str| json!({"psn_no": "PSNTEST-ID-1", "omsgid": msgid, "oinfno": infno});
+        assert_eq!(hospital.send("2601", &reversal(&paid, "2207")).await["infcode"], -1);
+        assert_eq!(hospital.balance(&[settlement, refund]).await, "");
+        assert_eq!(hospital.send("2601", &reversal(&cancel, "2208")).await["infcode"], 0);
+        assert_eq!(outstanding_aid(&hospital.client, &paid).await, 900);
+    });
+}
+
 #[test]
 fn the_sums_name_a_cancellation_without_an_answer() {
     run(async |seed| {

@@ -89,7 +89,8 @@ impl Settlement {
 /// The books, and the faults of the platform.
 pub struct Books {
     pub settlements: Vec<Settlement>,
-    files: Vec<Vec<u8>>,
+    /// The files, by their numbers.
+    pub files: Vec<Vec<u8>>,
     rng: StdRng,
     /// The share of requests that go wrong.
     pub faults: f64,
@@ -185,14 +186,29 @@ impl Books {
         }
         let numbers = style(&institution);
         let msgid = message["msgid"].as_str().expect("an id").to_owned();
-        let infno = message["infno"].as_str().expect("a number");
+        let infno = message["infno"].as_str().expect("a number").trim_end_matches('A');
         let input = message.get("input").unwrap_or(&message["Input"]);
-        let data = ["data", "druginfo", "fsUploadIn", "fsDownloadIn"].map(|name| &input[name]);
+        let data = ["data", "druginfo", "setlinfo", "fsUploadIn", "fsDownloadIn"].map(|name| &input[name]);
         let data = data.into_iter().find(|data| data.is_object()).cloned().unwrap_or_default();
         let field = |name: &str| data[name].as_str().unwrap_or_default().to_owned();
         let answered = match infno {
             _ if input.is_string() => Ok(r#""c2VjcmV0""#.to_owned()),
             "9001" => Ok(r#"{"signinoutb":{"sign_no":"1"}}"#.to_owned()),
+            "2201" => Ok(format!(r#"{{"data":{{"mdtrt_id":"V{}"}}}}"#, self.arrived)),
+            "2401" => Ok(format!(r#"{{"result":{{"mdtrt_id":"V{}"}}}}"#, self.arrived)),
+            "9002" | "2203" | "2204" | "2301" | "2402" => Ok("{}".to_owned()),
+            "4101" | "5203" => {
+                let found = self.settlements.iter().find(|settlement| settlement.setl_id == field("setl_id"));
+                let found = found.expect("a settlement");
+                let amounts = [found.own, found.total - found.fund - found.own];
+                match infno {
+                    "5203" => Ok(info(numbers, found, 1)),
+                    _ if [fen(&data["acct_pay"]), fen(&data["psn_cashpay"])] == amounts => {
+                        Ok("{}".to_owned())
+                    }
+                    _ => Err("结算清单与结算信息不一致"),
+                }
+            }
             "5204" => Ok(r#"[{"feedetl_sn":"1"}]"#.to_owned()),
             "1101" => {
                 let number = field("certno");
@@ -262,8 +278,8 @@ impl Books {
                 Ok(format!(r#"{{"stmtinfo":{info}}}"#))
             }
             "9101" => {
-                let bytes = serde_json::from_value::<Vec<u8>>(data["in"].clone()).expect("bytes");
-                self.files.push(bytes);
+                let bytes = serde_json::from_value::<Vec<i16>>(data["in"].clone()).expect("bytes");
+                self.files.push(bytes.into_iter().map(|byte| byte as u8).collect());
                 Ok(json!({"file_qury_no": (self.files.len() - 1).to_string()}).to_string())
             }
             "3202" => {
@@ -301,8 +317,10 @@ impl Books {
             let mut classes = ["insutype", "clr_type", "setl_optins"].into_iter().zip(&settlement.classes);
             classes.all(|(name, class)| text(name).is_none_or(|wanted| wanted == class))
         };
+        let only_standing = text("refd_setl_flag").or(text("REFD_SETL_FLAG")) == Some("0");
         let ours = self.settlements.iter().filter(|settlement| {
-            settlement.institution == institution && !settlement.is_reversed && fits(settlement)
+            let counts = if only_standing { settlement.stands() } else { !settlement.is_reversed };
+            settlement.institution == institution && counts && fits(settlement)
         });
         let rows = ours.flat_map(|settlement| {
             let amounts = [settlement.total, settlement.fund, settlement.own];
