@@ -211,7 +211,7 @@ export const en = {
     PERSON_DECEASED: 'They have died', PERSON_SUSPENDED: 'They are suspended',
     QUOTA_CLOSED: "The patient's area does not let quotas pay here", RELEASE_UNDER_WAY: 'The relation is ending',
     QUOTA_UNCOVERED: 'Their province has not frozen enough for the quota',
-    WALLET_INACTIVE: 'The wallet is not active',
+    WALLET_INACTIVE: 'The wallet is not active', MONEY_RETAINED: 'A cancellation waits for its answer',
   },
   occasion: {
     INSTITUTION: 'For treatment at a hospital or clinic in {area}', PHARMACY: 'At a pharmacy in {area}',

@@ -142,6 +142,8 @@ pub enum Reason {
     BothIdsInUse = 434,
     /// The person or the institution already has the most former ids.
     IdsFull = 435,
+    /// The id that is to be freed is the person's current one, and the request names no other.
+    IdInUse = 440,
     /// A transfer requires that the insurance was stopped in the old area.
     NotStopped = 416,
     /// The insurance is in arrears.
@@ -184,6 +186,8 @@ pub enum Reason {
     AlreadySuspended = 428,
     /// The party is not suspended.
     NotSuspended = 429,
+    /// The account retains the money of a refund that may still be undone. That ends after a week at most.
+    MoneyRetained = 441,
     /// Donor and beneficiary are the same person.
     SamePerson = 501,
     /// The relation cannot exist, because the log has not reached the position in its id.
@@ -423,6 +427,7 @@ impl Reason {
             Self::StatusUnchanged => "REASON_STATUS_UNCHANGED",
             Self::BothIdsInUse => "REASON_BOTH_IDS_IN_USE",
             Self::IdsFull => "REASON_IDS_FULL",
+            Self::IdInUse => "REASON_ID_IN_USE",
             Self::NotStopped => "REASON_NOT_STOPPED",
             Self::InArrears => "REASON_IN_ARREARS",
             Self::AccountFrozen => "REASON_ACCOUNT_FROZEN",
@@ -444,6 +449,7 @@ impl Reason {
             Self::PersonSuspended => "REASON_PERSON_SUSPENDED",
             Self::AlreadySuspended => "REASON_ALREADY_SUSPENDED",
             Self::NotSuspended => "REASON_NOT_SUSPENDED",
+            Self::MoneyRetained => "REASON_MONEY_RETAINED",
             Self::SamePerson => "REASON_SAME_PERSON",
             Self::RelationUnknown => "REASON_RELATION_UNKNOWN",
             Self::OfferUnknown => "REASON_OFFER_UNKNOWN",
@@ -587,6 +593,7 @@ impl Reason {
             "REASON_STATUS_UNCHANGED" => Some(Self::StatusUnchanged),
             "REASON_BOTH_IDS_IN_USE" => Some(Self::BothIdsInUse),
             "REASON_IDS_FULL" => Some(Self::IdsFull),
+            "REASON_ID_IN_USE" => Some(Self::IdInUse),
             "REASON_NOT_STOPPED" => Some(Self::NotStopped),
             "REASON_IN_ARREARS" => Some(Self::InArrears),
             "REASON_ACCOUNT_FROZEN" => Some(Self::AccountFrozen),
@@ -608,6 +615,7 @@ impl Reason {
             "REASON_PERSON_SUSPENDED" => Some(Self::PersonSuspended),
             "REASON_ALREADY_SUSPENDED" => Some(Self::AlreadySuspended),
             "REASON_NOT_SUSPENDED" => Some(Self::NotSuspended),
+            "REASON_MONEY_RETAINED" => Some(Self::MoneyRetained),
             "REASON_SAME_PERSON" => Some(Self::SamePerson),
             "REASON_RELATION_UNKNOWN" => Some(Self::RelationUnknown),
             "REASON_OFFER_UNKNOWN" => Some(Self::OfferUnknown),
@@ -722,7 +730,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -976,6 +984,12 @@ pub mod transaction {
         /// Proposes a relation, and enrols the parties whom the ledger does not know.
         #[prost(message, tag = "88")]
         EnrolAndPropose(super::EnrolAndPropose),
+        /// Frees an id that was wrong, for its true owner.
+        #[prost(message, tag = "91")]
+        FreeId(super::FreeId),
+        /// Makes two persons of records that were joined by mistake.
+        #[prost(message, tag = "92")]
+        UndoJoin(super::UndoJoin),
     }
 }
 impl ::prost::Name for Transaction {
@@ -2950,7 +2964,7 @@ impl ::prost::Name for ImportRelation {
 /// Gives a person a new id, as the agency that insures the person, or as the nation. Everything stays
 /// with the person, and all former ids still lead there. If the new id is enrolled, the two are joined:
 /// one of them must have no money, hold, open transfer or live relation, and the caller must insure
-/// both. Needs rule level 5.
+/// both. For a number that was wrong, use FreeId. Needs rule level 5.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReplaceId {
     /// The person, by any id: a UUID.
@@ -2971,6 +2985,53 @@ impl ::prost::Name for ReplaceId {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.ReplaceId".into()
+    }
+}
+/// Frees an id that was wrong, as the agency that insures the person to whom it leads, or as the nation.
+/// Everything stays with that person. The id leads to nobody from now on, and its true owner can be
+/// enrolled under it. Needs rule level 6.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FreeId {
+    /// The wrong id: a UUID.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// The person's id from now on, as in ReplaceId. It is required if the wrong id is the current one.
+    #[prost(string, optional, tag = "2")]
+    pub new_id: ::core::option::Option<::prost::alloc::string::String>,
+    /// The case number, as in Suspend.
+    #[prost(string, tag = "3")]
+    pub file: ::prost::alloc::string::String,
+}
+impl ::prost::Name for FreeId {
+    const NAME: &'static str = "FreeId";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.FreeId".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.FreeId".into()
+    }
+}
+/// Undoes a person's last join, as the agency that insures both records, or as the nation. The record that
+/// was joined returns with its ids, its insurance, its history and an empty account. All money, and all
+/// that was made since the join, stay with the other one. Needs rule level 6.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UndoJoin {
+    /// The joined person, by any id: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// The case number, as in Suspend.
+    #[prost(string, tag = "2")]
+    pub file: ::prost::alloc::string::String,
+}
+impl ::prost::Name for UndoJoin {
+    const NAME: &'static str = "UndoJoin";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.UndoJoin".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.UndoJoin".into()
     }
 }
 /// Sets the day of a registered death, as the agency that insures the person. Without this, it is the
@@ -4076,7 +4137,7 @@ pub struct Event {
     /// Exactly one is set.
     #[prost(
         oneof = "event::Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89, 92, 93, 94"
     )]
     pub kind: ::core::option::Option<event::Kind>,
 }
@@ -4352,6 +4413,15 @@ pub mod event {
         /// The enrolment of the event before came with a binding, and not from the insuring province.
         #[prost(message, tag = "89")]
         EnrolledProvisionally(super::EnrolledProvisionally),
+        /// A wrong id no longer leads to a person.
+        #[prost(message, tag = "92")]
+        IdFreed(super::IdFreed),
+        /// Two records that were joined are two persons again.
+        #[prost(message, tag = "93")]
+        JoinUndone(super::JoinUndone),
+        /// An account that is kept outside no longer retains the money of a refund.
+        #[prost(message, tag = "94")]
+        RetentionEnded(super::RetentionEnded),
     }
 }
 impl ::prost::Name for Event {
@@ -5962,7 +6032,7 @@ pub struct AccountDebited {
     /// account leaves a province that keeps it outside.
     #[prost(string, tag = "5")]
     pub reference: ::prost::alloc::string::String,
-    /// The available balance afterwards, in yuan.
+    /// The available balance that can still be debited, in yuan. Retained money does not count.
     #[prost(string, tag = "6")]
     pub available: ::prost::alloc::string::String,
 }
@@ -6151,6 +6221,99 @@ impl ::prost::Name for IdReplaced {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.IdReplaced".into()
+    }
+}
+/// A wrong id no longer leads to a person. Somebody else may be enrolled under it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct IdFreed {
+    /// The current id of the person who has lost it: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// The id that was freed: a UUID.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// The case number.
+    #[prost(string, tag = "3")]
+    pub file: ::prost::alloc::string::String,
+}
+impl ::prost::Name for IdFreed {
+    const NAME: &'static str = "IdFreed";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.IdFreed".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.IdFreed".into()
+    }
+}
+/// Two records that were joined are two persons again.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct JoinUndone {
+    /// The id of the record that had gone on, and keeps all money: a UUID. If it has changed, IdReplaced comes first.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// The id of the record that returns: a UUID.
+    #[prost(string, tag = "2")]
+    pub other: ::prost::alloc::string::String,
+    /// The further ids that lead to the record that returns.
+    #[prost(string, repeated, tag = "3")]
+    pub other_former_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Its `spent` in the list for a book, for each province in which that is not zero. The other record
+    /// has as much less.
+    #[prost(message, repeated, tag = "4")]
+    pub other_spent: ::prost::alloc::vec::Vec<ProvinceSpent>,
+    /// The case number.
+    #[prost(string, tag = "5")]
+    pub file: ::prost::alloc::string::String,
+}
+impl ::prost::Name for JoinUndone {
+    const NAME: &'static str = "JoinUndone";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.JoinUndone".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.JoinUndone".into()
+    }
+}
+/// The money that a province's own book has spent for an account.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ProvinceSpent {
+    /// The province, by its two digits.
+    #[prost(string, tag = "1")]
+    pub province: ::prost::alloc::string::String,
+    /// The amount in yuan. It may be negative: "-3.20".
+    #[prost(string, tag = "2")]
+    pub spent: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ProvinceSpent {
+    const NAME: &'static str = "ProvinceSpent";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ProvinceSpent".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ProvinceSpent".into()
+    }
+}
+/// An account that is kept outside no longer retains the money of a refund, so its province can debit it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RetentionEnded {
+    /// The account's owner: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// All that can be debited now, in yuan.
+    #[prost(string, tag = "2")]
+    pub amount: ::prost::alloc::string::String,
+}
+impl ::prost::Name for RetentionEnded {
+    const NAME: &'static str = "RetentionEnded";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.RetentionEnded".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.RetentionEnded".into()
     }
 }
 /// The day of a death was set.
@@ -7160,7 +7323,7 @@ pub struct BookAccount {
     /// the account outside the ledger.
     #[prost(string, tag = "3")]
     pub total: ::prost::alloc::string::String,
-    /// The part of the total that waits for the province's debit.
+    /// The part of the total that waits for the province's debit. Some of it may still be retained.
     #[prost(string, tag = "4")]
     pub available: ::prost::alloc::string::String,
     /// The money that the book must have spent for the ledger, less what it got back. It may be negative: "-3.20".
@@ -7174,6 +7337,9 @@ pub struct BookAccount {
     /// True while the account's quotas do not pay, because the book does not cover them.
     #[prost(bool, tag = "7")]
     pub uncovered: bool,
+    /// The ids that the owner has lost, the oldest first. The book may still have the account under one of them.
+    #[prost(message, repeated, tag = "8")]
+    pub freed_ids: ::prost::alloc::vec::Vec<FreedId>,
 }
 impl ::prost::Name for BookAccount {
     const NAME: &'static str = "BookAccount";
@@ -7183,6 +7349,29 @@ impl ::prost::Name for BookAccount {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.BookAccount".into()
+    }
+}
+/// An id that has stopped leading to a person. It may have come back since.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FreedId {
+    /// The id: a UUID.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// The log index of the event IdFreed or JoinUndone.
+    #[prost(uint64, tag = "2")]
+    pub index: u64,
+    /// True if the id has left with a record whose join was undone.
+    #[prost(bool, tag = "3")]
+    pub join_undone: bool,
+}
+impl ::prost::Name for FreedId {
+    const NAME: &'static str = "FreedId";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.FreedId".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.FreedId".into()
     }
 }
 /// An application for quota that has not ended.

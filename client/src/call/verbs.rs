@@ -475,3 +475,15 @@ impl Verb for pb::EnrolAndPropose {
         PbCall::EnrolAndPropose(self)
     }
 }
+
+impl Verb for pb::FreeId {
+    fn into_call(self) -> PbCall {
+        PbCall::FreeId(self)
+    }
+}
+
+impl Verb for pb::UndoJoin {
+    fn into_call(self) -> PbCall {
+        PbCall::UndoJoin(self)
+    }
+}

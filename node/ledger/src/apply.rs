@@ -49,7 +49,7 @@ pub fn preview<T>(state: &mut State, at: At, query: impl FnOnce(&State) -> T) ->
 /// and the answer is remembered (rules `request-once` and `request-window`).
 fn decide(state: &mut State, transaction: &Transaction) -> Answer {
     let position = state.position;
-    let identity = (transaction.request, transaction.caller);
+    let identity = state.request_identity(transaction.request, transaction.caller);
     let refused = |refusal, first: Option<&RequestRecord>| Answer {
         first: first.map(|first| Box::new(first.first())),
         ..Answer::new(position, Outcome::Refused(refusal, None))

@@ -187,5 +187,21 @@ pub const BILLS_STAY_TAKEN: u16 = 6;
 /// `time-set-back`).
 pub const SWEPT_QUOTAS_STAY_EMPTY: u16 = 6;
 
+/// Money that a refund has given back stays within reach while the refund may be undone (rules `retention-time`
+/// and `retention-unanswered`).
+pub const RETENTION: u16 = 6;
+
+/// A refund that went to the balance of a transfer can be undone from there (rule `reversal-of-refund`).
+pub const UNDO_IN_TRANSIT: u16 = 6;
+
+/// A wrong id can be freed, and a join can be undone (rules `correction-wrong-id` and `correction-wrong-join`).
+pub const ID_CORRECTIONS: u16 = 6;
+
+/// A join never ends an insurance that is in force (rule `correction-join`).
+pub const JOIN_KEEPS_INSURANCE: u16 = 6;
+
+/// A person's request is remembered under all ids of the person (rule `request-once`).
+pub const REQUESTS_FOLLOW_IDS: u16 = 6;
+
 /// A frozen status outlasts a change of the kind of insurance (rule `person-change-of-insurance`).
 pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;

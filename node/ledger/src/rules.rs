@@ -47,6 +47,7 @@
 //! | `quota` | the raising and the expiry of a quota |
 //! | `refunding` | the steps of a refund, for `refund`, `reverse`, `recover` and others |
 //! | `release` | the end of relations and of proposals |
+//! | `retention` | money that stays within reach while its refund may be undone |
 //! | `tally` | the statistics of payments and refunds |
 //! | `transfer` | the states and deadlines of a transfer to another province |
 //! | `undo_refund` | the undoing of a refund |
@@ -68,6 +69,7 @@ mod post;
 mod quota;
 mod refunding;
 mod release;
+mod retention;
 mod tally;
 mod transfer;
 mod undo_refund;
@@ -98,6 +100,7 @@ mod decline_relation;
 mod dispute_clearing;
 mod enrol_person;
 mod fail_transfer;
+mod free_id;
 mod fund_application;
 mod fund_prepayment;
 mod fund_quota;
@@ -150,6 +153,7 @@ mod suspend;
 mod terminate_insurance;
 mod tick;
 mod track_cancellation;
+mod undo_join;
 mod void_spend;
 
 pub use changeover::changeover_due;
@@ -333,6 +337,8 @@ verbs! {
     RecallImport in recall_import,
     TrackCancellation in track_cancellation,
     SetCoverage in set_coverage,
+    FreeId in free_id,
+    UndoJoin in undo_join,
 }
 
 /// Refuses unless the condition holds.

@@ -46,6 +46,7 @@ mod persistence;
 mod person;
 mod relation;
 mod requests;
+mod retention;
 mod schema;
 mod scheme;
 mod suspension;
@@ -53,7 +54,7 @@ mod suspension;
 use crate::level;
 use scheme::in_force;
 
-pub use aliases::AliasRecord;
+pub use aliases::{AliasRecord, IdHistory, LostId, Separation};
 pub use application::{ApplicationRecord, ApplicationState};
 pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
@@ -74,6 +75,8 @@ pub use relation::{
 };
 pub(crate) use requests::Forgotten;
 pub use requests::{Identity, RequestRecord, Requests};
+pub use retention::Retention;
+pub(crate) use retention::is_cut_short;
 pub(crate) use scheme::add_version;
 pub use scheme::{
     AreaRecord, CalendarRecord, DirectSweep, InstitutionRecord, LedgerRecord, Lineage, PastRecord,
@@ -168,8 +171,8 @@ pub struct State {
     pub areas: Map<Area, AreaRecord>,
     /// Designated institutions.
     pub institutions: Table<Institution, InstitutionRecord>,
-    /// Insured persons with their personal accounts, by their first ids. [`State::find_person`] knows all
-    /// ids.
+    /// Insured persons with their personal accounts, mostly by their first ids. Only [`State::find_person`] knows
+    /// to whom an id leads.
     pub persons: Table<Person, PersonRecord>,
     /// Relations, from their proposal on.
     pub relations: Table<RelationId, RelationRecord>,
@@ -220,7 +223,7 @@ pub struct State {
     pub applications: Table<ApplicationId, ApplicationRecord>,
     /// Changes of persons' areas.
     pub moves: Table<Position, MoveRecord>,
-    /// The ids that persons got after their first one.
+    /// The ids that persons got after their first one, and those that were freed.
     pub aliases: Table<Person, AliasRecord>,
     /// Areas that count as another one from a month on.
     pub mergers: Map<Area, MergerRecord>,
@@ -250,6 +253,8 @@ pub struct State {
     pub(crate) applications_by_deadline: KeySet<(Stamp, ApplicationNo)>,
     /// Open applications by relation.
     pub(crate) applications_by_relation: KeySet<(RelationNo, ApplicationNo)>,
+    /// Persons by the times at which their retentions end.
+    pub(crate) retentions_by_end: KeySet<(Stamp, PersonNo)>,
     // Only queries read the following indexes. No older program can have written a record that belongs in
     // them, so the keys that such a program has stored are complete.
     /// Relations and proposals that have an end, by donor.

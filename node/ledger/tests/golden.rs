@@ -17,8 +17,9 @@ use ledger::decision::{Skipped, UnknownParty};
 use ledger::rules::*;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    Account, ClearingRecord, Counter, Death, DirectSweep, End, GrantRecord, HoldRecord, Life, Lineage,
-    PaymentRecord, PersonRecord, ProvinceRecord, Recall, Recovery, RefundRecord, RelationRecord,
+    Account, AliasRecord, ClearingRecord, Counter, Death, DirectSweep, End, GrantRecord, HoldRecord,
+    IdHistory, Life, Lineage, LostId, PaymentRecord, PersonRecord, ProvinceRecord, Recall, Recovery,
+    RefundRecord, RelationRecord, Retention, Separation,
 };
 use ledger::{
     Area, At, Call, Caller, Event, Fen, FileNumber, Hint, Institution, MedType, Outcome, PaymentId, Policy,
@@ -163,10 +164,34 @@ fn later_fields() -> Vec<(String, Vec<u8>)> {
 fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let (_, person) = state.persons.iter().next().expect("a person");
     let with = |life| encode(&PersonRecord { life: Some(Box::new(life)), ..person.clone() });
+    let retention = Retention {
+        refund: state.refunds.numbers().next().expect("a refund"),
+        relation: state.relations.find(RELATION),
+        in_quota: fen(1),
+        in_account: fen(2),
+        until: AT,
+        unanswered: true,
+    };
+    let number = state.persons.numbers().next().expect("a person");
+    let history = IdHistory {
+        first_id: Some(BENEFICIARY),
+        is_key_freed: true,
+        lost: vec![LostId { position: RELATION.0, id: BENEFICIARY, join_undone: true }],
+        separations: vec![Separation {
+            absorbed: number,
+            survivor: number,
+            joined: RELATION.0,
+            undone: names::CASE.0,
+        }],
+    };
+    let holders = Some(vec![(RELATION.0, Some(number)), (names::CASE.0, None)]);
     let direct_sweep = Some(DirectSweep::Examined(1_000));
     vec![
         ("person.uncovered".into(), with(Life { uncovered: Some(RELATION.0), ..Life::default() })),
         ("person.provisional".into(), with(Life { provisional: Some(RELATION.0), ..Life::default() })),
+        ("person.retentions".into(), with(Life { retentions: Some(vec![retention]), ..Life::default() })),
+        ("person.id_history".into(), with(Life { id_history: Some(Box::new(history)), ..Life::default() })),
+        ("alias.holders".into(), encode(&AliasRecord { person: number, holders })),
         (
             "province.direct_sweep".into(),
             encode(&ProvinceRecord { direct_sweep, ..ProvinceRecord::default() }),

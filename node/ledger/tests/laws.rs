@@ -12,6 +12,7 @@
 
 use crate::checker::{
     Checker, Coverage, Replica, Thoroughness, play, play_flood, play_world, play_world_of_books,
+    play_world_of_refunds,
 };
 use crate::random::{Start, Step, Verb, history};
 use ledger::codec::{decode, encode};
@@ -153,6 +154,27 @@ fn a_book_follows_from_one_list_and_the_feed() {
             (Verb::Settle, "skipped QuotaUncovered"),
             (Verb::Tick, "RelationReleased"),
         ];
+        wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
+        assert_eq!(wanted, [], "never happened in the whole run");
+    }
+}
+
+/// Refunds keep their money within reach (rules `retention-time` and `retention-unanswered`).
+#[test]
+fn retained_money_is_there_for_its_undoing() {
+    let seed = seed(SEED);
+    let mut coverage = Coverage::new();
+    for world in (0..env_number("LAWS_CASES", 12)).map(|number| seed.wrapping_add(number)) {
+        println!(
+            "replay: LAWS_SEED={world} LAWS_CASES=1 cargo test --workspace --test ledger laws::retained"
+        );
+        coverage.begin_history();
+        play_world_of_refunds(world, 700, &mut coverage).unwrap_or_else(|difference| panic!("{difference}"));
+    }
+
+    // Other seeds may miss a rare case in so few transactions.
+    if seed == SEED {
+        let mut wanted = vec![(Verb::Tick, "RetentionEnded"), (Verb::TrackCancellation, "QuotaReduced")];
         wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
         assert_eq!(wanted, [], "never happened in the whole run");
     }

@@ -9,7 +9,7 @@ use ::ledger::state::{
     ApplicationNo, CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo,
     RefundNo, RelationNo, State,
 };
-use ::ledger::{Area, Caller, Institution, Person, Province};
+use ::ledger::{Area, Caller, Institution, Person, Position, Province};
 use proto::status;
 use proto::v1::Reason;
 use tonic::{Request, Status};
@@ -81,11 +81,11 @@ impl Viewer {
         self.identity.speaks_for(caller, || area_of(state, caller))
     }
 
-    /// True if the viewer may watch the decisions about a caller's transactions.
-    pub(super) fn may_watch(&self, state: &State, caller: &Caller) -> bool {
+    /// True if the viewer may watch the decision about a caller's transaction at this position.
+    pub(super) fn may_watch(&self, state: &State, caller: &Caller, position: Position) -> bool {
         let is_own = match caller {
             Caller::Person(person) => {
-                self.person.is_some_and(|represented| state.is_same_person(represented, *person))
+                self.person.is_some_and(|represented| state.was_meant(represented, *person, position))
             }
             _ => true,
         };
@@ -99,14 +99,14 @@ impl Viewer {
             return true;
         }
         match caller {
-            Caller::Person(person) => self.is_app_for(state, *person),
+            Caller::Person(person) => self.is_app_for(state, *person, Position::MAX),
             _ => self.speaks_for(state, caller),
         }
     }
 
-    /// True for the app, unless it asks for somebody else.
-    pub(super) fn is_app_for(&self, state: &State, person: Person) -> bool {
-        self.person.is_none_or(|represented| state.is_same_person(represented, person))
+    /// True for the app, unless it asks for somebody else than the person who had this id at a position.
+    pub(super) fn is_app_for(&self, state: &State, person: Person, position: Position) -> bool {
+        self.person.is_none_or(|represented| state.was_meant(represented, person, position))
             && self.identity.speaks_for(&Caller::Person(person), || None)
     }
 

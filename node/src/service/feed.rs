@@ -9,7 +9,7 @@ use super::subscription::{self, StreamEncoder, transactions_of};
 use crate::listener::Origin;
 use crate::shared::Shared;
 use ::ledger::query::feed::{self, Concerned, EventContext, FeedParty, PartyRole};
-use ::ledger::{Answer, Caller, Outcome, Stamp, Transaction};
+use ::ledger::{Answer, Caller, Outcome, Position, Stamp, Transaction};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::v1::{self as pb, event::Kind};
@@ -136,9 +136,9 @@ impl Decision<'_> {
         let audiences = audiences
             .ok_or_else(|| Status::data_loss(format!("decision {position} names an unknown record")))?;
 
-        let visibility = Visibility { state, viewer };
+        let visibility = Visibility { state, viewer, position };
         let shows_cause = caller == Caller::Node
-            || viewer.may_watch(state, &caller)
+            || viewer.may_watch(state, &caller, position)
             || audiences.get(feed::main_event(events)).is_some_and(|main| visibility.receives(main));
 
         let mut visible = Vec::new();
@@ -159,16 +159,20 @@ impl Decision<'_> {
 struct Visibility<'a> {
     state: &'a ::ledger::State,
     viewer: &'a Viewer,
+    position: Position,
 }
 
 impl Visibility<'_> {
     fn reads_for(&self, caller: Caller) -> bool {
-        self.viewer.reads_for(self.state, &caller)
+        match caller {
+            Caller::Person(person) => self.viewer.is_app_for(self.state, person, self.position),
+            _ => self.viewer.reads_for(self.state, &caller),
+        }
     }
 
     /// True if the viewer may see the person's own record, with the account.
     fn sees_party(&self, party: &FeedParty) -> bool {
-        self.viewer.is_app_for(self.state, party.person)
+        self.reads_for(Caller::Person(party.person))
             || self.reads_for(Caller::Agency(party.areas.insurance))
             || self.reads_for(Caller::Agency(party.areas.account))
     }

@@ -77,7 +77,7 @@ impl ledger_server::Ledger for LedgerService {
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let reader = self.shared.reader()?;
         // An empty result is valid, too. The header says at which index nothing was found.
-        let record = reader.requests.get((request_id, caller));
+        let record = reader.requests.get(reader.request_identity(request_id, caller));
         let result = record.map(|record| wire::answer_to_proto(request_id, &record.first().into()));
         Ok(Response::new(pb::GetReceiptResponse { result, header: Some(self.shared.reply_header(&reader)) }))
     }

@@ -5,7 +5,7 @@ use super::authorization::{Viewer, Visible};
 use super::fault_status;
 use crate::notary::{DecidedEntry, DecidedTransaction};
 use crate::shared::Shared;
-use ::ledger::State;
+use ::ledger::{Position, State};
 use bytes::Bytes;
 use client::proof::tree::TreeHash;
 use client::proof::{Continuation, Proof};
@@ -99,6 +99,6 @@ fn may_see_decision(state: &State, viewer: &Viewer, index: u64, decision: &Decid
     let payment = wire::payment_from_proto("payment", &format!("{index}-{}", decision.position)).ok();
     let payment = payment.and_then(|payment| state.payments.find(payment));
     let parties = payment.and_then(|payment| payment.parties(state));
-    viewer.may_watch(state, &decision.caller)
+    viewer.may_watch(state, &decision.caller, Position::first_of(index))
         || parties.is_some_and(|parties| viewer.is_party(state, &parties))
 }

@@ -7,7 +7,7 @@ use super::{Reply, fault_status};
 use crate::listener::Origin;
 use crate::shared::Shared;
 use crate::trust::seal::seal_to_proto;
-use ::ledger::{Caller, Stamp};
+use ::ledger::{Caller, Position, Stamp};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::status;
@@ -91,7 +91,8 @@ impl WatchEncoder {
         if self.request.with_seals {
             let SealedTransactions { transactions, seals } = transactions_of(record)?;
             let reader = state.reader().map_err(fault_status)?;
-            let may_watch = |caller: &Caller| self.viewer.may_watch(&reader, caller);
+            let position = Position::first_of(record.index);
+            let may_watch = |caller: &Caller| self.viewer.may_watch(&reader, caller, position);
             visible_seals
                 .extend(seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, may_watch)));
         }
@@ -110,7 +111,7 @@ impl WatchEncoder {
             transaction: self.request.with_transactions.then(|| wire::transaction_to_proto(transaction)),
             ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
         };
-        let may_watch = self.viewer.may_watch(state, &transaction.caller);
+        let may_watch = self.viewer.may_watch(state, &transaction.caller, answer.position);
         if may_watch {
             return Ok(Some(in_full()));
         }

@@ -4,8 +4,8 @@ mod kinds;
 
 use super::BadField;
 use super::convert::{Read, Write, write_conversions};
-use super::text::format_relation;
-use ledger::decision::{LegPaid, LegRefunded, Skipped};
+use super::text::{format_fen, format_relation};
+use ledger::decision::{LegPaid, LegRefunded, ProvinceSpent, Skipped};
 use ledger::{Event, Refusal};
 use proto::v1::{self as pb, event::Kind};
 
@@ -53,6 +53,12 @@ fn settled(event: &Event) -> pb::Settled {
 write_conversions! {
     LegPaid { relation, amount, unused }
     LegRefunded { relation, amount, to_quota }
+}
+
+impl Write<pb::ProvinceSpent> for ProvinceSpent {
+    fn write(&self) -> pb::ProvinceSpent {
+        pb::ProvinceSpent { province: self.province.write(), spent: format_fen(self.fen()) }
+    }
 }
 
 impl Write<Option<i32>> for Option<Refusal> {

@@ -102,6 +102,7 @@ fn prefetch_other_verbs<'a>(
             (Call::DebitAccount(debit), _) => Some(debit.person),
             (Call::EnrolPerson(enrolment), _) => Some(enrolment.person),
             (Call::ReplaceId(change), _) => Some(change.person),
+            (Call::FreeId(change), _) => Some(change.id),
             (_, Caller::Person(person)) => Some(person),
             _ => None,
         }),

@@ -9,9 +9,10 @@ use crate::money::{Fen, Sum};
 use crate::stamp::{Month, Stamp};
 use crate::state::{
     CaseRecord, CaseState, ClearingRecord, Destination, ObligationRecord, PaymentRecord, PeriodRecord,
-    RefundPart, RefundRecord, Scope, State, Use,
+    RefundNo, RefundPart, Scope, State, Use,
 };
 use alloc::collections::BTreeMap;
+use core::iter::successors;
 use core::ops::Range;
 
 /// The most sums of obligations that are buffered in memory before they are flushed to the worksheet.
@@ -42,22 +43,35 @@ fn transfer_end(record: &CaseRecord) -> Option<(Stamp, Area)> {
     }
 }
 
+/// True if a part of a refund has left the balance of its transfer again, so that it never reached an area.
+fn was_undone_in_transit(state: &State, refund: RefundNo, part: &RefundPart) -> bool {
+    let last = state.payments[state.refunds[refund].payment].last_refund;
+    let earlier = |later: &RefundNo| state.refunds[*later].previous.filter(|previous| previous < later);
+    let mut refunds = successors(last, earlier).map(|other| &state.refunds[other]);
+    let undoing = refunds.find(|other| other.undoes == Some(refund));
+    undoing.is_some_and(|undoing| undoing.legs.iter().chain(&undoing.own).any(|taken| taken == part))
+}
+
 /// Adds one part of a refund, or of its undoing. The payee's area returns the money, and it goes on
 /// to the area that keeps the account now.
 fn add_refund_part(
     state: &State,
     lines: &mut ObligationSums,
     transferred: &mut TransferredSums,
-    record: &RefundRecord,
+    refund: RefundNo,
     part: &RefundPart,
     paid_from: Area,
 ) {
+    let record = &state.refunds[refund];
     let payment = &state.payments[record.payment];
     let month = record.at.month();
     let usage = payment.usage;
     let amount = part.amount;
     let onward = match part.to {
         Destination::Quota(area) | Destination::Account(area) => Some((month, area)),
+        Destination::Transit(_) if record.undoes.is_some() || was_undone_in_transit(state, refund, part) => {
+            None
+        }
         // This part was posted when the transfer ended, to the area that then had the balance.
         Destination::Transit(case) => {
             let end = transfer_end(&state.cases[case]);
@@ -128,18 +142,19 @@ impl Auditor<'_, '_> {
     }
 
     /// Adds a refund to the sums of obligations.
-    pub(super) fn add_refund(&mut self, record: &RefundRecord) {
+    pub(super) fn add_refund(&mut self, refund: RefundNo) {
         let state = self.state;
+        let record = &state.refunds[refund];
         let lines = &mut self.totals.obligations;
         let transferred = &mut self.totals.transferred;
         let payment = &state.payments[record.payment];
         for part in &record.legs {
             if let Some(leg) = payment.legs.get(usize::from(part.place)) {
-                add_refund_part(state, lines, transferred, record, part, leg.area);
+                add_refund_part(state, lines, transferred, refund, part, leg.area);
             }
         }
         if let Some(part) = &record.own {
-            add_refund_part(state, lines, transferred, record, part, payment.own.area);
+            add_refund_part(state, lines, transferred, refund, part, payment.own.area);
         }
         if self.totals.obligations.len() >= MAX_PENDING_OBLIGATIONS {
             self.flush_obligations();

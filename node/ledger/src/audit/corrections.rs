@@ -5,11 +5,12 @@ use crate::command::InsuranceStatus;
 use crate::id::Person;
 use crate::state::{Account, PersonNo, PersonRecord};
 use alloc::vec::Vec;
+use core::iter::once;
 use core::ops::Range;
 
 impl Auditor<'_, '_> {
-    /// Checks invariant 9 for a range of later ids: each is the key of no other record, and its person knows
-    /// it.
+    /// Checks invariant 9 for a range of later ids: no record has it as a valid key, and each record that
+    /// has held it knows it.
     pub(super) fn check_aliases(&mut self, range: Range<usize>) {
         let state = self.state;
         let aliases = state.aliases.within(range);
@@ -17,8 +18,10 @@ impl Auditor<'_, '_> {
             .persons
             .prefetch_numbers(&aliases.clone().map(|(.., record)| record.person).collect::<Vec<_>>());
         for (alias, id, record) in aliases {
-            let is_known = state.persons[record.person].life().ids.iter().any(|(_, given)| given == id);
-            let is_only = state.aliases.find(*id) == Some(alias) && state.persons.find(*id).is_none();
+            let later = record.holders.iter().flatten().filter_map(|(_, holder)| *holder);
+            let is_known = once(record.person).chain(later).all(|holder| state.has_had_id(holder, *id));
+            let is_only = state.aliases.find(*id) == Some(alias)
+                && state.persons.get(*id).is_none_or(PersonRecord::is_key_freed);
             let message = "the id leads to two persons, or to a wrong one";
             self.audit.check(Invariant::OnePair, id, is_known && is_only, message);
         }
@@ -29,12 +32,31 @@ impl Auditor<'_, '_> {
         let state = self.state;
         let Some(life) = &record.life else { return };
         let owner = state.owner(person);
-        let are_found = life.ids.iter().all(|(_, id)| state.find_person(*id) == Some(owner));
+        let was_freed = |id| state.aliases.get(id).is_some_and(|alias| alias.holders.is_some());
+        let was_separated = |id| record.lost_ids().iter().any(|lost| lost.id == id);
+        let is_found = |id| state.find_person(id) == Some(owner);
+        let are_found = is_found(state.current_id(person))
+            && life.ids.iter().all(|&(_, id)| is_found(id) || was_freed(id) || was_separated(id));
         self.audit.expect(Invariant::OnePair, id, are_found, "a later id does not lead to its person");
 
         let are_joined = state.records_of(owner).filter(|other| *other == person).count() == 1
             && life.joined.iter().all(|joined| state.owner(*joined) == owner);
         self.audit.expect(Invariant::OnePair, id, are_joined, "joined records do not name each other");
+
+        let are_mutual = record.separations().iter().all(|join| {
+            let sides = [join.absorbed, join.survivor];
+            sides.contains(&person)
+                && sides.iter().all(|side| state.persons[*side].separations().contains(join))
+        });
+        self.audit.expect(Invariant::OnePair, id, are_mutual, "separated records do not name each other");
+
+        let are_refunded = life.retentions.iter().flatten().all(|retention| {
+            let refund = &state.refunds[retention.refund];
+            let retained = retention.in_quota.checked_add(retention.in_account);
+            refund.undoes.is_none()
+                && refund.legs.iter().chain(&refund.own).any(|part| Some(part.amount) == retained)
+        });
+        self.audit.expect(Invariant::Refunds, id, are_refunded, "money is retained that no refund has given");
 
         if life.joined_to.is_some() {
             let is_idle = record.account.is_none_or(|account| account == Account::empty(account.area))

@@ -265,7 +265,8 @@ impl Auditor<'_, '_> {
     /// Checks invariants 1 and 3: a person has the sums of the payments, quotas, offers and holds.
     fn check_account_sums(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
         // The sums of a joined record count for its owner.
-        let records = self.state.records_of(person).filter(|_| record.life().joined_to.is_none());
+        let state = self.state;
+        let records = state.records_of(person).filter(|_| record.life().joined_to.is_none());
         let mut sum =
             |sum: PersonSum| records.clone().map(|record| self.sums.get(sum.of(record))).sum::<i128>();
         let account = record.account.as_ref();
@@ -278,7 +279,10 @@ impl Auditor<'_, '_> {
 
         let audit = &mut self.audit;
         let debited = account.and_then(|account| account.debited).map_or(0, signed);
-        let is_booked = debited == sum(PersonSum::Debited) && credited >= sum(PersonSum::Booked);
+        // Money that moved while two records were joined has shifted credits from one to the other.
+        let was_separated = records.clone().any(|record| !state.persons[record].separations().is_empty());
+        let is_booked =
+            debited == sum(PersonSum::Debited) && (was_separated || credited >= sum(PersonSum::Booked));
         let message = "the debits or credits do not match their bookings";
         audit.expect(Invariant::Conservation, id, is_booked, message);
 

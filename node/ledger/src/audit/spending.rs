@@ -151,7 +151,7 @@ impl Auditor<'_, '_> {
             .payments
             .prefetch_numbers(&refunds.clone().map(|(.., record)| record.payment).collect::<Vec<_>>());
         for (number, id, record) in refunds {
-            self.add_refund(record);
+            self.add_refund(number);
             let payment = &state.payments[record.payment];
             let parts = record.legs.iter().chain(&record.own).map(|part| part.amount);
             let is_balanced = parts.chain([record.cash]).map(signed).sum::<i128>() == signed(record.amount);

@@ -3,17 +3,13 @@
 //! Nothing of it is stored: it follows from the accounts and their bookings. While the province keeps its
 //! accounts outside, a list and the [feed](super::feed) behind it give every later list.
 
+use crate::decision::ProvinceSpent;
 use crate::id::{ApplicationId, Area, Person, Position, Province};
 use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
-use crate::state::{Booked, BookingName, BookingNo, PersonNo, RecordNo, State};
+use crate::state::{LostId, PersonNo, RecordNo, State};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use core::cmp::Reverse;
-
-/// The beginning of the references of a bridge. Its debits count even while the ledger keeps the accounts,
-/// because it makes some just before a changeover and just after a hand-back.
-const BRIDGE_PREFIX: &str = "gongji:";
 
 /// An account as the book must show it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +18,8 @@ pub struct BookAccount {
     pub person: Person,
     /// The other ids that lead to the owner.
     pub former_ids: BTreeSet<Person>,
+    /// The ids that the owner has lost, the oldest first. The book may still have the account under one of them.
+    pub freed_ids: BTreeSet<LostId>,
     /// The money that the book must have frozen. It is zero unless the province keeps the account outside.
     pub total: Sum,
     /// The part of the total that waits for the province's debit.
@@ -105,9 +103,12 @@ impl Reader<'_> {
         };
         let spent = self.net_fundings(person) - total.get() as i128; // three amounts fit
         let applications = self.applications(person);
-        (is_kept_here || spent != 0 || !applications.is_empty()).then(|| BookAccount {
+        let freed_ids = state.lost_ids(person);
+        let has_left_something = spent != 0 || !applications.is_empty() || !freed_ids.is_empty();
+        (is_kept_here || has_left_something).then(|| BookAccount {
             person: state.current_id(person),
             former_ids: state.former_ids(person),
+            freed_ids,
             total,
             available,
             spent,
@@ -123,33 +124,9 @@ impl Reader<'_> {
     /// The fen that the book has frozen for all records of a person, less those that it has unfrozen.
     fn net_fundings(&mut self, person: PersonNo) -> i128 {
         let state = self.state;
-        let mut net = 0;
-        for record in state.records_of(person) {
-            let all = (record, Reverse(RecordNo::MAX))..=(record, Reverse(RecordNo::MIN));
-            for (_, Reverse(booking)) in state.bookings_by_person.range(all) {
-                self.records_read += 1;
-                net += self.frozen_by(booking);
-            }
-        }
-        net
-    }
-
-    /// The fen that a booking has frozen in the book. They are negative for a debit.
-    fn frozen_by(&self, booking: BookingNo) -> i128 {
-        let (area, name) = self.state.bookings.key(booking);
-        let record = &self.state.bookings[booking];
-        let is_of_bridge = matches!(name, BookingName::Reference(reference) if reference.as_str().starts_with(BRIDGE_PREFIX));
-        let amount = i128::from(record.amount.get());
-        match record.booked {
-            _ if !self.has(area) => 0,
-            Booked::Funding => amount,
-            Booked::Debit(_)
-                if is_of_bridge || self.state.was_kept_outside(area, record.at, record.position) =>
-            {
-                -amount
-            }
-            Booked::Debit(_) | Booked::Credit(_) => 0,
-        }
+        self.records_read += state.records_of(person).flat_map(|record| state.bookings_of(record)).count();
+        let entries = state.book_entries(person);
+        entries.iter().find(|entry| entry.province == self.province).map_or(0, ProvinceSpent::fen)
     }
 
     /// The open applications that a donor has made in the province.

@@ -58,7 +58,7 @@ pub enum PostingKind {
     PaidOut,
     /// The balance of a transfer left, and lowered the total.
     Sent,
-    /// Money became available again. The total stayed.
+    /// Money became available again, or is no longer retained. The total stayed.
     Freed,
 }
 
@@ -214,6 +214,21 @@ impl<'a> Resolver<'a> {
                 let left = self.state.areas_before(self.state.person_before(former, position)?, position);
                 self.add_moved_person(person, &[left.insurance, left.account])?;
                 self.add_former_books(person)?;
+            }
+            Event::IdFreed { person, .. } => {
+                self.add_moved_person(person, &[])?;
+                self.add_former_books(person)?;
+            }
+            Event::JoinUndone { person, other, .. } => {
+                let after = self.context.position.next();
+                for id in [person, other] {
+                    self.add_party(self.state.person_before(id, after)?, PartyRole::Owner, None, after);
+                    self.add_former_books(id)?;
+                }
+            }
+            Event::RetentionEnded { person, amount } => {
+                let owner = self.add_person(person, PartyRole::Owner)?;
+                self.post(owner, Freed, amount);
             }
             Event::CoverageSet { person, area, .. } => {
                 self.add_person(person, PartyRole::Owner)?;
@@ -425,8 +440,7 @@ impl<'a> Resolver<'a> {
         let state = self.state;
         let position = self.context.position;
         let owner = state.person_before(person, position.next())?;
-        let records =
-            state.records_of(owner).filter(|record| state.owner_before(*record, position.next()) == owner);
+        let records = state.records_before(owner, position.next()).into_iter();
         for area in records.flat_map(|record| state.account_areas_until(record, position)) {
             let mut versions = state.provinces.get(area.province())?.keeping.iter().flatten();
             let has_book = versions.any(|(_, keeping)| keeping.outside && keeping.set < position);

@@ -21,7 +21,7 @@ impl Verb for AbandonTransfer {
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         transfer::may_handle(state, self.case, |case| {
-            let person = state.persons.key(case.person);
+            let person = state.current_id(case.person);
             transfer::is_on_either_side(state, caller, case) || is_person(state, caller, person)
         })
     }

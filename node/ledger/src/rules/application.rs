@@ -65,7 +65,7 @@ pub(super) fn create(
     state.applications_by_donor.add((donor, Reverse(application)));
 
     let relation = state.relations.key(relation);
-    let donor = state.persons.key(donor);
+    let donor = state.current_id(donor);
     events.push(Event::ApplicationMade { application: id, relation, donor, area, amount, lapses });
     events
 }

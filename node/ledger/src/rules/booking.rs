@@ -102,11 +102,11 @@ pub(super) fn debit(
     reference: Option<Reference>,
 ) -> Event {
     store(state, person, Booked::Debit(reason), amount, reference);
-    let account = state.persons[person].account_mut();
-    account.debit(amount);
-    let available = account.available;
+    state.persons[person].account_mut().debit(amount);
+    // Bridges debit until this is zero, so it leaves out what is retained.
+    let available = state.persons[person].removable_balance(state.now);
     let area = state.account_area(person);
-    Event::AccountDebited { person: state.persons.key(person), area, amount, reason, reference, available }
+    Event::AccountDebited { person: state.current_id(person), area, amount, reason, reference, available }
 }
 
 /// Returns the available money to the province's book, before the account leaves an area that keeps it

@@ -35,5 +35,5 @@ pub(super) fn pass_on(state: &mut State, absorbed: PersonNo) -> Option<Event> {
 /// Removes the mark that an area has set.
 fn end(state: &mut State, person: PersonNo, area: Area) -> Event {
     state.persons[person].change_life(|life| life.uncovered = None);
-    Event::CoverageSet { person: state.persons.key(person), area: state.effective_area(area), covered: true }
+    Event::CoverageSet { person: state.current_id(person), area: state.effective_area(area), covered: true }
 }

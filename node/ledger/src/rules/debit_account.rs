@@ -11,8 +11,8 @@ use crate::money::Fen;
 use crate::state::{PersonNo, State};
 use serde::{Deserialize, Serialize};
 
-/// Debits available money, whatever the status of the insurance. Frozen and held money is never taken
-/// (rule `account-debit`).
+/// Debits available money, whatever the status of the insurance. Frozen, held and retained money is never
+/// taken (rule `account-debit`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DebitAccount {
     /// The account's owner.
@@ -42,7 +42,8 @@ impl Verb for DebitAccount {
         let &DebitAccount { person, amount, reason, reference } = self;
         ensure(amount.is_none_or(|amount| !amount.is_zero()), Refusal::AmountZero)?;
         let person = state.require_person(person)?;
-        let available = state.persons[person].account.ok_or(Refusal::AccountMissing)?.available;
+        ensure(state.persons[person].account.is_some(), Refusal::AccountMissing)?;
+        let available = state.persons[person].removable_balance(state.now);
         ensure_none(&[booking::why_reference_used(state, person, reference)])?;
         if reason != DebitReason::Returned || !has_own_book(state, person) {
             ensure_none(&[why_suspended(state, person)])?;

@@ -27,7 +27,7 @@ pub(super) fn return_delayed(state: &mut State, returns: Stamp, donor: PersonNo,
     let Some(amount) = state.returns.get((returns, donor)).copied() else { return };
     state.returns.remove((returns, donor));
     state.persons[donor].account_mut().unfreeze(amount);
-    events.push(Event::QuotaReturned { donor: state.persons.key(donor), amount });
+    events.push(Event::QuotaReturned { donor: state.current_id(donor), amount });
 }
 
 /// Returns all delayed money of a donor now, because the insurance ends, moves or changes.

@@ -1,7 +1,7 @@
 //! A person is enrolled (参保), or changes to another insurance.
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::{RuleResult, Verb, booking, coverage, done, ensure, insures, insures_now, release};
+use super::{RuleResult, Verb, booking, coverage, done, ensure, insures, insures_now, release, retention};
 use crate::command::{Caller, Insurance, InsuranceStatus};
 use crate::decision::{Event, Refusal, ReleaseCause};
 use crate::id::{Area, Person};
@@ -47,7 +47,7 @@ impl Verb for EnrolPerson {
         }
 
         // From here on the enrolment must succeed.
-        state.persons.add(person, PersonRecord { retired, ..PersonRecord::new(insurance, area) });
+        state.add_person(person, PersonRecord { retired, ..PersonRecord::new(insurance, area) });
         done(Event::PersonEnrolled { person, insurance, area })
     }
 }
@@ -99,6 +99,9 @@ impl EnrolPerson {
             ensure(may_keep_account_elsewhere(state, record, areas), Refusal::TransferNeeded)?;
             leaves_money = false;
             takes_account = false;
+        }
+        if leaves_money {
+            retention::ensure_none_retained(state, number)?;
         }
 
         // From here on the enrolment must succeed.

@@ -77,7 +77,7 @@ pub(super) fn fund(
     let donor = state.relations[relation].donor;
     booking::fund(state, donor, amount, reference);
     let area = state.account_area(donor);
-    let donor = state.persons.key(donor);
+    let donor = state.current_id(donor);
     Event::QuotaFunded {
         application,
         relation: state.relations.key(relation),

@@ -7,7 +7,7 @@ use super::{
     AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
     FundApplication, FundPrepayment, FundQuota, ImportQuota, ImportRelation, PayClearing, PayPremium, Payout,
     ProposeRelation, Recover, ReduceQuota, Refund, ReversePayment, SetQuota, Settle, booking, invoice, pay,
-    pay_premium, recall_clearing, recall_import, recall_prepayment, release, set_quota,
+    pay_premium, recall_clearing, recall_import, recall_prepayment, release, retention, set_quota,
 };
 use crate::command::{Caller, PayoutReason, Tariff};
 use crate::decision::{Hint, Refusal, UnknownParty};
@@ -29,13 +29,16 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         ) => Some(Hint::AtMost(largest_raise(state, *relation)?)),
         (Refusal::BalanceExceeded, Call::ImportQuota(ImportQuota { relation, .. })) => {
             let donor = &state.persons[state.relations.get(*relation)?.donor];
-            Some(Hint::AtMost(donor.account?.available))
+            Some(Hint::AtMost(donor.spendable_balance(state.now)))
         }
         (Refusal::RaiseTooLarge, Call::FundQuota(FundQuota { relation, .. })) => {
             Some(Hint::AtMost(largest_raise(state, *relation)?))
         }
         (Refusal::BalanceExceeded, Call::DebitAccount(DebitAccount { person, .. })) => {
             frozen_hint(state, state.find_person(*person)?)
+        }
+        (Refusal::MoneyRetained, _) => {
+            retention::last_end(state, retaining_person(state, call)?).map(Hint::From)
         }
         (Refusal::ReferenceUsed, _) => used_reference_hint(state, call),
         (Refusal::ClosedHours, Call::SetQuota(_) | Call::FundQuota(_)) => {
@@ -114,7 +117,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }),
         ) => Some(Hint::AtMost(state.payments.get(*payment)?.unrefunded())),
         (Refusal::PayoutExceedsBalance, Call::Payout(Payout { person, reason, .. })) => {
-            let available = state.persons[state.find_person(*person)?].account?.available;
+            let available = state.persons[state.find_person(*person)?].removable_balance(state.now);
             // An estate is paid out as a whole.
             let must_be_paid_in_full = *reason == PayoutReason::Estate && !available.is_zero();
             Some(if must_be_paid_in_full { Hint::Exactly(available) } else { Hint::AtMost(available) })
@@ -156,6 +159,16 @@ fn unknown_party(state: &State, call: &Call) -> Option<UnknownParty> {
         (true, false) => Some(UnknownParty::Donor),
         (false, true) => Some(UnknownParty::Beneficiary),
         (false, false) => None,
+    }
+}
+
+/// The person whose retained money keeps a call waiting.
+fn retaining_person(state: &State, call: &Call) -> Option<PersonNo> {
+    match call {
+        Call::SendTransfer(transfer) => Some(state.cases.get(transfer.case)?.person),
+        Call::EnrolPerson(enrolment) => state.find_person(enrolment.person),
+        Call::UndoJoin(undoing) => state.find_person(undoing.person),
+        _ => None,
     }
 }
 
@@ -210,7 +223,7 @@ fn frozen_hint(state: &State, donor: PersonNo) -> Option<Hint> {
         !record.unused.is_zero() || !record.held.is_zero() || !record.offers.is_empty()
     });
     let holding = holding.map(|relation| state.relations.key(relation)).collect();
-    Some(Hint::Frozen(state.persons[donor].account?.available, holding))
+    Some(Hint::Frozen(state.persons[donor].removable_balance(state.now), holding))
 }
 
 /// The largest amount that can be added to a quota now.
@@ -223,7 +236,7 @@ fn largest_raise(state: &State, relation: RelationId) -> Option<Fen> {
     if state.keeps_outside(account.area, state.now) {
         return Some(policy_max); // the balance is not known here
     }
-    let free = account.available.checked_sub(floor).unwrap_or(Fen::ZERO);
+    let free = donor.spendable_balance(state.now).checked_sub(floor).unwrap_or(Fen::ZERO);
     Some(if policy_max.is_zero() { free } else { free.min(policy_max) })
 }
 

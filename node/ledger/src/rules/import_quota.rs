@@ -37,8 +37,7 @@ impl Verb for ImportQuota {
         let donor = state.relations[relation].donor;
         let outside = state.is_outside(donor).then_some(Refusal::AccountOutside);
         ensure_none(&[outside, check(state, relation, amount).err()])?;
-        let available = state.persons[donor].account.map_or(Fen::ZERO, |account| account.available);
-        ensure(amount <= available, Refusal::BalanceExceeded)?;
+        ensure(amount <= state.persons[donor].spendable_balance(state.now), Refusal::BalanceExceeded)?;
 
         // From here on the import must succeed.
         done(freeze(state, caller, relation, amount))

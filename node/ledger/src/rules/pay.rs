@@ -197,8 +197,7 @@ struct OwnAccount {
 
 fn own_account(state: &State, bill: &Bill) -> OwnAccount {
     let beneficiary = &state.persons[bill.beneficiary];
-    let Some(account) = &beneficiary.account else { return OwnAccount::default() };
-    if !bill.use_own_account {
+    if beneficiary.account.is_none() || !bill.use_own_account {
         return OwnAccount::default();
     }
     if state.is_outside(bill.beneficiary) {
@@ -208,7 +207,7 @@ fn own_account(state: &State, bill: &Bill) -> OwnAccount {
         let is_named = state.rule_level() >= level::SHORTFALL_REASONS;
         return OwnAccount { spendable: Fen::ZERO, skipped: is_named.then_some(Refusal::AccountFrozen) };
     }
-    OwnAccount { spendable: account.available, skipped: None }
+    OwnAccount { spendable: beneficiary.spendable_balance(state.now), skipped: None }
 }
 
 /// A relation that could not give enough. The answer names it only if cash is left (rule `payment-reasons`).
@@ -234,7 +233,7 @@ fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -
         let record = &state.relations[relation];
         let donor = &state.persons[record.donor];
         let area = state.effective_area(donor.paying_area());
-        let spendable = spendable(state, record);
+        let spendable = spendable(state, relation);
         let amount = spendable.min(*remaining);
         let is_direct = record.direct.is_some();
 
@@ -269,11 +268,13 @@ fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -
     shortfalls
 }
 
-/// The reason for which a quota is empty. There is none if the donor has given nothing, or has taken it all
+/// The reason for which a quota has nothing to spend. There is none if the donor has given nothing, or has taken it all
 /// back.
 pub(crate) fn why_quota_empty(state: &State, relation: &RelationRecord) -> Option<Refusal> {
     if relation.is_expired(state.now) {
         Some(Refusal::QuotaExpired)
+    } else if !relation.unused.is_zero() {
+        Some(Refusal::MoneyRetained)
     } else if relation.limit.is_zero() {
         None
     } else {
@@ -282,16 +283,19 @@ pub(crate) fn why_quota_empty(state: &State, relation: &RelationRecord) -> Optio
 }
 
 /// The largest amount that a relation can pay now: its unused quota, or what direct aid allows.
-pub(super) fn spendable(state: &State, relation: &RelationRecord) -> Fen {
-    let Some(direct) = &relation.direct else { return relation.spendable(state.now) };
-    let donor = &state.persons[relation.donor];
+pub(super) fn spendable(state: &State, relation: RelationNo) -> Fen {
+    let record = &state.relations[relation];
+    let Some(direct) = &record.direct else {
+        return if record.is_expired(state.now) { Fen::ZERO } else { state.quota_for(relation, None) };
+    };
+    let donor = &state.persons[record.donor];
     let floor = state.area_terms(donor.paying_area()).floor;
-    direct.spendable(state.month, donor, floor).min(relation.headroom())
+    direct.spendable(state.month, donor.spendable_balance(state.now), floor).min(record.headroom())
 }
 
 /// The reason for which direct aid can give no more than this part, although the donor may pay.
 fn why_direct_exhausted(state: &State, donor: &PersonRecord, part: Fen) -> Refusal {
-    let available = donor.account.and_then(|account| account.available.checked_sub(part)).unwrap_or_default();
+    let available = donor.spendable_balance(state.now).checked_sub(part).unwrap_or_default();
     if available.is_zero() {
         Refusal::BalanceExceeded
     } else if available <= state.area_terms(donor.paying_area()).floor {

@@ -37,7 +37,8 @@ impl Verb for Payout {
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
         let is_estate = reason == PayoutReason::Estate;
         ensure(is_estate || record.status != InsuranceStatus::Frozen, Refusal::AccountFrozen)?;
-        let available = record.account.as_ref().ok_or(Refusal::AccountMissing)?.available;
+        ensure(record.account.is_some(), Refusal::AccountMissing)?;
+        let available = record.removable_balance(state.now);
         ensure(!state.is_outside(person), Refusal::AccountOutside)?;
         ensure(is_allowed(record, reason), Refusal::PayoutNotAllowed)?;
         let amount = amount.unwrap_or(available);

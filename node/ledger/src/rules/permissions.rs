@@ -64,7 +64,7 @@ pub(super) fn acts_for_party(
     let Some(relation) = state.relations.find(relation) else { return state.is_in_future(relation.0) };
     let record = &state.relations[relation];
     let acts =
-        |party: PersonNo| is_entitled(record, party) && acts_for(state, caller, state.persons.key(party));
+        |party: PersonNo| is_entitled(record, party) && acts_for(state, caller, state.current_id(party));
     acts(record.donor) || acts(record.beneficiary)
 }
 
@@ -80,7 +80,7 @@ pub(super) fn owns_hold_or_payment(state: &State, caller: &Caller, position: Pos
             Payee::Institution(institution, _) => {
                 state.succession(institution).any(|heir| *caller == Caller::Institution(heir))
             }
-            Payee::Premium(..) => is_person(state, caller, state.persons.key(payment.beneficiary)),
+            Payee::Premium(..) => is_person(state, caller, state.current_id(payment.beneficiary)),
         },
         None => state.is_in_future(position),
     }

@@ -115,13 +115,13 @@ fn find_or_enrol(
     record.change_life(|life| life.provisional = Some(state.position));
     events.push(Event::PersonEnrolled { person, insurance, area });
     events.push(Event::EnrolledProvisionally { person });
-    state.persons.add(person, record)
+    state.add_person(person, record)
 }
 
 /// Opens a wallet, unless it is active.
 pub(super) fn open_wallet(state: &mut State, person: PersonNo, events: &mut Events) {
     if state.persons[person].open_wallet() {
-        events.push(Event::WalletActivated { person: state.persons.key(person) });
+        events.push(Event::WalletActivated { person: state.current_id(person) });
     }
 }
 
@@ -219,7 +219,7 @@ impl<'a> Candidate<'a> {
     /// A person who is enrolled.
     pub(super) fn known(state: &'a State, person: PersonNo) -> Candidate<'a> {
         let record = Cow::Borrowed(&state.persons[person]);
-        Candidate { id: state.persons.key(person), number: Some(person), record }
+        Candidate { id: state.current_id(person), number: Some(person), record }
     }
 
     /// A person who is enrolled, or else can be with this insurance.

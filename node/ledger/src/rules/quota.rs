@@ -3,6 +3,7 @@
 //! This file has no verb. `SetQuota`, `AcceptOffer` and `ImportQuota` raise quotas with it. `Tick` and the
 //! step `undo_refund` let them expire.
 
+use super::retention;
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Events};
 use crate::level;
@@ -71,6 +72,7 @@ pub(super) fn expire(state: &mut State, relation: RelationNo, events: &mut Event
     let donor = record.donor;
     let expires = record.expires;
     state.persons[donor].account_mut().unfreeze(returned);
+    retention::follow_release(state, relation, returned);
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));
     }

@@ -1,6 +1,6 @@
 //! Quota that was imported or funded by mistake is taken back.
 
-use super::{RuleResult, Verb, ensure, is_agency, keeps_donor_account};
+use super::{RuleResult, Verb, ensure, is_agency, keeps_donor_account, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, RelationId};
@@ -53,6 +53,7 @@ impl Verb for RecallImport {
         let account = state.persons[donor].account_mut();
         account.unfreeze(amount);
         let available = account.available;
+        retention::follow_release(state, relation, amount);
         let unused = state.relations[relation].unused;
         let reduced = Event::QuotaReduced { relation: id, amount, unused, available };
         Ok([reduced, Event::ImportRecalled { relation: id, file }].into_iter().collect())

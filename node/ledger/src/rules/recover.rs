@@ -1,7 +1,7 @@
 //! The payee's agency takes a payment back (追回).
 
 use super::refunding::{RefundWindow, refund_payment};
-use super::{RuleResult, Verb, ensure, insures_now, is_agency};
+use super::{RuleResult, Verb, ensure, insures_now, is_agency, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, PaymentId};
@@ -46,6 +46,7 @@ impl Verb for Recover {
         let payment = state.payments.find(id).ok_or(Refusal::PaymentUnknown)?;
         let refund = state.refunds.next_number();
         let refunded = refund_payment(state, payment, amount, RefundWindow::Ignored)?;
+        retention::begin_for_request(state);
         state.refunds[refund].recovery = Some(Box::new(Recovery { by: *caller, file }));
         Ok([refunded, Event::Recovered { payment: id, file }].into_iter().collect())
     }

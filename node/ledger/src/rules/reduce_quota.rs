@@ -1,6 +1,6 @@
 //! The donor reduces a quota.
 
-use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
+use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -49,6 +49,7 @@ impl Verb for ReduceQuota {
         let account = state.persons[donor].account_mut();
         account.unfreeze(amount);
         let available = account.available;
+        retention::follow_release(state, relation, amount);
         done(Event::QuotaReduced { relation: self.relation, amount, unused, available })
     }
 }

@@ -1,7 +1,7 @@
 //! A payment is refunded, in part or in full (退费). `refunding` divides and books the refund.
 
 use super::refunding::{RefundWindow, refund_payment};
-use super::{RuleResult, Verb, done, ensure, owns_hold_or_payment};
+use super::{RuleResult, Verb, done, ensure, owns_hold_or_payment, retention};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::Refusal;
 use crate::id::PaymentId;
@@ -36,7 +36,9 @@ impl Verb for Refund {
         if state.rule_level() >= level::PREMIUM_YEARS {
             ensure_insured_may_refund(state, payment)?;
         }
-        done(refund_payment(state, payment, self.amount, RefundWindow::Enforced)?)
+        let refunded = refund_payment(state, payment, self.amount, RefundWindow::Enforced)?;
+        retention::begin_for_request(state);
+        done(refunded)
     }
 }
 

@@ -6,7 +6,7 @@
 //! work. The verbs of proposals use it to find and close them.
 
 use super::delayed_return::{delay_return, return_all_delayed};
-use super::{application, offer};
+use super::{application, offer, retention};
 use crate::decision::{Event, Events, ReleaseCause};
 use crate::level;
 use crate::limits::RELEASES_PER_STEP;
@@ -62,11 +62,10 @@ pub(super) fn end_relation(
     let expires = record.expires;
     let is_delayed = leaver != Some(donor)
         && state.persons[donor].why_not_insured().is_none()
-        && !record.unused.is_zero()
         && !record.is_expired(state.now)
         && state.area_terms(state.persons[donor].paying_area()).returns_late;
 
-    let mut returned = if is_delayed { Fen::ZERO } else { record.unused };
+    let mut returned = Fen::ZERO;
     for offer in record.offers.clone() {
         let amount = offer::return_to_donor(state, offer, OfferState::Released);
         returned =
@@ -75,9 +74,13 @@ pub(super) fn end_relation(
     let record = &mut state.relations[relation];
     record.state = RelationState::Released { cause };
     let unused = record.release_unused();
-    if !is_delayed {
-        state.persons[donor].account_mut().unfreeze(unused);
-    }
+    // Retained money is never delayed, because an undoing must find it.
+    let retained = retention::follow_release(state, relation, unused);
+    let at_once = if is_delayed { retained } else { unused };
+    let delayed = unused.checked_sub(at_once).expect("no more is retained than was unused");
+    state.persons[donor].account_mut().unfreeze(at_once);
+    let returned =
+        returned.checked_add(at_once).expect("no part of an account exceeds the sum of its credits");
 
     state.persons[beneficiary].donors.retain(|other| *other != relation);
     state.relations_by_donor.remove((donor, relation));
@@ -88,9 +91,9 @@ pub(super) fn end_relation(
 
     let id = state.relations.key(relation);
     events.push(Event::RelationReleased { relation: id, returned, cause });
-    if is_delayed {
-        let returns = delay_return(state, donor, unused);
-        events.push(Event::ReturnDelayed { relation: id, amount: unused, returns });
+    if !delayed.is_zero() {
+        let returns = delay_return(state, donor, delayed);
+        events.push(Event::ReturnDelayed { relation: id, amount: delayed, returns });
     }
     application::lapse_all(state, relation, events);
 }
@@ -118,9 +121,8 @@ pub(super) fn end_all(state: &mut State, person: PersonNo, cause: ReleaseCause, 
     let BatchResult { has_more, .. } = end_batch(state, person, cause, events);
     if has_more {
         state.persons[person].releasing = Some(cause);
-        let id = state.persons.key(person);
-        state.persons_releasing.add(id);
-        events.push(Event::ReleasesUnderWay { person: id });
+        state.persons_releasing.add(state.persons.key(person));
+        events.push(Event::ReleasesUnderWay { person: state.current_id(person) });
     } else if state.persons[person].releasing.is_some() {
         finish_releasing(state, person);
     }

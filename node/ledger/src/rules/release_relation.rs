@@ -34,7 +34,7 @@ impl Verb for ReleaseRelation {
         let record = &state.relations[relation];
         let is_usable = record.is_usable(&state.persons[record.donor], &state.persons[record.beneficiary]);
         ensure(is_usable, Refusal::RelationNotActive)?;
-        let by_donor = acts_for(state, caller, state.persons.key(record.donor));
+        let by_donor = acts_for(state, caller, state.current_id(record.donor));
         let cause = if by_donor { ReleaseCause::Donor } else { ReleaseCause::Beneficiary };
 
         // From here on the release must succeed.

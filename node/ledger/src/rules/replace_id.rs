@@ -8,7 +8,7 @@ use crate::id::{FileNumber, Person};
 use crate::level;
 use crate::limits::MAX_IDS;
 use crate::money::Fen;
-use crate::state::{Account, AliasRecord, HoldNo, PersonNo, State};
+use crate::state::{Account, HoldNo, PersonNo, PersonRecord, State};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +16,8 @@ use serde::{Deserialize, Serialize};
 /// (rules `correction-id` and `correction-join`).
 ///
 /// If the new id is enrolled, the two records are joined. One of them must be idle, and the insurance of the
-/// other one goes on. If both are idle, that of `person` does. The caller must insure both, or be the nation.
+/// other one goes on, which must be at least as much in force. If both can, that of `person` does. The caller must
+/// insure both, or be the nation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplaceId {
     /// The person, by any id.
@@ -56,7 +57,7 @@ impl Verb for ReplaceId {
         let person = state.owner(person);
         let position = state.position;
         if known.is_none() {
-            state.aliases.add(new_id, AliasRecord { person });
+            state.give_id(new_id, person);
         }
         if state.current_id(person) != new_id {
             state.persons[person].change_life(|life| life.ids.push((position, new_id)));
@@ -88,7 +89,10 @@ impl ReplaceId {
         )?;
 
         let try_join = |absorbed, survivor| {
-            Some(Join { absorbed, survivor, expired_holds: expired_holds_if_idle(state, absorbed)? })
+            let ends_insurance = state.rule_level() >= level::JOIN_KEEPS_INSURANCE
+                && standing(&state.persons[absorbed]) > standing(&state.persons[survivor]);
+            let expired_holds = expired_holds_if_idle(state, absorbed).filter(|_| !ends_insurance)?;
+            Some(Join { absorbed, survivor, expired_holds })
         };
         let join =
             try_join(other, person).or_else(|| try_join(person, other)).ok_or(Refusal::BothIdsInUse)?;
@@ -102,15 +106,31 @@ impl ReplaceId {
     }
 }
 
+/// How far an insurance is in force, from the least to the most.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Standing {
+    Ended,
+    Stopped,
+    InForce,
+}
+
+fn standing(record: &PersonRecord) -> Standing {
+    match record.status {
+        InsuranceStatus::Terminated | InsuranceStatus::Deceased => Standing::Ended,
+        InsuranceStatus::Stopped => Standing::Stopped,
+        InsuranceStatus::Normal | InsuranceStatus::Arrears | InsuranceStatus::Frozen => Standing::InForce,
+    }
+}
+
 /// True if the caller may change the person's id.
-fn may_change(state: &State, caller: &Caller, person: Person) -> bool {
+pub(super) fn may_change(state: &State, caller: &Caller, person: Person) -> bool {
     *caller == Caller::National || is_insurer_of(state, caller, person)
 }
 
-/// The number of a person's changes of id and joined records.
+/// The number of a person's changes of id, joined records and undone joins.
 fn id_change_count(state: &State, person: PersonNo) -> usize {
-    let life = state.persons[person].life();
-    life.ids.len() + life.joined.len()
+    let record = &state.persons[person];
+    record.life().ids.len() + record.life().joined.len() + record.separations().len()
 }
 
 /// Returns none unless a record is idle: without money, an open hold, an open transfer and a live relation.

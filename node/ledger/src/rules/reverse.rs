@@ -4,7 +4,7 @@ use super::hold::resolve;
 use super::refund::ensure_insured_may_refund;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::undo_refund;
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, Verb, done, ensure, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Original, Outcome, Refusal};
 use crate::id::{HoldId, PaymentId, RefundId, RequestId};
@@ -34,7 +34,7 @@ impl Verb for Reverse {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let original = self.original;
         ensure(original != state.request, Refusal::NotReversible)?;
-        let key = (original, *caller);
+        let key = state.request_identity(original, *caller);
         let cutoff = state.ledger_mut().forgotten_before_ms;
         let first = state.requests.get(key).filter(|first| first.is_remembered(original, cutoff));
         let Some(mut first) = first.cloned() else { return self.store_tombstone(state, caller) };
@@ -113,6 +113,7 @@ pub(super) fn reverse_payment(
         Some(refund_payment(state, payment, None, window)?)
     };
     state.payments[payment].reversed = true;
+    retention::follow_cancellations(state, payment);
     Ok(undone)
 }
 

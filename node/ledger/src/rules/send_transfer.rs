@@ -1,6 +1,8 @@
 //! The old agency sends the balance of a transfer.
 
-use super::{RuleResult, Verb, booking, ensure, ensure_money_may_leave, insures_now, is_agency, transfer};
+use super::{
+    RuleResult, Verb, booking, ensure, ensure_money_may_leave, insures_now, is_agency, retention, transfer,
+};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::CaseId;
@@ -29,6 +31,7 @@ impl Verb for SendTransfer {
         let person = state.cases[case].person;
         ensure(state.persons[person].releasing.is_none(), Refusal::ReleaseUnderWay)?;
         ensure_money_may_leave(state, person)?;
+        retention::ensure_none_retained(state, person)?;
 
         // From here on the sending must succeed.
         let left_behind = booking::return_to_province(state, person);

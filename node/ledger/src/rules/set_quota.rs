@@ -53,9 +53,10 @@ impl Verb for SetQuota {
             application::ensure_capacity(state, relation)?;
             return Ok(application::create(state, caller, relation, amount, expiry));
         }
-        let account = state.persons[donor].account.expect("an active relation's donor has an account");
-        let balance_after = account.available.checked_sub(amount).ok_or(Refusal::BalanceExceeded)?;
-        ensure(balance_after >= state.area_terms(account.area).floor, Refusal::BelowFloor)?;
+        let record = &state.persons[donor];
+        let balance_after =
+            record.spendable_balance(state.now).checked_sub(amount).ok_or(Refusal::BalanceExceeded)?;
+        ensure(balance_after >= state.area_terms(record.paying_area()).floor, Refusal::BelowFloor)?;
 
         // From here on the raise must succeed.
         done(raise.freeze(state, caller))

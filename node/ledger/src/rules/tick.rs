@@ -3,7 +3,8 @@
 
 use super::hold::resolve;
 use super::{
-    RuleResult, Verb, application, changeover, close_period, delayed_return, offer, quota, release, transfer,
+    RuleResult, Verb, application, changeover, close_period, delayed_return, offer, quota, release,
+    retention, transfer,
 };
 use crate::command::Caller;
 use crate::decision::{Event, Events};
@@ -18,7 +19,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Forgets expired request ids, the oldest first. Then it releases expired proposals, quotas, offers,
-/// applications and holds, and reports overdue transfers. Finally it continues to release relations, to end
+/// applications, holds and retentions, and reports overdue transfers. Finally it continues to release relations, to end
 /// direct aid after a changeover, and to close a month.
 ///
 /// All of this is limited for each tick. The exact time of a tick does not matter, because rules
@@ -40,6 +41,7 @@ impl Verb for Tick {
         return_offers(state, &mut events);
         lapse_applications(state, &mut events);
         time_out_holds(state, &mut events);
+        retention::end_due(state, &mut events);
         report_overdue_transfers(state, &mut events);
         continue_releases(state, &mut events);
         changeover::continue_sweep(state, &mut events);
@@ -157,6 +159,7 @@ pub fn tick_due(state: &State, now: Stamp) -> bool {
         || is_due(&state.offers_by_return, now)
         || is_due(&state.applications_by_deadline, now)
         || is_due(&state.holds_by_expiry, now)
+        || retention::due(state, now).next().is_some()
         || is_due(&state.transfers_by_deadline, now)
         || !state.persons_releasing.is_empty()
         || changeover::changeover_due(state, now)

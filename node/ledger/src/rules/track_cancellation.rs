@@ -5,7 +5,7 @@
 
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::undo_refund;
-use super::{RuleResult, Verb, invoice, owns_hold_or_payment};
+use super::{RuleResult, Verb, invoice, owns_hold_or_payment, retention};
 use crate::command::{Caller, CancellationStep, Invoice};
 use crate::decision::{Events, Refusal};
 use crate::id::{PaymentId, Reference, RefundId};
@@ -64,10 +64,12 @@ impl Verb for TrackCancellation {
         } else if !is_refunded {
             events.push(refund_payment(state, payment, None, RefundWindow::Enforced)?);
             cancellations.refund = state.refunds.find(RefundId(state.position));
+            retention::begin_for_cancellation(state);
         }
 
         // From here on it must succeed.
         state.payments[payment].cancellations = Some(cancellations);
+        retention::follow_cancellations(state, payment);
         // Index the payment under the reference and the number of the cancellation, unless a bill has claimed
         // them.
         for bill in names {

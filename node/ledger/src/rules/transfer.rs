@@ -71,6 +71,16 @@ pub(super) fn add_in_transit(
     }
 }
 
+/// Takes a refund out of the balance in transit again, with the debt that it has added.
+pub(super) fn take_in_transit(state: &mut State, case: CaseNo, amount: Fen, refunded_leg: (Area, Use)) {
+    let record = &mut state.cases[case];
+    record.balance = record.balance.checked_sub(amount).expect("nothing else leaves a balance in transit");
+    for (.., sum) in record.waiting.iter_mut().filter(|(area, usage, _)| (*area, *usage) == refunded_leg) {
+        *sum = sum.checked_sub(amount).expect("the refund has added its debt");
+    }
+    record.waiting.retain(|(.., sum)| !sum.is_zero());
+}
+
 /// Reports that a step has missed its deadline, once. Nothing ends. Ticks call this.
 pub(super) fn report_overdue(state: &mut State, at: Stamp, case: CaseNo, events: &mut Events) {
     let pending = state.cases[case].pending_deadlines();

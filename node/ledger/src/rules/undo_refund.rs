@@ -4,14 +4,15 @@
 //! This file has no verb. `Reverse` and `TrackCancellation` share it.
 
 use super::refunding::{leg_refunded, link_next_refund};
-use super::{RuleResult, ensure, invoice, is_payee_blocked, pay, post, quota, tally, transfer};
+use super::{RuleResult, ensure, invoice, is_payee_blocked, pay, post, quota, retention, tally, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{Area, RefundId};
 use crate::level;
 use crate::money::Fen;
 use crate::state::{
-    Destination, Payee, PaymentRecord, PersonNo, RefundNo, RefundPart, RefundRecord, RelationNo, Spent, State,
+    CaseNo, Destination, Payee, PaymentRecord, PersonNo, RefundNo, RefundPart, RefundRecord, RelationNo,
+    Retention, Spent, State,
 };
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -28,12 +29,14 @@ pub(super) fn undo_refund(state: &mut State, caller: &Caller, undoes: RefundNo) 
     // The caller may be a successor of the payee.
     let is_blocked = matches!(record.payee, Payee::Institution(payee, _) if is_payee_blocked(state, payee))
         || matches!(*caller, Caller::Institution(caller) if is_payee_blocked(state, caller));
-    ensure(!is_blocked, Refusal::InstitutionSuspended)?;
+    // A cancellation that has not come about gives the payee nothing new (rule `retention-unanswered`).
+    let is_cancellation_void = state.rule_level() >= level::RETENTION && record.awaits_platform();
+    ensure(!is_blocked || is_cancellation_void, Refusal::InstitutionSuspended)?;
     let revives_recovered_bill =
         record.unrefunded().is_zero() && invoice::is_recovered_elsewhere(state, payment);
     ensure(!revives_recovered_bill, Refusal::ReversalImpossible)?;
     ensure(
-        !is_paid_again(state, record) && can_take_back(state, record, original),
+        !is_paid_again(state, record) && can_take_back(state, record, undoes),
         Refusal::ReversalImpossible,
     )?;
 
@@ -45,13 +48,27 @@ pub(super) fn undo_refund(state: &mut State, caller: &Caller, undoes: RefundNo) 
         quota::expire(state, relation, &mut events);
     }
 
+    let sources: Vec<Source> =
+        original.legs.iter().map(|part| source_of_leg(state, undoes, &record, part)).collect();
+    for source in &sources {
+        if let Source::AccountAndQuota(relation, rest) = *source {
+            events.push(release_rest(state, relation, rest));
+        }
+    }
+    retention::end_for_undoing(state, undoes);
+
     // Take the money back, and correct the obligations between areas.
     let mut legs = Vec::with_capacity(original.legs.len());
-    for part in &original.legs {
-        legs.push(take_back_leg(state, &record, part));
+    for (part, source) in original.legs.iter().zip(sources) {
+        let leg = &record.legs[usize::from(part.place)];
+        let donor = state.relations[leg.relation].donor;
+        recount_direct_use(state, &record, leg.relation, part.amount);
+        let to = take_back(state, &record, leg.area, donor, source, part.amount);
+        legs.push(RefundPart { to, ..*part });
     }
     let own = original.own.map(|part| {
-        let to = take_back(state, &record, record.own.area, record.beneficiary, None, part.amount);
+        let source = source_in_account(state, record.beneficiary, &part);
+        let to = take_back(state, &record, record.own.area, record.beneficiary, source, part.amount);
         RefundPart { to, ..part }
     });
 
@@ -129,34 +146,66 @@ fn reinstate(state: &mut State, refund: &RefundRecord) -> PaymentRecord {
     record
 }
 
-/// Takes back a donor's part of a refund. Returns the part with the source of the money.
-fn take_back_leg(state: &mut State, record: &PaymentRecord, part: &RefundPart) -> RefundPart {
-    let leg = &record.legs[usize::from(part.place)];
-    let quota = is_in_quota(state, record, part).then_some(leg.relation);
-    let donor = state.relations[leg.relation].donor;
-
-    // Direct aid counts against a monthly limit again (rule `direct-month`).
-    if state.rule_level() >= level::DIRECT_LIMIT_BY_PAYMENT_MONTH {
-        state.relations[leg.relation].recount_direct_use(part.amount, record.authorised.month());
-    } else {
-        let month = state.month;
-        state.relations[leg.relation].count_direct_use(part.amount, month);
-    }
-
-    let to = take_back(state, record, leg.area, donor, quota, part.amount);
-    RefundPart { to, ..*part }
+/// The place from which one part of a refund is taken back.
+#[derive(Clone, Copy)]
+enum Source {
+    Quota(RelationNo),
+    /// The available balance.
+    Account,
+    /// The available balance, because the donor has reduced the quota since. The quota releases this rest first.
+    AccountAndQuota(RelationNo, Fen),
+    /// The balance of a transfer, to which the refund was added.
+    Transit(CaseNo),
 }
 
-/// True if a donor's part must be taken from the quota. Once the relation has ended or the quota has expired,
-/// it is taken from the account instead (rule `reversal-of-refund`).
-fn is_in_quota(state: &State, record: &PaymentRecord, part: &RefundPart) -> bool {
+/// The source of a donor's part. Once the relation has ended or the quota has expired, it is the account (rule
+/// `reversal-of-refund`).
+fn source_of_leg(state: &State, refund: RefundNo, record: &PaymentRecord, part: &RefundPart) -> Source {
+    let relation = record.legs[usize::from(part.place)].relation;
+    let quota = &state.relations[relation];
     if !matches!(part.to, Destination::Quota(_)) {
-        return false;
+        return source_in_account(state, quota.donor, part);
     }
     if state.rule_level() < level::UNDO_AFTER_QUOTA_ENDED {
-        return true;
+        return Source::Quota(relation);
     }
-    state.accepts_refunds(record.legs[usize::from(part.place)].relation)
+
+    let donor = &state.persons[quota.donor];
+    let is_open = state.accepts_refunds(relation);
+    let is_this_part =
+        |retention: &&Retention| retention.refund == refund && retention.relation == Some(relation);
+    match donor.retentions(state.now).find(is_this_part) {
+        None if is_open => Source::Quota(relation),
+        Some(retention) if is_open && retention.in_account.is_zero() => Source::Quota(relation),
+        Some(retention)
+            if quota.is_active() && !quota.is_expired(state.now) && !retention.in_quota.is_zero() =>
+        {
+            Source::AccountAndQuota(relation, retention.in_quota)
+        }
+        None | Some(_) => Source::Account,
+    }
+}
+
+/// The source of a part that did not go to a quota.
+fn source_in_account(state: &State, person: PersonNo, part: &RefundPart) -> Source {
+    match transfer::in_transit(state, state.owner(person)) {
+        Some(case)
+            if part.to == Destination::Transit(case) && state.rule_level() >= level::UNDO_IN_TRANSIT =>
+        {
+            Source::Transit(case)
+        }
+        _ => Source::Account,
+    }
+}
+
+/// Counts direct aid against a monthly limit again (rule `direct-month`).
+fn recount_direct_use(state: &mut State, record: &PaymentRecord, relation: RelationNo, amount: Fen) {
+    if state.rule_level() >= level::DIRECT_LIMIT_BY_PAYMENT_MONTH {
+        state.relations[relation].recount_direct_use(amount, record.authorised.month());
+    } else {
+        let month = state.month;
+        state.relations[relation].count_direct_use(amount, month);
+    }
 }
 
 /// The expired quotas that still hold money of a refund, because no tick has released them yet. The undoing
@@ -178,70 +227,102 @@ fn unswept_quotas(state: &State, record: &PaymentRecord, refund: &RefundRecord) 
 
 /// True if every part is still where it went. A quota must still be active and have enough unused
 /// money. For an account, the balance must suffice. Money that went into a transfer is in the account
-/// once the transfer has ended.
+/// once the transfer has ended. The money of other cancellations that wait for an answer does not count.
 ///
 /// Refunds of direct aid went to the donor's account. Below [`level::UNCONDITIONAL_DIRECT_UNDO`], its limits
 /// and the donor's status must also allow the same payment again (rule `earlier-direct-aid`).
-fn can_take_back(state: &State, record: &PaymentRecord, refund: &RefundRecord) -> bool {
+fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> bool {
+    let refund = &state.refunds[number];
     let beneficiary = &state.persons[record.beneficiary];
     let mut needed_by_account: BTreeMap<PersonNo, Fen> = BTreeMap::new();
-    needed_by_account.extend(refund.own.iter().map(|part| (state.owner(record.beneficiary), part.amount)));
+    let mut need = |person, amount| {
+        let sum = needed_by_account.entry(state.owner(person)).or_default();
+        *sum = sum.checked_add(amount).expect("no more than the personal share");
+    };
+    if let Some(part) = &refund.own
+        && matches!(source_in_account(state, record.beneficiary, part), Source::Account)
+    {
+        need(record.beneficiary, part.amount);
+    }
     for part in &refund.legs {
-        let quota = &state.relations[record.legs[usize::from(part.place)].relation];
-        let needs_direct_limits =
-            quota.direct.is_some() && state.rule_level() < level::UNCONDITIONAL_DIRECT_UNDO;
-        if needs_direct_limits || is_in_quota(state, record, part) {
-            let is_usable = quota.is_usable(&state.persons[quota.donor], beneficiary);
-            let is_barred = needs_direct_limits && pay::why_cannot_pay(state, quota).is_some();
-            if !is_usable || is_barred || pay::spendable(state, quota) < part.amount {
+        let relation = record.legs[usize::from(part.place)].relation;
+        let quota = &state.relations[relation];
+        let is_usable = quota.is_usable(&state.persons[quota.donor], beneficiary);
+        if quota.direct.is_some() && state.rule_level() < level::UNCONDITIONAL_DIRECT_UNDO {
+            let is_barred = pay::why_cannot_pay(state, quota).is_some();
+            if !is_usable || is_barred || pay::spendable(state, relation) < part.amount {
                 return false;
             }
-        } else {
-            let sum = needed_by_account.entry(state.owner(quota.donor)).or_default();
-            *sum = sum.checked_add(part.amount).expect("no more than the personal share");
+            continue;
+        }
+        let unused = state.quota_for(relation, Some(number));
+        match source_of_leg(state, number, record, part) {
+            Source::Quota(_) if !is_usable || quota.is_expired(state.now) || unused < part.amount => {
+                return false;
+            }
+            Source::AccountAndQuota(_, rest) if unused < rest => return false,
+            Source::AccountAndQuota(_, rest) => {
+                need(quota.donor, part.amount.checked_sub(rest).expect("the rest is a share of the part"));
+            }
+            Source::Account => need(quota.donor, part.amount),
+            Source::Quota(_) | Source::Transit(_) => {}
         }
     }
 
     // The unused money of these quotas will be available by then.
     for relation in unswept_quotas(state, record, refund) {
-        let quota = &state.relations[relation];
+        let unused = state.quota_for(relation, Some(number));
         needed_by_account
-            .entry(quota.donor)
-            .and_modify(|needed| *needed = needed.checked_sub(quota.unused).unwrap_or_default());
+            .entry(state.relations[relation].donor)
+            .and_modify(|needed| *needed = needed.checked_sub(unused).unwrap_or_default());
     }
 
     needed_by_account.into_iter().all(|(person, amount)| {
-        let available = state.persons[person].account.map_or(Fen::ZERO, |account| account.available);
+        let available = state.persons[person].balance_for(Some(number), state.now);
         available >= amount && transfer::in_transit(state, person).is_none()
     })
 }
 
-/// Takes an amount from the quota if there is one, and otherwise from the account. It reverses the postings
-/// of the refund: the `paying_area` owes the payee's area again, and is owed by the area that keeps the
-/// account now.
+/// Returns the rest of a part from its quota to the account, so that all of it can be taken from there.
+fn release_rest(state: &mut State, relation: RelationNo, amount: Fen) -> Event {
+    let quota = &mut state.relations[relation];
+    quota.release(amount);
+    let unused = quota.unused;
+    let donor = quota.donor;
+    let account = state.persons[donor].account_mut();
+    account.unfreeze(amount);
+    let available = account.available;
+    Event::QuotaReduced { relation: state.relations.key(relation), amount, unused, available }
+}
+
+/// Takes an amount from its source. It reverses the postings of the refund: the `paying_area` owes the payee's
+/// area again, and is owed by the area that keeps the account now.
 fn take_back(
     state: &mut State,
     record: &PaymentRecord,
     paying_area: Area,
     person: PersonNo,
-    quota: Option<RelationNo>,
+    source: Source,
     amount: Fen,
 ) -> Destination {
     let person = state.owner(person);
     let keeper = state.account_area(person);
-    let account = state.persons[person].account_mut();
-    let from = match quota {
-        Some(relation) => {
-            account.spend_frozen(amount);
+    post::charge(state, paying_area, record.area, record.usage, amount);
+    let from = match source {
+        Source::Quota(relation) => {
+            state.persons[person].account_mut().spend_frozen(amount);
             state.relations[relation].spend(amount);
             Destination::Quota(keeper)
         }
-        None => {
-            account.spend(amount);
+        Source::Account | Source::AccountAndQuota(..) => {
+            state.persons[person].account_mut().spend(amount);
             Destination::Account(keeper)
         }
+        Source::Transit(case) => {
+            transfer::take_in_transit(state, case, amount, (paying_area, record.usage));
+            return Destination::Transit(case);
+        }
     };
-    post::charge(state, paying_area, record.area, record.usage, amount);
     post::refund(state, paying_area, keeper, record.usage, amount);
     from
 }

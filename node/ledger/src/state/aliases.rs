@@ -1,39 +1,136 @@
-//! The ids of a person, and records of persons that were joined (rules `correction-id` and `correction-join`).
+//! The ids of a person, and records of persons that were joined (rules `correction-id`, `correction-wrong-id`,
+//! `correction-join` and `correction-wrong-join`).
 //!
-//! A record keeps its first id as its key, and later ids are aliases. If two records are joined, one of them
-//! survives, and the other one points to it. Old payments and relations still name the record that they had,
-//! so their money goes to its [owner](State::owner).
+//! An id is a name for a record. A record keeps its first id as its key, and later ids are aliases. An id that was
+//! freed has an alias, too, which lists its holders. If two records are joined, one of them survives, and the other
+//! one points to it. Old payments and relations still name the record that they had, so their money goes to its
+//! [owner](State::owner).
+//!
+//! Nothing is forgotten, because the feed must name the parties of an old event as they were then.
 
-use super::{PaymentNo, PersonNo, State};
-use crate::command::Premium;
-use crate::id::{Person, Position};
+use super::{Identity, PaymentNo, PersonNo, PersonRecord, State};
+use crate::codec;
+use crate::command::{Caller, Premium};
+use crate::id::{Person, Position, RequestId};
+use crate::level;
 use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
 use core::iter::{once, successors};
 use serde::{Deserialize, Serialize};
 
-/// An id that a person got after the first one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The distance between the keys that may stand in for an id. Any large odd number would do.
+const STAND_IN_STEP: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+
+/// An id that a person got after the first one, or that was freed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AliasRecord {
-    /// The record that got the id.
+    /// The first record that got the id.
     pub person: PersonNo,
+    /// Each position at which the id was taken from its record, with the record that has got it next. That one
+    /// counts from this position on, even if it came later, because no event has named the id in between.
+    #[serde(with = "codec::later")]
+    pub holders: Option<Vec<(Position, Option<PersonNo>)>>,
+}
+
+/// The corrections of a record's ids and joins.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IdHistory {
+    /// The id under which the person was enrolled, if that was a freed one. The record's key then only stands in
+    /// for it, and is shown to nobody.
+    pub first_id: Option<Person>,
+    /// True if the key need not lead to this record. Its alias says where it leads.
+    pub is_key_freed: bool,
+    /// The ids that the person has lost, the oldest first.
+    pub lost: Vec<LostId>,
+    /// The joins that were undone, with this record on either side.
+    pub separations: Vec<Separation>,
+}
+
+/// An id that has stopped leading to a person.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LostId {
+    /// The position of the transaction.
+    pub position: Position,
+    /// The id.
+    pub id: Person,
+    /// True if it has left with a record whose join was undone, and false if it was freed.
+    pub join_undone: bool,
+}
+
+/// A join that was undone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Separation {
+    /// The record that was joined to the other one.
+    pub absorbed: PersonNo,
+    /// The record that went on.
+    pub survivor: PersonNo,
+    /// The position of the join.
+    pub joined: Position,
+    /// The position of its undoing.
+    pub undone: Position,
+}
+
+impl PersonRecord {
+    /// The ids that the person has lost while this record stood for him or her.
+    pub(crate) fn lost_ids(&self) -> &[LostId] {
+        self.life().id_history.as_ref().map_or(&[], |history| &history.lost)
+    }
+
+    /// The joins of this record that were undone.
+    pub(crate) fn separations(&self) -> &[Separation] {
+        self.life().id_history.as_ref().map_or(&[], |history| &history.separations)
+    }
+
+    /// True if the record's key need not lead to it.
+    pub(crate) fn is_key_freed(&self) -> bool {
+        self.life().id_history.as_ref().is_some_and(|history| history.is_key_freed)
+    }
+
+    /// Records a correction of the ids or joins.
+    pub(crate) fn change_id_history(&mut self, change: impl FnOnce(&mut IdHistory)) {
+        self.change_life(|life| change(life.id_history.get_or_insert_default()));
+    }
 }
 
 impl State {
-    /// The person who has or had this id.
+    /// The person to whom an id leads.
     pub fn find_person(&self, id: Person) -> Option<PersonNo> {
         self.person_before(id, Position::MAX)
     }
 
-    /// The record to which an id led before the transaction at this position.
+    /// The person to whom an id led before the transaction at this position.
     pub(crate) fn person_before(&self, id: Person, position: Position) -> Option<PersonNo> {
-        let record = self.persons.find(id).or_else(|| Some(self.aliases.get(id)?.person))?;
-        Some(self.owner_before(record, position))
+        Some(self.owner_before(self.holder_before(id, position)?, position))
+    }
+
+    /// The record that has an id. It may be joined to another one.
+    pub(crate) fn holder(&self, id: Person) -> Option<PersonNo> {
+        self.holder_before(id, Position::MAX)
+    }
+
+    /// The record that had an id before the transaction at this position.
+    fn holder_before(&self, id: Person, position: Position) -> Option<PersonNo> {
+        if let Some(record) = self.persons.find(id).filter(|record| !self.persons[*record].is_key_freed()) {
+            return Some(record);
+        }
+        let alias = self.aliases.get(id)?;
+        let change = alias.holders.iter().flatten().rfind(|(at, _)| *at < position);
+        change.map_or(Some(alias.person), |(_, holder)| *holder)
     }
 
     /// True if two ids are the same, or lead to the same person.
     pub fn is_same_person(&self, first: Person, second: Person) -> bool {
         first == second
             || self.find_person(first).is_some_and(|person| self.find_person(second) == Some(person))
+    }
+
+    /// True if `id` leads to the person who was meant when a transaction at this position, or its events, said
+    /// `named`. So the true owner of a freed id gets nothing of its earlier holder's.
+    pub fn was_meant(&self, id: Person, named: Person, position: Position) -> bool {
+        match self.person_before(named, position) {
+            Some(meant) => self.find_person(id) == Some(self.owner(meant)),
+            None => id == named,
+        }
     }
 
     /// The surviving record of a person: this one, or the one to which it was joined.
@@ -44,9 +141,19 @@ impl State {
     /// The owner of a record before the transaction at this position. The audit also calls this on corrupt
     /// states, so it follows only joins in ascending order, and cannot loop.
     pub(crate) fn owner_before(&self, record: PersonNo, position: Position) -> PersonNo {
-        let joined = |record: PersonNo| self.persons[record].life().joined_to;
+        let joined = |record| self.join_before(record, position);
         let joins = successors(joined(record), |(at, to)| joined(*to).filter(|(later, _)| later > at));
-        joins.take_while(|(at, _)| *at < position).last().map_or(record, |(_, owner)| owner)
+        joins.last().map_or(record, |(_, owner)| owner)
+    }
+
+    /// The position of the join that a record was in before a position, and the record that had survived it.
+    fn join_before(&self, record: PersonNo, position: Position) -> Option<(Position, PersonNo)> {
+        let person = &self.persons[record];
+        person.life().joined_to.filter(|(at, _)| *at < position).or_else(|| {
+            let lasted = |join: &&Separation| join.joined < position && position <= join.undone;
+            let undone = person.separations().iter().filter(|join| join.absorbed == record).find(lasted)?;
+            Some((undone.joined, undone.survivor))
+        })
     }
 
     /// The current id of a record's owner.
@@ -56,27 +163,131 @@ impl State {
 
     /// The id of a record's owner before the transaction at this position.
     pub(crate) fn id_before(&self, record: PersonNo, position: Position) -> Person {
-        let owner = self.owner_before(record, position);
-        let changed = self.persons[owner].life().ids.iter().rfind(|(at, _)| *at < position);
-        changed.map_or_else(|| self.persons.key(owner), |(_, id)| *id)
+        self.own_id_before(self.owner_before(record, position), position)
     }
 
-    /// A person's own record, and then those that were joined to it.
+    /// The last id that this very record has got before a position.
+    pub(crate) fn own_id_before(&self, record: PersonNo, position: Position) -> Person {
+        let changed = self.persons[record].life().ids.iter().rfind(|(at, _)| *at < position);
+        changed.map_or_else(|| self.first_id(record), |(_, id)| *id)
+    }
+
+    fn first_id(&self, record: PersonNo) -> Person {
+        let history = self.persons[record].life().id_history.as_ref();
+        history.and_then(|history| history.first_id).unwrap_or_else(|| self.persons.key(record))
+    }
+
+    /// A person's own record, and then those that are joined to it.
     pub fn records_of(&self, person: PersonNo) -> impl Iterator<Item = PersonNo> + Clone {
         once(person).chain(self.persons[person].life().joined.iter().copied())
     }
 
-    /// All ids that lead to a person. Some may come twice.
-    pub fn ids_of(&self, person: PersonNo) -> impl Iterator<Item = Person> {
-        self.records_of(person).flat_map(|record| {
-            once(self.persons.key(record)).chain(self.persons[record].life().ids.iter().map(|(_, id)| *id))
-        })
+    /// A person's records before the transaction at this position, with those that have been separated since.
+    pub(crate) fn records_before(&self, person: PersonNo, position: Position) -> Vec<PersonNo> {
+        let mut records = alloc::vec![person];
+        let mut next = 0;
+        while let Some(&record) = records.get(next) {
+            let separated = self.persons[record].separations().iter().map(|join| join.absorbed);
+            for other in self.records_of(record).chain(separated) {
+                if !records.contains(&other) && self.owner_before(other, position) == person {
+                    records.push(other);
+                }
+            }
+            next += 1;
+        }
+        records
+    }
+
+    /// All ids that one record has ever had. Some may come twice.
+    fn own_ids(&self, record: PersonNo) -> impl Iterator<Item = Person> {
+        once(self.first_id(record)).chain(self.persons[record].life().ids.iter().map(|(_, id)| *id))
+    }
+
+    /// True if a record has ever had an id.
+    pub(crate) fn has_had_id(&self, record: PersonNo, id: Person) -> bool {
+        self.own_ids(record).any(|own| own == id)
+    }
+
+    /// All ids that a person's records have ever had. Some may come twice.
+    fn ids_ever(&self, person: PersonNo) -> impl Iterator<Item = Person> {
+        self.records_of(person).flat_map(|record| self.own_ids(record))
     }
 
     /// The ids that lead to a person, besides the current one.
     pub fn former_ids(&self, person: PersonNo) -> BTreeSet<Person> {
         let current = self.current_id(person);
-        self.ids_of(person).filter(|id| *id != current).collect()
+        self.ids_ever(person).filter(|id| *id != current && self.find_person(*id) == Some(person)).collect()
+    }
+
+    /// The ids that a person has lost, the oldest first. One may have come back since.
+    pub fn lost_ids(&self, person: PersonNo) -> BTreeSet<LostId> {
+        self.records_of(person).flat_map(|record| self.persons[record].lost_ids()).copied().collect()
+    }
+
+    /// The identity under which a caller's request is remembered. A person may have sent it under another id (rule
+    /// `request-once`).
+    pub fn request_identity(&self, request: RequestId, caller: Caller) -> Identity {
+        let identity = (request, caller);
+        let Caller::Person(id) = caller else { return identity };
+        let Some(ledger) =
+            self.ledger.as_ref().filter(|ledger| ledger.rule_level >= level::REQUESTS_FOLLOW_IDS)
+        else {
+            return identity;
+        };
+        let decided_at = |identity| {
+            let first = self.requests.get(identity)?;
+            first.is_remembered(request, ledger.forgotten_before_ms).then_some(first.position)
+        };
+        let Some(person) = self.find_person(id).filter(|_| decided_at(identity).is_none()) else {
+            return identity;
+        };
+        let others = self.ids_ever(person).filter(|other| *other != id);
+        let others = others.map(|other| (request, Caller::Person(other)));
+        let first = others.filter_map(|other| Some((decided_at(other)?, other))).min();
+        first.map_or(identity, |(_, other)| other)
+    }
+
+    /// Adds the record of a new person under an id that leads to nobody.
+    pub(crate) fn add_person(&mut self, id: Person, mut record: PersonRecord) -> PersonNo {
+        let is_taken = |key| self.persons.find(key).is_some() || self.aliases.find(key).is_some();
+        if !is_taken(id) {
+            return self.persons.add(id, record);
+        }
+        let next =
+            |key: &Person| Some(Person(u128::from_be_bytes(key.0).wrapping_add(STAND_IN_STEP).to_be_bytes()));
+        let key = successors(Some(id), next).find(|key| !is_taken(*key)).expect("the keys never end");
+        record.change_id_history(|history| {
+            history.first_id = Some(id);
+            history.is_key_freed = true;
+        });
+        let person = self.persons.add(key, record);
+        self.give_id(id, person);
+        person
+    }
+
+    /// Lets an id that leads to nobody lead to a record.
+    pub(crate) fn give_id(&mut self, id: Person, person: PersonNo) {
+        let Some(alias) = self.aliases.find(id) else {
+            self.aliases.add(id, AliasRecord { person, holders: None });
+            return;
+        };
+        let last = self.aliases[alias].holders.iter_mut().flatten().last();
+        let (_, holder) = last.expect("an alias that leads to nobody was freed");
+        *holder = Some(person);
+    }
+
+    /// Lets an id lead to nobody from now on.
+    pub(crate) fn take_id(&mut self, id: Person) {
+        let Some(holder) = self.holder(id) else { return };
+        if self.persons.key(holder) == id {
+            self.persons[holder].change_id_history(|history| history.is_key_freed = true);
+        }
+        let alias = match self.aliases.find(id) {
+            Some(alias) => alias,
+            None => self.aliases.add(id, AliasRecord { person: holder, holders: None }),
+        };
+        let position = self.position;
+        self.aliases[alias].holders.get_or_insert_default().push((position, None));
     }
 
     /// The payment of a premium for the owner of a record, under any id.

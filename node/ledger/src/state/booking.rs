@@ -1,13 +1,21 @@
 //! Bookings, which are the debits, fundings and referenced credits of accounts, and the history of persons'
 //! moves between areas.
 
-use super::{MoveNo, PersonNo, State};
+use super::{BookingNo, MoveNo, PersonNo, RecordNo, State};
 use crate::command::{CreditKind, DebitReason};
-use crate::id::{Area, Position, Reference};
+use crate::decision::ProvinceSpent;
+use crate::id::{Area, Position, Province, Reference};
 use crate::level;
-use crate::money::Fen;
+use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::cmp::Reverse;
 use serde::{Deserialize, Serialize};
+
+/// The beginning of the references of a bridge. Its debits count even while the ledger keeps the accounts,
+/// because it makes some just before a changeover and just after a hand-back.
+const BRIDGE_PREFIX: &str = "gongji:";
 
 /// The key of a booking within its area.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -66,6 +74,40 @@ pub struct MoveRecord {
 }
 
 impl State {
+    /// The bookings of one record, the newest first.
+    pub(crate) fn bookings_of(&self, record: PersonNo) -> impl Iterator<Item = BookingNo> {
+        let all = (record, Reverse(RecordNo::MAX))..=(record, Reverse(RecordNo::MIN));
+        self.bookings_by_person.range(all).map(|(_, Reverse(booking))| booking)
+    }
+
+    /// The money that the book of each province has frozen and unfrozen for all records of a person (rule
+    /// `outside-book`).
+    pub(crate) fn book_entries(&self, person: PersonNo) -> Vec<ProvinceSpent> {
+        let mut books: BTreeMap<Province, ProvinceSpent> = BTreeMap::new();
+        for booking in self.records_of(person).flat_map(|record| self.bookings_of(record)) {
+            let province = self.bookings.key(booking).0.province();
+            let empty = ProvinceSpent { province, funded: Sum::ZERO, debited: Sum::ZERO };
+            let book = books.entry(province).or_insert(empty);
+            let record = &self.bookings[booking];
+            match record.booked {
+                Booked::Funding => book.funded = book.funded.plus(record.amount),
+                Booked::Debit(_) if self.is_in_book(booking) => {
+                    book.debited = book.debited.plus(record.amount)
+                }
+                Booked::Debit(_) | Booked::Credit(_) => {}
+            }
+        }
+        books.into_values().collect()
+    }
+
+    /// True if a province's own book follows this booking.
+    fn is_in_book(&self, booking: BookingNo) -> bool {
+        let (area, name) = self.bookings.key(booking);
+        let record = &self.bookings[booking];
+        matches!(name, BookingName::Reference(reference) if reference.as_str().starts_with(BRIDGE_PREFIX))
+            || self.was_kept_outside(area, record.at, record.position)
+    }
+
     /// The areas of a person before the transaction at this position. Changes below `level::MOVE_HISTORY` are
     /// not known.
     pub fn areas_before(&self, person: PersonNo, position: Position) -> Areas {

@@ -64,9 +64,12 @@ impl State {
             keys.push(stored_key(schema::OBLIGATIONS_BY_PAIR, *pair));
         }
 
-        for (_, person, record) in self.persons.within(ranges.persons) {
+        for (person, id, record) in self.persons.within(ranges.persons) {
             if record.releasing.is_some() {
-                keys.push(stored_key(schema::PERSONS_RELEASING, *person));
+                keys.push(stored_key(schema::PERSONS_RELEASING, *id));
+            }
+            for until in record.retention_ends() {
+                keys.push(stored_key(schema::RETENTIONS_BY_END, (until, person)));
             }
         }
 

@@ -1,11 +1,12 @@
 //! The optional details that few persons have, such as later ids or a death. They are boxed, so that the
 //! records of all other persons stay small.
 
-use super::PersonNo;
+use super::{IdHistory, PersonNo, Retention};
 use crate::codec;
 use crate::command::{InsuranceStatus, Termination};
 use crate::id::{Person, Position};
 use crate::stamp::Day;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -18,8 +19,8 @@ pub struct Life {
     pub joined: Vec<PersonNo>,
     /// Other days on which the person set quotas under a daily limit, with the number of times (rule `time-set-back`).
     pub raises: Vec<(Day, u16)>,
-    /// The position of the join and the surviving record, if this record was joined to another one. No rule
-    /// changes it after that.
+    /// The position of the join and the surviving record, if this record is joined to another one. No rule
+    /// changes it while that lasts.
     pub joined_to: Option<(Position, PersonNo)>,
     /// The reason for which the insurance is terminated (rule `account-payout`).
     pub termination: Option<Termination>,
@@ -33,6 +34,12 @@ pub struct Life {
     /// the person (rule `person-provisional`).
     #[serde(with = "codec::later")]
     pub provisional: Option<Position>,
+    /// The refunds whose money the account retains, the oldest first (rule `retention-time`).
+    #[serde(with = "codec::later")]
+    pub retentions: Option<Vec<Retention>>,
+    /// Set once an id was freed, or a join was undone.
+    #[serde(with = "codec::later")]
+    pub id_history: Option<Box<IdHistory>>,
 }
 
 /// The details of a person who has none.
@@ -45,6 +52,8 @@ pub(super) static EMPTY_LIFE: Life = Life {
     death: None,
     uncovered: None,
     provisional: None,
+    retentions: None,
+    id_history: None,
 };
 
 /// A registered death.

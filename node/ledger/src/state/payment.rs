@@ -155,6 +155,13 @@ impl PaymentRecord {
             .is_some_and(|cancellations| cancellations.all.iter().any(Cancellation::is_in_force))
     }
 
+    /// True if a cancellation is in force only because the platform has not answered. Its refund may have to be
+    /// undone at any moment.
+    pub fn awaits_platform(&self) -> bool {
+        let mut all = self.cancellations.iter().flat_map(|cancellations| &cancellations.all);
+        self.is_cancelled() && !self.reversed && !all.any(|cancellation| cancellation.confirmed)
+    }
+
     /// The part of the personal share that is not refunded yet.
     pub fn unrefunded(&self) -> Fen {
         let mut unrefunded = self.amount;

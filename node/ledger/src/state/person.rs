@@ -319,6 +319,15 @@ impl Account {
         }
     }
 
+    /// Gives up the totals of an account that was joined to this one. Returns them in an account without money.
+    pub(crate) fn split_totals(&mut self, credited: Fen, debited: Fen) -> Account {
+        let less = |total: Fen, amount| total.checked_sub(amount).expect("the join has added these totals");
+        let unless_zero = |total: Fen| (!total.is_zero()).then_some(total);
+        self.credited = less(self.credited, credited);
+        self.debited = unless_zero(less(self.debited.unwrap_or_default(), debited));
+        Account { credited, debited: unless_zero(debited), ..Account::empty(self.area) }
+    }
+
     /// True if no money is left.
     pub(crate) fn is_empty(&self) -> bool {
         self.available.is_zero() && self.reserved.is_zero() && self.held.is_zero()

@@ -148,10 +148,9 @@ impl Direct {
         }
     }
 
-    /// The largest amount that another payment in this month can take. The `floor` must stay in the donor's
-    /// account.
-    pub(crate) fn spendable(&self, month: Month, donor: &PersonRecord, floor: Fen) -> Fen {
-        let available = donor.account.map_or(Fen::ZERO, |account| account.available);
+    /// The largest amount that another payment in this month can take from the donor's `available` money. The
+    /// `floor` must stay there.
+    pub(crate) fn spendable(&self, month: Month, available: Fen, floor: Fen) -> Fen {
         let spent = self.spent_in(month);
         let left_of = |limit: Option<Fen>, less| limit.map_or(Fen::MAX, |limit| excess(limit, less));
         excess(available, floor)
@@ -214,11 +213,6 @@ impl RelationRecord {
         if let Some(agency) = caller.agency() {
             *step(self.counter.get_or_insert_default()) = Some(agency);
         }
-    }
-
-    /// The unused quota that a payment can take now.
-    pub(crate) fn spendable(&self, now: Stamp) -> Fen {
-        if self.is_expired(now) { Fen::ZERO } else { self.unused }
     }
 
     /// Gives a direct relation a temporary quota, which is about to be spent or held. Other relations do not

@@ -87,6 +87,7 @@ pub(super) const ENDED_BY_DONOR: u8 = 76;
 pub(super) const ENDED_BY_BENEFICIARY: u8 = 77;
 pub(super) const BOOKINGS_BY_PERSON: u8 = 78;
 pub(super) const APPLICATIONS_BY_DONOR: u8 = 79;
+pub(super) const RETENTIONS_BY_END: u8 = 80;
 
 /// An index of the state.
 pub(super) struct IndexSpec {
@@ -195,6 +196,12 @@ pub(super) const INDEX_SPECS: &[IndexSpec] = &[
         name: "applications_by_donor",
         get: |s| &s.applications_by_donor,
         get_mut: |s| &mut s.applications_by_donor,
+    },
+    IndexSpec {
+        number: RETENTIONS_BY_END,
+        name: "retentions_by_end",
+        get: |s| &s.retentions_by_end,
+        get_mut: |s| &mut s.retentions_by_end,
     },
 ];
 

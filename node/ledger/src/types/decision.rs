@@ -1,6 +1,8 @@
 //! Answers: an [`Outcome`] is either the events that happened or a [`Refusal`].
 
-pub use super::event::{CaseStep, Event, LegPaid, LegRefunded, Legs, Original, ReleaseCause, Skipped};
+pub use super::event::{
+    CaseStep, Event, LegPaid, LegRefunded, Legs, Original, ProvinceSpent, ReleaseCause, Skipped,
+};
 pub use super::refusal::Refusal;
 
 use crate::codec;

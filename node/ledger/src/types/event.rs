@@ -3,7 +3,7 @@
 mod parts;
 mod persons;
 
-pub use parts::{CaseStep, LegPaid, LegRefunded, Original, ReleaseCause, Skipped};
+pub use parts::{CaseStep, LegPaid, LegRefunded, Original, ProvinceSpent, ReleaseCause, Skipped};
 
 use super::refusal::Refusal;
 use crate::codec;
@@ -459,4 +459,20 @@ pub enum Event {
     },
     /// The enrolment of the event before this one came with a binding.
     EnrolledProvisionally { person: Person },
+    /// A wrong id no longer leads to the person.
+    IdFreed { person: Person, id: Person, file: FileNumber },
+    /// Two records that were joined are two persons again.
+    JoinUndone {
+        /// The id of the record that had survived. If it is another one than before, the event before says so.
+        person: Person,
+        /// The id of the record that returns.
+        other: Person,
+        /// The further ids that lead to it.
+        other_former_ids: Vec<Person>,
+        /// Its figures in the books of provinces (rule `outside-book`).
+        other_spent: Vec<ProvinceSpent>,
+        file: FileNumber,
+    },
+    /// An account that is kept outside no longer retains the money of a refund. `amount` can be debited now.
+    RetentionEnded { person: Person, amount: Fen },
 }

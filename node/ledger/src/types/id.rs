@@ -175,10 +175,10 @@ pub struct Position {
 
 impl Position {
     /// A position after all transactions.
-    pub(crate) const MAX: Position = Position { index: u64::MAX, offset: u16::MAX };
+    pub const MAX: Position = Position { index: u64::MAX, offset: u16::MAX };
 
     /// The position of the first transaction of a log entry.
-    pub(crate) const fn first_of(index: u64) -> Position {
+    pub const fn first_of(index: u64) -> Position {
         Position { index, offset: 0 }
     }
 

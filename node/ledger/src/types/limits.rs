@@ -100,6 +100,15 @@ pub const MAX_PREPAYMENT_PERCENT: u16 = 10_000;
 /// The most months in the average for a recommended fund.
 pub const MAX_PREPAYMENT_MONTHS: u8 = 60;
 
+/// The longest time for which the money of a refund is retained, in milliseconds.
+pub const MAX_RETENTION_MS: u64 = 7 * DAY_MS;
+
+/// Refunds whose money one account retains at a time. This limits the work of one payment.
+pub const MAX_RETENTIONS: usize = 64;
+
+/// Accounts whose retentions one tick ends.
+pub const RETENTIONS_PER_TICK: usize = 1_000;
+
 /// The longest deadline of a transfer, in working days.
 pub const MAX_TRANSFER_DAYS: u8 = 100;
 

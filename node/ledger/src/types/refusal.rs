@@ -154,6 +154,8 @@ refusals! {
     BothIdsInUse = 434,
     /// The person or the institution already has the most former ids.
     IdsFull = 435,
+    /// The id is the person's current one, and the request names no other.
+    IdInUse = 440,
     /// A transfer requires that the insurance was stopped in the old area.
     NotStopped = 416,
     /// The insurance is in arrears.
@@ -196,6 +198,8 @@ refusals! {
     AlreadySuspended = 428,
     /// The party is not suspended.
     NotSuspended = 429,
+    /// The account retains the money of a refund that may still be undone.
+    MoneyRetained = 441,
     // Relations (5xx).
     /// Donor and beneficiary are the same person.
     SamePerson = 501,

@@ -144,6 +144,12 @@ fn apply_event(book: &mut Book, province: Province, event: &Event, postings: &[P
             figures.applications.extend(moved.applications);
             figures.uncovered |= moved.uncovered;
         }
+        Event::JoinUndone { person, other, ref other_spent, .. } => {
+            let spent =
+                other_spent.iter().find(|spent| spent.province == province).map_or(0, |spent| spent.fen());
+            book.entry(person).or_default().spent -= spent;
+            book.insert(other, Figures { spent, ..Figures::default() });
+        }
         _ => {}
     }
 }

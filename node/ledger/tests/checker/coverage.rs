@@ -37,6 +37,12 @@ const CASES: &[(Verb, &str)] = &[
     (Verb::Refund, "of a joined person"),
     (Verb::TrackCancellation, "Refunded"),
     (Verb::TrackCancellation, "RefundUndone"),
+    (Verb::Tick, "RetentionEnded"),
+    (Verb::FreeId, "IdReplaced"),
+    (Verb::FreeId, "joined"),
+    (Verb::UndoJoin, "IdReplaced"),
+    (Verb::EnrolPerson, "under a freed id"),
+    (Verb::ReplaceId, "to a freed id"),
 ];
 const OWN_SKIPPED: &str = "own account skipped";
 
@@ -106,6 +112,15 @@ impl Coverage {
 
     fn note_cases(&mut self, model: &Model, verb: Verb, caller: &Caller, event: &Event) {
         let mut cases = vec![name_of(event)];
+        match event {
+            Event::PersonEnrolled { person, .. } if model.holders.contains_key(person) => {
+                cases.push("under a freed id".to_owned())
+            }
+            Event::IdReplaced { person, .. } if model.holders.contains_key(person) => {
+                cases.push("to a freed id".to_owned())
+            }
+            _ => {}
+        }
         match event {
             Event::IdReplaced { joined: true, .. } => cases.push("joined".to_owned()),
             Event::AreaMergerSet { area, pool, .. } if area == pool => cases.push("withdrawn".to_owned()),

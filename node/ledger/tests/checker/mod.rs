@@ -15,7 +15,7 @@ use crate::model::Model;
 use crate::random::{RequestPlan, Rng, Sender, Start, Step, Verb};
 use books::Books;
 use ledger::rules::{DisputeClearing, LiftSuspension, Suspend};
-use ledger::{Answer, At, Call, Position, Stamp, Transaction, apply, audit, forecast};
+use ledger::{Answer, At, Call, Outcome, Position, Refusal, Stamp, Transaction, apply, audit, forecast};
 use std::io::Write;
 
 /// The result of a comparison. An error describes the difference.
@@ -145,6 +145,7 @@ impl Checker {
                     "{position} {transaction:?}\n  contract: {actual:?}\n  naive:    {expected:?}"
                 ));
             }
+            self.check_refused_cancellation(transaction, actual)?;
             report.note(&self.model, transaction, actual);
         }
         self.model.end_entry(at.index);
@@ -154,6 +155,17 @@ impl Checker {
             true => self.compare(),
             false => self.model.compare(&self.plain.state, false),
         }
+    }
+
+    /// Checks the promise of rule `retention-unanswered`: a cancellation whose money was retained from its first
+    /// step on can fail, whatever has happened since.
+    fn check_refused_cancellation(&self, transaction: &Transaction, answer: &Answer) -> CheckResult {
+        let Call::TrackCancellation(step) = &transaction.call else { return Ok(()) };
+        let is_refused = matches!(answer.outcome, Outcome::Refused(Refusal::ReversalImpossible, _));
+        if is_refused && !answer.repeated && self.model.must_be_undoable(step.payment) {
+            return Err(format!("{transaction:?} does not find the money that was retained for it"));
+        }
+        Ok(())
     }
 
     /// Stores both states, and compares their parts. One state then restarts from what was
@@ -231,6 +243,7 @@ pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> C
     let frequency = |&(verb, usual): &(Verb, u16)| match verb {
         SetAccountKeeping | SetTimeBack => (verb, 1),
         SetCoverage | FundQuota | EnrolPerson | ReplaceId | Settle | Refund | Reverse => (verb, 4 * usual),
+        TrackCancellation | UndoJoin | FreeId | ReduceQuota => (verb, 2 * usual),
         ProposeRelation | ApplyTransfer | ReceiveTransfer | CompleteTransfer | MergeArea => (verb, 2 * usual),
         _ => (verb, usual),
     };
@@ -241,6 +254,27 @@ pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> C
     let changeover = RequestPlan { verb: SetAccountKeeping, picks, caller: 0, id: 0, deadline: 0 };
     let mut steps = vec![Step::Entry(vec![changeover])];
     steps.extend((0..length).map(|_| rng.next_step()));
+    match play(start, &steps, Thoroughness::Quick, report) {
+        Ok(_) => Ok(()),
+        Err(difference) => Err(shrink(start, steps, difference)),
+    }
+}
+
+/// Plays a world of few families, whose payments are often cancelled and refunded while their quotas change.
+pub fn play_world_of_refunds(seed: u64, length: usize, report: &mut Coverage) -> CheckResult {
+    use Verb::*;
+    let frequency = |&(verb, usual): &(Verb, u16)| match verb {
+        TrackCancellation => (verb, 16 * usual),
+        Refund | Reverse | ReduceQuota | DebitAccount | FundQuota => (verb, 6 * usual),
+        Settle | SetQuota | ProposeRelation | AcceptRelation | ReleaseRelation | SendTransfer => {
+            (verb, 3 * usual)
+        }
+        _ => (verb, usual),
+    };
+    let mut rng = Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect());
+    // These starts have level 6, and one province outside.
+    let start = Start { bare: false, policy: rng.next_start().policy | 0x83 };
+    let steps: Vec<Step> = (0..length).map(|_| rng.next_step()).collect();
     match play(start, &steps, Thoroughness::Quick, report) {
         Ok(_) => Ok(()),
         Err(difference) => Err(shrink(start, steps, difference)),

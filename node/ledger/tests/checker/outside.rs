@@ -41,12 +41,17 @@ pub fn check(before: &[(Person, Account)], answer: &Answer, state: &State) -> Ch
     Ok(())
 }
 
+/// True if an id leads to the record with this key.
+fn leads_to(state: &State, id: Person, key: Person) -> bool {
+    state.find_person(id) == state.persons.find(key)
+}
+
 /// The money that an event may add to the person's account.
 fn inflow_of(state: &State, person: Person, event: &Event) -> u64 {
     let moves =
         |case: &CaseId| state.cases.get(*case).is_some_and(|case| state.persons.key(case.person) == person);
     match event {
-        Event::QuotaFunded { donor, amount, .. } if state.is_same_person(*donor, person) => amount.get(),
+        Event::QuotaFunded { donor, amount, .. } if leads_to(state, *donor, person) => amount.get(),
         Event::Refunded { payment, legs, own, .. } => share(state, person, *payment, own.get(), legs.iter()),
         Event::TransferReceived { case, amount } | Event::TransferFailed { case, returned: amount }
             if moves(case) =>
@@ -60,7 +65,7 @@ fn inflow_of(state: &State, person: Person, event: &Event) -> u64 {
 /// The money that an event may take from what the person has available.
 fn outflow_of(state: &State, person: Person, event: &Event) -> u64 {
     match event {
-        Event::AccountDebited { person: owner, amount, .. } if state.is_same_person(*owner, person) => {
+        Event::AccountDebited { person: owner, amount, .. } if leads_to(state, *owner, person) => {
             amount.get()
         }
         Event::RefundUndone { payment, legs, own, .. } => {

@@ -19,6 +19,8 @@ pub fn equivalent_verb(call: &Call) -> Verb {
         Call::ImportRelation(_)
         | Call::DeclineApplication(_)
         | Call::ReplaceId(_)
+        | Call::FreeId(_)
+        | Call::UndoJoin(_)
         | Call::SetCoverage(_)
         | Call::TrackCancellation(_) => Verb::Plain,
         _ => Verb::of(call),
@@ -39,7 +41,7 @@ pub fn touched_relations(model: &Model, call: &Call, events: &[Event]) -> Vec<Re
             found.retain(|other| other != relation);
         }
     }
-    if let Some(person) = person(model, call).map(|id| model.first_id(id)) {
+    if let Some(person) = person(model, call).map(|id| model.leads_to(id)) {
         let relations = model
             .relations
             .iter()
@@ -48,7 +50,7 @@ pub fn touched_relations(model: &Model, call: &Call, events: &[Event]) -> Vec<Re
         found.extend(relations.take(12).map(|(id, _)| *id));
     }
     if let Call::SetPriority(SetPriority { beneficiary, .. }) = call {
-        let donors = model.donors(model.first_id(*beneficiary)).into_iter();
+        let donors = model.donors(model.leads_to(*beneficiary)).into_iter();
         found.extend(donors.filter(|id| model.is_active(&model.relations[id])));
     }
     found.sort();
@@ -143,7 +145,9 @@ fn transition(verb: Verb) -> Option<Transition> {
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their equivalent verbs.
         BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
-        | ReplaceId | Recover | RecallImport | TrackCancellation | SetCoverage => return None,
+        | ReplaceId | FreeId | UndoJoin | Recover | RecallImport | TrackCancellation | SetCoverage => {
+            return None;
+        }
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.
         ProposeRelation => (PROPOSED, PROPOSED | CLOSED | FRESH | UNDRAWN),
         AcceptRelation => (PROPOSED, FRESH | UNDRAWN),

@@ -258,7 +258,7 @@ impl Checker {
             .iter()
             .filter(|(id, insured)| !insured.life.joined.is_empty() && model.first_id(**id) == **id)
         {
-            let person = state.find_person(*id).ok_or("a person is missing")?;
+            let person = state.persons.find(*id).ok_or("a person is missing")?;
             let expected = |counts: &dyn Fn(&PaymentRecord) -> bool| -> Vec<PaymentId> {
                 model
                     .payments

@@ -48,8 +48,7 @@ impl Model {
 
     /// True if a payment is cancelled, and its money cannot be taken again.
     pub fn stays_cancelled(&self, payment: &PaymentRecord) -> bool {
-        !payment.reversed
-            && payment.cancelled_by.is_some_and(|refund| !self.can_be_debited_again(&self.refunds[&refund]))
+        !payment.reversed && payment.cancelled_by.is_some_and(|refund| !self.can_be_debited_again(refund))
     }
 
     pub(super) fn track_cancellation(
@@ -94,6 +93,10 @@ impl Model {
         let stored = self.payments.get_mut(&params.payment).expect("known");
         stored.cancellations = all;
         stored.cancelled_by = cancelled_by;
+        if cancelled_by == Some(RefundId(at)) {
+            self.retain(RefundId(at), None);
+        }
+        self.note_doubt(params.payment);
         let institution = payee(&payment).expect("only institutions get here");
         for name in names.map(|bill| Invoice { bill, ..Invoice::default() }) {
             if self.bill_claims(institution, Some(&name)).is_empty() {

@@ -4,7 +4,7 @@ use super::applications::Application;
 use super::keeping::Booking;
 use super::records::{Destination, HeldLeg, RefundPart};
 use super::{
-    DirectAid, HoldState, Insured, Leg, Model, ObligationSums, PaymentRecord, Pocket, Relation,
+    DirectAid, HoldState, Insured, Leg, LifeFacts, Model, ObligationSums, PaymentRecord, Pocket, Relation,
     RelationPhase, Tally, by_date, fen, total_owed,
 };
 use ledger::stamp::{Day, Month};
@@ -35,6 +35,35 @@ fn compare_records<K: Copy + Debug, R: PartialEq + Debug>(
         }
     }
     Ok(())
+}
+
+fn expected_retentions(state: &State, life: &LifeFacts) -> Option<Vec<state::Retention>> {
+    let retentions = life.retained.iter().map(|retained| {
+        Some(state::Retention {
+            refund: state.refunds.find(retained.refund)?,
+            relation: retained.relation.and_then(|id| state.relations.find(id)),
+            in_quota: fen(retained.in_quota),
+            in_account: fen(retained.in_account),
+            until: retained.until,
+            unanswered: retained.unanswered,
+        })
+    });
+    retentions.collect::<Option<Vec<_>>>().filter(|retentions| !retentions.is_empty())
+}
+
+fn expected_id_history(state: &State, life: &LifeFacts) -> Option<Box<state::IdHistory>> {
+    let separations = life.undone_joins.iter().map(|join| {
+        let absorbed = state.persons.find(join.absorbed)?;
+        let survivor = state.persons.find(join.survivor)?;
+        Some(state::Separation { absorbed, survivor, joined: join.joined, undone: join.undone })
+    });
+    let history = state::IdHistory {
+        first_id: life.enrolled_as,
+        is_key_freed: life.is_key_freed,
+        lost: life.lost.clone(),
+        separations: separations.collect::<Option<_>>()?,
+    };
+    (history != state::IdHistory::default()).then(|| Box::new(history))
 }
 
 impl Model {
@@ -192,7 +221,13 @@ impl Model {
             Some(MoveRecord { person: state.persons.find(person)?, left, previous })
         });
         same!(aliases, self.aliases.len(), |id| Some(AliasRecord {
-            person: state.persons.find(*self.aliases.get(&id)?)?
+            person: state.persons.find(*self.aliases.get(&id)?)?,
+            holders: self.holders.get(&id).map(|holders| {
+                holders
+                    .iter()
+                    .map(|(at, holder)| (*at, holder.and_then(|id| state.persons.find(id))))
+                    .collect()
+            }),
         }));
         same!(mergers, self.mergers.len(), |area| self
             .mergers
@@ -210,9 +245,10 @@ impl Model {
 
     fn expected_person(&self, state: &State, id: Person, insured: &Insured) -> PersonRecord {
         let life_facts = &insured.life;
-        let raises_on =
-            |day: Day| (day, insured.raises.iter().filter(|raised| **raised == day).count() as u16);
-        let last = insured.raises.last().copied().filter(|_| life_facts.joined_to.is_none());
+        let raises_on = |day: Day| {
+            (day, insured.raises.iter().filter(|raised| **raised == day && day != Day(0)).count() as u16)
+        };
+        let last = insured.raises.last().copied();
         let (raised_on, raises) = raises_on(last.unwrap_or(Day(0)));
         let life = Life {
             ids: life_facts.ids.clone(),
@@ -223,6 +259,8 @@ impl Model {
             death: life_facts.death,
             uncovered: life_facts.uncovered,
             provisional: life_facts.provisional,
+            retentions: expected_retentions(state, life_facts),
+            id_history: expected_id_history(state, life_facts),
         };
         let offers = self.offers.values().filter(|offer| offer.state == OfferState::Open);
         let offers = offers.filter(|offer| self.relations[&offer.relation].donor == id).count() as u16;

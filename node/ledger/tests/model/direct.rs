@@ -64,7 +64,7 @@ impl Model {
     pub(super) fn max_payable(&self, id: RelationId) -> u64 {
         let relation = &self.relations[&id];
         let Some(aid) = &relation.direct else {
-            return if self.is_expired(relation) { 0 } else { self.unused(id) };
+            return if self.is_expired(relation) { 0 } else { self.usable_quota(id, None) };
         };
         let max_of = |limit: Option<Fen>| limit.map_or(u64::MAX, Fen::get);
         let this_month =
@@ -84,7 +84,7 @@ impl Model {
             Err(reason) => reason,
             Ok(()) if self.is_outside(relation.donor) => Refusal::AccountOutside,
             Ok(()) if !self.allows_direct_aid(donor, beneficiary) => Refusal::DirectNotAllowed,
-            Ok(()) if self.available(relation.donor) == 0 => Refusal::BalanceExceeded,
+            Ok(()) if self.usable(relation.donor, None) == 0 => Refusal::BalanceExceeded,
             Ok(()) if self.above_floor(relation.donor) == 0 => Refusal::BelowFloor,
             Ok(()) => Refusal::DirectLimitReached,
         })
@@ -96,9 +96,10 @@ impl Model {
         match relation.direct {
             None if part > 0 => None,
             None if self.is_expired(relation) => Some(Refusal::QuotaExpired),
+            None if self.unused(id) > 0 => Some(Refusal::MoneyRetained),
             None => (relation.used + self.held(id) > 0).then_some(Refusal::QuotaUsedUp),
             Some(_) if part == 0 => None,
-            Some(_) if part == self.available(relation.donor) => Some(Refusal::BalanceExceeded),
+            Some(_) if part == self.usable(relation.donor, None) => Some(Refusal::BalanceExceeded),
             Some(_) if part == self.above_floor(relation.donor) => Some(Refusal::BelowFloor),
             Some(_) => Some(Refusal::DirectLimitReached),
         }

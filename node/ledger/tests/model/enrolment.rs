@@ -77,6 +77,7 @@ impl Model {
             self.is_outside(person) && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP;
         let stays_behind = stranded && !money_stays_outside;
         reasons.add_if(stays_behind && !self.may_leave_account(&insured), Refusal::TransferNeeded);
+        reasons.add_if(stranded && !stays_behind && self.must_stay(person), Refusal::MoneyRetained);
         reasons.check()?;
         let new_account = if stays_behind { None } else { new_account };
 
@@ -126,6 +127,7 @@ impl Model {
             let money_stays_outside = self.is_outside(person) && relations.len() <= MAX_RELEASES_PER_STEP;
             let stays_behind = stranded && !money_stays_outside;
             reasons.add_if(stays_behind && !self.may_leave_account(&insured), Refusal::TransferNeeded);
+            reasons.add_if(stranded && !stays_behind && self.must_stay(person), Refusal::MoneyRetained);
             reasons.check()?;
 
             let gives = relations.iter().any(|id| self.relations[id].donor == person);

@@ -33,6 +33,13 @@ impl Model {
                 })
             }
             (Call::DebitAccount(params), Refusal::BalanceExceeded) => Some(self.frozen_hint(params.person)),
+            (Call::SendTransfer(params), Refusal::MoneyRetained) => {
+                self.retained_until(self.cases[&params.case].person)
+            }
+            (
+                Call::EnrolPerson(EnrolPerson { person, .. }) | Call::UndoJoin(UndoJoin { person, .. }),
+                Refusal::MoneyRetained,
+            ) => self.retained_until(*person),
             (Call::BookCredit(params), Refusal::ReferenceUsed) => {
                 self.first_use(params.person, params.reference)
             }
@@ -66,7 +73,7 @@ impl Model {
                 self.next_opening(self.offers[offer].relation).map(Hint::From)
             }
             (Call::ImportQuota(ImportQuota { relation, .. }), Refusal::BalanceExceeded) => {
-                at_most(self.available(self.relations[relation].donor))
+                at_most(self.usable(self.relations[relation].donor, None))
             }
             (Call::ReduceQuota(ReduceQuota { relation, .. }), Refusal::QuotaExceeded) => {
                 at_most(self.unused(*relation))
@@ -131,8 +138,8 @@ impl Model {
                 Refusal::RefundExceedsPayment,
             ) => at_most(refundable(&self.payments[payment])),
             (Call::Payout(Payout { person, reason, .. }), Refusal::PayoutExceedsBalance) => {
-                match (self.available(*person), reason) {
-                    (1.., PayoutReason::Estate) => Some(Hint::Exactly(fen(self.available(*person)))),
+                match (self.removable(*person), reason) {
+                    (1.., PayoutReason::Estate) => Some(Hint::Exactly(fen(self.removable(*person)))),
                     (max_amount, _) => at_most(max_amount),
                 }
             }
@@ -172,6 +179,10 @@ impl Model {
         (self.rule_level >= level::UNKNOWN_PARTY_HINTS).then_some(Hint::Unknown(party))
     }
 
+    fn retained_until(&self, person: Person) -> Option<Hint> {
+        self.retained(person).map(|retained| retained.until).max().map(Hint::From)
+    }
+
     fn first_use(&self, person: Person, reference: Reference) -> Option<Hint> {
         self.booking_with_reference(person, reference).map(|at| Hint::Earlier(vec![at]))
     }
@@ -181,7 +192,7 @@ impl Model {
         let given = self.open_relations(donor).into_iter().filter(|id| self.relations[id].donor == donor);
         let holds =
             |id: &RelationId| self.unused(*id) + self.held(*id) > 0 || !self.open_offers(*id).is_empty();
-        Hint::Frozen(fen(self.available(donor)), given.take(MAX_RELATIONS_IN_HINT).filter(holds).collect())
+        Hint::Frozen(fen(self.removable(donor)), given.take(MAX_RELATIONS_IN_HINT).filter(holds).collect())
     }
 
     fn spend_hint(&self, spend: &Spend, refusal: Refusal) -> Option<Hint> {

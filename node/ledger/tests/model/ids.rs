@@ -2,15 +2,17 @@
 //! request when it arrives, and each event when it leaves.
 
 use super::relations::MAX_RELEASES_PER_STEP;
-use super::{Model, Pocket, Reasons, RelationPhase, RuleResult};
+use super::retention::Retained;
+use super::wrong_ids::UndoneJoin;
+use super::{Model, Pocket, Reasons, RelationPhase, RuleResult, level};
 use ledger::command::{InsuranceStatus, Party, Termination};
 use ledger::decision::ReleaseCause;
 use ledger::rules::*;
-use ledger::state::Death;
+use ledger::state::{Death, LostId};
 use ledger::{Call, Caller, Day, Event, Fen, Person, Position, Refusal, Transaction};
 
 /// The most changes of id and joined records of one person.
-const MAX_ID_CHANGES: usize = 32;
+pub(super) const MAX_ID_CHANGES: usize = 32;
 
 /// The facts that few persons have, such as former ids and a death.
 #[derive(Clone, Default)]
@@ -24,9 +26,16 @@ pub struct LifeFacts {
     pub provisional: Option<Position>,
     /// The days before the last one with a raise, as far as the ledger keeps their counts.
     pub days: Vec<Day>,
+    pub retained: Vec<Retained>,
+    /// The id of the enrolment, if the model knows the person by a stand-in.
+    pub enrolled_as: Option<Person>,
+    /// True if the id by which the model knows the person may lead elsewhere.
+    pub is_key_freed: bool,
+    pub lost: Vec<LostId>,
+    pub undone_joins: Vec<UndoneJoin>,
 }
 
-/// Replaces each person that a caller and a call name, except for the new id in `ReplaceId`.
+/// Replaces each person that a caller and a call name, except for the ids that `ReplaceId` and `FreeId` give and take.
 pub fn map_persons(caller: &mut Caller, call: &mut Call, replace: impl Fn(Person) -> Person) {
     let mut named: Vec<&mut Person> = match call {
         Call::EnrolPerson(EnrolPerson { person, .. })
@@ -49,6 +58,7 @@ pub fn map_persons(caller: &mut Caller, call: &mut Call, replace: impl Fn(Person
         | Call::MoveWithinProvince(MoveWithinProvince { person, .. })
         | Call::ApplyTransfer(ApplyTransfer { person, .. })
         | Call::ReplaceId(ReplaceId { person, .. })
+        | Call::UndoJoin(UndoJoin { person, .. })
         | Call::Suspend(Suspend { party: Party::Person(person), .. })
         | Call::LiftSuspension(LiftSuspension { party: Party::Person(person), .. }) => vec![person],
         Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. })
@@ -67,9 +77,8 @@ pub fn map_persons(caller: &mut Caller, call: &mut Call, replace: impl Fn(Person
 }
 
 impl Model {
-    /// The first id of the person to whom an id leads. An unknown id stays.
+    /// The first id of the record that stands for this one. An unknown id stays.
     pub fn first_id(&self, id: Person) -> Person {
-        let id = self.aliases.get(&id).copied().unwrap_or(id);
         self.persons
             .get(&id)
             .and_then(|insured| insured.life.joined_to)
@@ -79,13 +88,13 @@ impl Model {
     /// The id that a person has now.
     pub fn current_id(&self, id: Person) -> Person {
         let id = self.first_id(id);
-        self.persons.get(&id).and_then(|insured| insured.life.ids.last()).map_or(id, |(_, last)| *last)
+        if self.persons.contains_key(&id) { *self.ids_given(id).last().expect("the first one") } else { id }
     }
 
     pub(super) fn with_first_ids(&self, transaction: &Transaction) -> (Caller, Call) {
         let mut caller = transaction.caller;
         let mut call = transaction.call.clone();
-        map_persons(&mut caller, &mut call, |id| self.first_id(id));
+        map_persons(&mut caller, &mut call, |id| self.leads_to(id));
         (caller, call)
     }
 
@@ -111,7 +120,9 @@ impl Model {
             WalletActivated { person } | WalletDeactivated { person } | ReleasesUnderWay { person } => {
                 vec![person]
             }
-            CoverageSet { person, .. } => vec![person],
+            CoverageSet { person, .. } | RetentionEnded { person, .. } | EnrolledProvisionally { person } => {
+                vec![person]
+            }
             InsuranceStatusSet { person, .. } | InsuranceTerminated { person } => vec![person],
             DeathRegistered { person } | DeathDated { person, .. } | DeathRevoked { person, .. } => {
                 vec![person]
@@ -134,15 +145,29 @@ impl Model {
         !self.has_money(id) && !is_busy && !has_open_relation && relations.len() <= MAX_RELEASES_PER_STEP
     }
 
+    /// True if a record may be joined to another one: it is idle, and its insurance is not the better one.
+    fn can_end_in(&self, absorbed: Person, survivor: Person) -> bool {
+        let has = |id, status| self.insured(id).status == status;
+        let is_over = |id| !self.insured(id).is_insured();
+        let is_better = !is_over(absorbed) && is_over(survivor)
+            || !is_over(absorbed)
+                && !has(absorbed, InsuranceStatus::Stopped)
+                && has(survivor, InsuranceStatus::Stopped);
+        self.is_idle(absorbed) && !(is_better && self.rule_level >= level::JOIN_KEEPS_INSURANCE)
+    }
+
     pub(super) fn replace_id(&mut self, at: Position, caller: &Caller, params: &ReplaceId) -> RuleResult {
         let &ReplaceId { person, new_id, file } = params;
         if !self.persons.contains_key(&person) {
             return Err(Refusal::PersonUnknown);
         }
         let former = self.current_id(person);
-        let other = self.first_id(new_id);
+        let other = self.leads_to(new_id);
         let joined = other != person && self.persons.contains_key(&other);
-        let changes = |id| self.insured(id).life.ids.len() + self.insured(id).life.joined.len();
+        let changes = |id| {
+            let life = &self.insured(id).life;
+            life.ids.len() + life.joined.len() + life.undone_joins.len()
+        };
         let mut reasons = Reasons::new();
         reasons.add_if(former == new_id, Refusal::StatusUnchanged);
         reasons.add_if(
@@ -155,10 +180,11 @@ impl Model {
             {
                 return Err(Refusal::PersonEnrolled);
             }
-            let (absorbed, survivor) = if self.is_idle(other) { (other, person) } else { (person, other) };
+            let (absorbed, survivor) =
+                if self.can_end_in(other, person) { (other, person) } else { (person, other) };
             let is_dead = |id| self.insured(id).status == InsuranceStatus::Deceased;
             reasons.add_if(is_dead(absorbed) || is_dead(survivor), Refusal::PersonDeceased);
-            reasons.add_if(!self.is_idle(absorbed), Refusal::BothIdsInUse);
+            reasons.add_if(!self.can_end_in(absorbed, survivor), Refusal::BothIdsInUse);
             reasons.add_if(
                 self.credited(absorbed) + self.credited(survivor) > Fen::MAX.get(),
                 Refusal::AmountOverflow,
@@ -169,7 +195,7 @@ impl Model {
         } else {
             reasons.check()?;
             if other != person {
-                self.aliases.insert(new_id, person);
+                self.give_id(new_id, person);
             }
         }
         if self.current_id(person) != new_id {
@@ -187,6 +213,11 @@ impl Model {
         self.move_all(Pocket::Debited(absorbed), Pocket::Debited(survivor));
         let ended = self.insured_mut(absorbed);
         ended.life.joined_to = Some((at, survivor));
+        // The count of the last day with a raise ends with the account. Day 0 stands for none.
+        if let Some(&last) = ended.raises.last() {
+            ended.raises.retain(|day| *day != last && *day != Day(0));
+            ended.raises.push(Day(0));
+        }
         let ended = ended.clone();
         let insured = self.insured_mut(survivor);
         insured.life.joined.push(absorbed);

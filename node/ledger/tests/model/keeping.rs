@@ -83,6 +83,14 @@ impl Model {
         found.map(|(at, _)| *at)
     }
 
+    /// True if a bridge has made a booking, or the account was kept outside then, by the terms that were known.
+    pub(super) fn is_in_book(&self, position: Position, booking: &Booking) -> bool {
+        let terms = self.account_keeping.get(&booking.area.province()).into_iter().flatten();
+        let known: Vec<_> = terms.filter(|(_, keeping)| keeping.set < position).copied().collect();
+        booking.reference.is_some_and(|reference| reference.as_str().starts_with("gongji:"))
+            || in_force(&known, booking.at).is_some_and(|keeping| keeping.outside)
+    }
+
     /// Writes an entry into the book of the area that keeps the account, and returns that area.
     pub(super) fn add_booking(
         &mut self,
@@ -107,7 +115,7 @@ impl Model {
 
     pub(super) fn debit(&mut self, at: Position, params: &DebitAccount) -> RuleResult {
         let &DebitAccount { person, amount: requested, reason, reference } = params;
-        let available = self.available(person);
+        let available = self.removable(person);
         let amount = requested.map_or(available, |requested| requested.get());
         let mut reasons = Reasons::new();
         reasons.add_if(requested == Some(fen(0)), Refusal::AmountZero);
@@ -144,7 +152,7 @@ impl Model {
         self.move_money(amount, Pocket::Available(person), Pocket::Debited(person));
         let area = self.add_booking(at, person, Booked::Debit(reason), amount, reference);
         let amount = fen(amount);
-        let available = fen(self.available(person));
+        let available = fen(self.removable(person));
         Event::AccountDebited { person, area, amount, reason, reference, available }
     }
 

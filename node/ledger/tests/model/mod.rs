@@ -34,12 +34,14 @@ mod records;
 mod refunds;
 mod registers;
 mod relations;
+mod retention;
 mod rights;
 mod spending;
 mod terms;
 mod tick;
 mod transfers;
 mod verbs;
+mod wrong_ids;
 
 use ledger::command::{
     AreaTerms, Insurance, InsuranceStatus, Keeping, Kinship, KinshipScope, Policy, Premium, ProvinceTerms,
@@ -192,6 +194,8 @@ pub struct Model {
     pub moves: BTreeMap<Position, (Person, Areas)>,
     /// Later ids, with the first id of the person who got each.
     pub aliases: BTreeMap<Person, Person>,
+    /// Ids that were taken from their records: when that happened, and who got them next.
+    pub holders: BTreeMap<Person, Vec<(Position, Option<Person>)>>,
     /// Areas with their pools, and the first month of the merger.
     pub mergers: BTreeMap<Area, (Area, Month)>,
     pub institutions: BTreeMap<Institution, InstitutionRecord>,
@@ -249,6 +253,7 @@ impl Model {
             applications: BTreeMap::new(),
             moves: BTreeMap::new(),
             aliases: BTreeMap::new(),
+            holders: BTreeMap::new(),
             mergers: BTreeMap::new(),
             institutions: BTreeMap::new(),
             tariffs: BTreeMap::new(),
@@ -316,7 +321,7 @@ impl Model {
     /// Decides one transaction.
     pub fn answer(&mut self, position: Position, transaction: &Transaction) -> Answer {
         let refused = |reason| Answer::new(position, Outcome::Refused(reason, None));
-        let id = (transaction.request, transaction.caller);
+        let id = self.request_key(transaction.request, transaction.caller);
         let known = self.remembered.get(&id);
         let refused_with_first = |reason| Answer {
             first: known.map(|earlier| Box::new(earlier.first.clone())),
@@ -346,8 +351,10 @@ impl Model {
             }
         }
         let areas_before = self.areas_of_everybody();
+        let stand_ins = self.stand_ins(transaction);
         let answer = match self.decide(position, transaction) {
             Ok(mut events) => {
+                self.name_newcomers(stand_ins);
                 self.apply_mergers();
                 events.extend(self.settle_marks(&areas_before));
                 events.iter_mut().for_each(|event| self.use_current_ids(event));

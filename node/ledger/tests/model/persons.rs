@@ -89,7 +89,7 @@ impl Model {
             self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && insured.suspended.is_some(),
             Refusal::PersonSuspended,
         );
-        let available = self.available(person);
+        let available = self.removable(person);
         let amount = requested.unwrap_or(available);
         reasons.add_if(available == 0 || amount > available, Refusal::PayoutExceedsBalance);
         reasons.add_if(reason == PayoutReason::Estate && amount != available, Refusal::PayoutExceedsBalance);

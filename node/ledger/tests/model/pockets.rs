@@ -44,6 +44,9 @@ impl Model {
             let left = self.pocket(from).checked_sub(amount).expect("nobody pays what is not there");
             self.pockets.insert(from, left);
             self.pockets.insert(to, self.pocket(to) + amount);
+            if let (Pocket::Quota(relation), Pocket::Available(_)) = (from, to) {
+                self.note_release(relation, amount);
+            }
         }
     }
 

@@ -118,7 +118,7 @@ impl Model {
         if self.is_outside(donor) {
             return self.apply_for_quota(at, caller, reasons, id, amount, expiry);
         }
-        reasons.add_if(amount > self.available(donor), Refusal::BalanceExceeded);
+        reasons.add_if(amount > self.usable(donor, None), Refusal::BalanceExceeded);
         reasons.add_if(amount > self.above_floor(donor), Refusal::BelowFloor);
         reasons.check()?;
         Ok(vec![self.freeze(at, id, amount, expiry)])
@@ -212,7 +212,7 @@ impl Model {
         let mut reasons = self.check_import(id, amount)?;
         let donor = self.relations[&id].donor;
         reasons.add_if(self.is_outside(donor), Refusal::AccountOutside);
-        reasons.add_if(amount > self.available(donor), Refusal::BalanceExceeded);
+        reasons.add_if(amount > self.usable(donor, None), Refusal::BalanceExceeded);
         reasons.check()?;
         Ok(vec![self.freeze_imported(id, amount)])
     }

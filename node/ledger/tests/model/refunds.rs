@@ -4,6 +4,7 @@ use super::cancellations::may_be_done;
 use super::invoices::payee;
 use super::obligations::{Side, is_aid_refunded};
 use super::records::{Destination, RefundPart, RefundRecord};
+use super::retention::is_in_doubt;
 use super::{
     HoldState, Model, PaymentRecord, Pocket, Reasons, RelationPhase, RememberedRequest, RuleResult, fen,
     level,
@@ -13,7 +14,7 @@ use ledger::decision::{First, LegRefunded, Original};
 use ledger::stamp::{DAY_MS, Day};
 use ledger::state::Payee;
 use ledger::{
-    Area, Caller, Event, HoldId, Outcome, PaymentId, Person, Position, RefundId, Refusal, RelationId,
+    Area, Caller, CaseId, Event, HoldId, Outcome, PaymentId, Person, Position, RefundId, Refusal, RelationId,
     RequestId, Stamp,
 };
 use std::collections::BTreeMap;
@@ -218,8 +219,44 @@ impl Model {
         Destination::Account(keeper)
     }
 
+    /// The transfer from whose balance a part of a refund is taken back.
+    fn transit_of(&self, owner: Person, part: &RefundPart) -> Option<CaseId> {
+        let Destination::Transit(case) = part.to else { return None };
+        let is_there = self.transfer_in_transit(self.first_id(owner)) == Some(case);
+        (is_there && self.rule_level >= level::UNDO_IN_TRANSIT).then_some(case)
+    }
+
+    /// Takes a part of a refund out of a transfer again, with the debt that waits for its end.
+    fn debit_transit(
+        &mut self,
+        case: CaseId,
+        paid: Area,
+        payment: PaymentId,
+        leg: Option<RelationId>,
+        share: u64,
+    ) {
+        let PaymentRecord { area, usage, .. } = self.payments[&payment];
+        self.move_money(share, Pocket::Transit(case), Pocket::Spent(payment, leg));
+        self.post_obligation(Side::Charged, paid, area, usage, share);
+        self.cases.get_mut(&case).expect("known").waiting.retain_mut(|(payer, purpose, sum)| {
+            *sum = fen(sum.get() - if (*payer, *purpose) == (paid, usage) { share } else { 0 });
+            !sum.is_zero()
+        });
+    }
+
+    /// If a retained part of a refund is taken from the account although its quota goes on, the share of it that
+    /// is still in the quota.
+    fn rest_in_quota(&self, refund: RefundId, id: RelationId) -> Option<u64> {
+        let relation = &self.relations[&id];
+        let mut parts = self.retained(relation.donor);
+        let part = parts.find(|part| part.refund == refund && part.relation == Some(id))?;
+        let goes_on = relation.phase == RelationPhase::Active && !self.is_expired(relation);
+        (goes_on && (part.in_account > 0 || !self.quota_takes_refunds(id))).then_some(part.in_quota)
+    }
+
     /// True if every part of a refund can be debited again from the quota or the account that received it.
-    pub(super) fn can_be_debited_again(&self, record: &RefundRecord) -> bool {
+    pub(super) fn can_be_debited_again(&self, id: RefundId) -> bool {
+        let record = &self.refunds[&id];
         let payment = &self.payments[&record.payment];
         // Two parts may come from one account, if its owner had two ids.
         let mut taken: BTreeMap<Person, u64> = BTreeMap::new();
@@ -227,7 +264,7 @@ impl Model {
             let owner = self.first_id(owner);
             let taken = taken.entry(owner).or_default();
             *taken += amount;
-            self.transfer_in_transit(owner).is_none() && self.available(owner) + freed >= *taken
+            self.transfer_in_transit(owner).is_none() && self.usable(owner, Some(id)) + freed >= *taken
         };
         let legs = record.legs.iter().all(|part| {
             let leg = payment.legs[usize::from(part.leg_index)];
@@ -242,20 +279,30 @@ impl Model {
                     && gives
                     && part.amount.get() <= self.max_payable(leg.relation);
             }
+            let unused = self.usable_quota(leg.relation, Some(id));
+            if let Some(rest) =
+                self.rest_in_quota(id, leg.relation).filter(|_| matches!(part.to, Destination::Quota(_)))
+            {
+                return unused >= rest && in_account(leg.donor, part.amount.get() - rest, 0);
+            }
             match part.to {
+                Destination::Transit(_) if self.transit_of(leg.donor, part).is_some() => true,
                 Destination::Quota(_)
                     if self.rule_level < level::UNDO_AFTER_QUOTA_ENDED
                         || self.quota_takes_refunds(leg.relation) =>
                 {
-                    self.quota_takes_refunds(leg.relation) && self.unused(leg.relation) >= part.amount.get()
+                    self.quota_takes_refunds(leg.relation) && unused >= part.amount.get()
                 }
                 Destination::Quota(_) if self.is_expired(relation) => {
-                    in_account(leg.donor, part.amount.get(), self.unused(leg.relation))
+                    in_account(leg.donor, part.amount.get(), unused)
                 }
                 _ => in_account(leg.donor, part.amount.get(), 0),
             }
         });
-        legs && record.own.is_none_or(|part| in_account(payment.beneficiary, part.amount.get(), 0))
+        legs && record.own.is_none_or(|part| {
+            self.transit_of(payment.beneficiary, &part).is_some()
+                || in_account(payment.beneficiary, part.amount.get(), 0)
+        })
     }
 
     pub(super) fn undo_refund(&mut self, at: Position, caller: &Caller, id: RefundId) -> RuleResult {
@@ -269,10 +316,12 @@ impl Model {
         }
         let calling_institution =
             if let Caller::Institution(institution) = caller { Some(*institution) } else { None };
-        if payee(&payment)
-            .into_iter()
-            .chain(calling_institution)
-            .any(|institution| self.is_barred_from_payment(institution))
+        let is_void = self.rule_level >= level::RETENTION && is_in_doubt(&payment);
+        if !is_void
+            && payee(&payment)
+                .into_iter()
+                .chain(calling_institution)
+                .any(|institution| self.is_barred_from_payment(institution))
         {
             return Err(Refusal::InstitutionSuspended);
         }
@@ -290,29 +339,56 @@ impl Model {
                     !self.bill_claims(institution, payment.invoice.as_deref()).is_empty()
                         || last.into_iter().any(|other| other != first.payment && self.stays_recovered(other))
                 });
-        if taken || !self.can_be_debited_again(&first) {
+        if taken || !self.can_be_debited_again(id) {
             return Err(Refusal::ReversalImpossible);
         }
         let was_refunded = is_aid_refunded(&payment);
         let mut legs = vec![];
         let mut event_legs = vec![];
         let mut events = vec![];
+        let in_quotas = first.legs.iter().filter(|part| matches!(part.to, Destination::Quota(_)));
+        let quotas: Vec<RelationId> =
+            in_quotas.map(|part| payment.legs[usize::from(part.leg_index)].relation).collect();
+        for quota in &quotas {
+            let relation = &self.relations[quota];
+            if relation.phase == RelationPhase::Active && self.is_expired(relation) && !relation.swept {
+                events.push(self.expire(*quota));
+            }
+        }
+        let rests: Vec<(RelationId, u64)> =
+            quotas.iter().filter_map(|quota| Some((*quota, self.rest_in_quota(id, *quota)?))).collect();
+        self.drop_retained(id);
+        for &(relation, rest) in rests.iter().filter(|(_, rest)| *rest > 0) {
+            // The money passes through the payment, because other retained money stays where it is.
+            let donor = self.relations[&relation].donor;
+            let spent = Pocket::Spent(first.payment, Some(relation));
+            self.move_money(rest, Pocket::Quota(relation), spent);
+            self.move_money(rest, spent, Pocket::Available(donor));
+            self.cap_imported_quota(relation);
+            let unused = fen(self.unused(relation));
+            events.push(Event::QuotaReduced {
+                relation,
+                amount: fen(rest),
+                unused,
+                available: fen(self.available(donor)),
+            });
+        }
         for part in &first.legs {
             let leg_index = usize::from(part.leg_index);
             let leg = payment.legs[leg_index];
             let share = part.amount.get();
+            self.add_refunded(first.payment, Part::Leg(leg_index), -(share as i128));
+            if let Some(case) = self.transit_of(leg.donor, part) {
+                self.debit_transit(case, leg.area, first.payment, Some(leg.relation), share);
+                legs.push(*part);
+                event_legs.push(LegRefunded { relation: leg.relation, amount: part.amount, to_quota: false });
+                continue;
+            }
             let donor = self.first_id(leg.donor);
             let keeper = self.insured(donor).account.expect("a donor has an account");
-            let relation = &self.relations[&leg.relation];
-            let was_quota = matches!(part.to, Destination::Quota(_));
-            let to_quota = was_quota && self.quota_takes_refunds(leg.relation);
-            if was_quota
-                && relation.phase == RelationPhase::Active
-                && self.is_expired(relation)
-                && !relation.swept
-            {
-                events.push(self.expire(leg.relation));
-            }
+            let is_reduced = rests.iter().any(|(relation, _)| *relation == leg.relation);
+            let to_quota =
+                quotas.contains(&leg.relation) && self.quota_takes_refunds(leg.relation) && !is_reduced;
             let spent = Pocket::Spent(first.payment, Some(leg.relation));
             let to = if to_quota {
                 self.draw(leg.relation, share, spent);
@@ -329,18 +405,21 @@ impl Model {
             };
             self.post_obligation(Side::Charged, leg.area, payment.area, payment.usage, share);
             self.post_obligation(Side::Refunded, leg.area, keeper, payment.usage, share);
-            self.add_refunded(first.payment, Part::Leg(leg_index), -(share as i128));
             legs.push(RefundPart { to, ..*part });
             event_legs.push(LegRefunded { relation: leg.relation, amount: part.amount, to_quota });
         }
         let own = first.own.map(|part| {
             let share = part.amount.get();
+            self.add_refunded(first.payment, Part::Own, -(share as i128));
+            if let Some(case) = self.transit_of(payment.beneficiary, &part) {
+                self.debit_transit(case, payment.own.area, first.payment, None, share);
+                return part;
+            }
             let owner = self.first_id(payment.beneficiary);
             let keeper = self.insured(owner).account.expect("who paid has an account");
             self.move_money(share, Pocket::Available(owner), Pocket::Spent(first.payment, None));
             self.post_obligation(Side::Charged, payment.own.area, payment.area, payment.usage, share);
             self.post_obligation(Side::Refunded, payment.own.area, keeper, payment.usage, share);
-            self.add_refunded(first.payment, Part::Own, -(share as i128));
             RefundPart { to: Destination::Account(keeper), ..part }
         });
         self.add_refunded(first.payment, Part::Cash, -i128::from(first.cash.get()));
@@ -394,7 +473,7 @@ impl Model {
         if original == request {
             return Err(Refusal::NotReversible);
         }
-        let id = (original, *caller);
+        let id = self.request_key(original, *caller);
         if !self.remembers(&id) {
             let latest = self.now.0 + self.policy().request_ahead_ms;
             let mut reasons = Reasons::new();
@@ -453,6 +532,7 @@ impl Model {
             left => vec![self.post_refund(at, payment, left)],
         };
         self.payments.get_mut(&payment).expect("known").reversed = true;
+        self.note_doubt(payment);
         events
     }
 

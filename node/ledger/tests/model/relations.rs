@@ -338,13 +338,18 @@ impl Model {
             && insured.is_insured()
             && insured.transfer.is_none()
             && insured.releasing.is_none();
-        let mut returned = 0;
+        let mut returned;
         let mut late = None;
         // An expired quota belongs to the donor already.
         let waits = stays && !self.is_expired(&self.relations[&id]);
         if waits && self.area_terms_in_force(account_area(self.insured(donor))).returns_late {
             let returns = self.now.month().next().next().start();
-            late = Some((returns, self.move_unused_quota(id, Pocket::Returning(returns, donor))));
+            // Retained money returns at once.
+            returned = self.retained_in_quota(id).min(self.unused(id));
+            let delayed = self.unused(id) - returned;
+            self.move_money(delayed, Pocket::Quota(id), Pocket::Returning(returns, donor));
+            self.move_unused_quota(id, account);
+            late = Some((returns, delayed));
         } else {
             returned = self.move_unused_quota(id, account);
         }

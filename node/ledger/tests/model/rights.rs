@@ -76,7 +76,9 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
             let Caller::Province(own) = caller else { return false };
             [institution, successor].iter().all(|code| code.as_str()[1..].starts_with(&own.to_string()))
         }
-        Call::ReplaceId(_) => is_agency(caller) || *caller == Caller::National,
+        Call::ReplaceId(_) | Call::FreeId(_) | Call::UndoJoin(_) => {
+            is_agency(caller) || *caller == Caller::National
+        }
         Call::RevokeDeath(_) => matches!(caller, Caller::Province(_)),
         Call::ConfirmRecall(ConfirmRecall { payee, .. }) => *caller == Caller::Province(payee.province()),
         Call::RecallPrepayment(RecallPrepayment { province, .. })
@@ -217,6 +219,13 @@ impl Model {
             }
             Call::ReplaceId(ReplaceId { person, .. }) => {
                 *caller == Caller::National || self.insures(caller, *person)
+            }
+            Call::FreeId(FreeId { id, .. }) => {
+                *caller == Caller::National || self.insures(caller, self.leads_to(*id))
+            }
+            Call::UndoJoin(UndoJoin { person, .. }) => {
+                let mut both = self.last_joined(*person).into_iter().map(|(_, other)| other).chain([*person]);
+                *caller == Caller::National || both.all(|record| self.insures(caller, record))
             }
             Call::Recover(Recover { payment, .. }) => self
                 .payments

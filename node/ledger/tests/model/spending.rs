@@ -155,7 +155,7 @@ impl Model {
         let status = insured.life.death.map_or(insured.status, |death| death.before);
         let usable = demand.use_own && insured.account.is_some() && status != InsuranceStatus::Frozen;
         let is_outside = demand.use_own && self.is_outside(demand.person);
-        let own_available = if usable && !is_outside { self.available(demand.person) } else { 0 };
+        let own_available = if usable && !is_outside { self.usable(demand.person, None) } else { 0 };
         let mut remaining = demand.amount;
         let mut own = 0;
         if own_first {

@@ -67,7 +67,7 @@ impl Model {
     /// The part of a donor's account that can be given away. The area's floor stays.
     pub(super) fn above_floor(&self, donor: ledger::Person) -> u64 {
         let floor = self.area_terms_in_force(account_area(self.insured(donor))).floor;
-        self.available(donor).saturating_sub(floor.get())
+        self.usable(donor, None).saturating_sub(floor.get())
     }
 
     /// True if the terms of the beneficiary's area let a quota pay an institution there.

@@ -44,6 +44,7 @@ impl Model {
         events.extend(self.sweep_offers());
         events.extend(self.sweep_applications());
         events.extend(self.sweep_holds());
+        events.extend(self.sweep_retained());
         events.extend(self.sweep_transfers());
         events.extend(self.sweep_releases());
         events.extend(self.sweep_direct_aid());

@@ -108,6 +108,7 @@ impl Model {
                 && self.insured(record.person).suspended.is_some(),
             Refusal::PersonSuspended,
         );
+        reasons.add_if(self.must_stay(record.person), Refusal::MoneyRetained);
         reasons.check()?;
         let mut events = self.return_to_province(at, record.person);
         let amount = self.move_all(Pocket::Available(record.person), Pocket::Transit(case));

@@ -4,7 +4,7 @@ use super::rights::{is_agency, is_counter_verb, kind_may_send};
 use super::{Model, RuleResult, level};
 use ledger::rules::*;
 use ledger::stamp::Month;
-use ledger::{Area, Call, Caller, Event, Fen, Position, Refusal, Transaction};
+use ledger::{Area, Call, Caller, Event, Fen, Position, RefundId, Refusal, Transaction};
 
 /// A clearing line.
 pub type LineKey = (Month, Area, Area);
@@ -42,7 +42,8 @@ impl Model {
             return Err(Refusal::NotPermitted);
         }
         let caller = &caller;
-        match call {
+        let is_refund = matches!(call, Call::Refund(_) | Call::Recover(_));
+        let events = match call {
             Call::Genesis(Genesis { cluster, policy }) => self.genesis(cluster, policy),
             Call::RegisterProvince(RegisterProvince { province, kinship, effective }) => {
                 self.register_province(province, kinship, effective)
@@ -148,6 +149,8 @@ impl Model {
             }
             Call::ReversePayment(ReversePayment { reference }) => self.reverse_payment(at, caller, reference),
             Call::ReplaceId(params) => self.replace_id(at, caller, &params),
+            Call::FreeId(params) => self.free_id(at, caller, &params),
+            Call::UndoJoin(params) => self.undo_join(at, &params),
             Call::DateDeath(params) => self.date_death(&params),
             Call::RevokeDeath(params) => self.revoke_death(&params),
             Call::Recover(params) => self.recover(at, caller, &params),
@@ -166,6 +169,10 @@ impl Model {
                 self.rule_level = self.rule_level.max(level);
                 Ok(vec![Event::RulesActivated { level: self.rule_level }])
             }
+        }?;
+        if is_refund {
+            self.retain(RefundId(at), Some(transaction.request.time_ms()));
         }
+        Ok(events)
     }
 }

@@ -11,6 +11,9 @@ use ledger::{Call, Caller};
 impl Sender {
     pub(super) fn call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let mut plan = plan.clone();
+        if model.rule_level < 6 && matches!(plan.verb, Verb::FreeId | Verb::UndoJoin) {
+            plan.verb = Verb::ReplaceId;
+        }
         if model.rule_level < 6 && plan.verb == Verb::SetCoverage {
             plan.verb = Verb::DebitAccount;
         }
@@ -85,6 +88,8 @@ impl Sender {
             | Verb::SetCoverage
             | Verb::ImportRelation => self.keeping_call(model, plan),
             Verb::ReplaceId
+            | Verb::FreeId
+            | Verb::UndoJoin
             | Verb::DateDeath
             | Verb::RevokeDeath
             | Verb::Recover

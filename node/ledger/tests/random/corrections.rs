@@ -8,14 +8,41 @@ use ledger::command::InsuranceStatus;
 use ledger::rules::*;
 use ledger::{Area, Call, Caller, Day, Fen, Person};
 
+/// The nation, or sometimes the agency that insures a person.
+fn corrector(model: &Model, id: Person, pick: u8) -> Caller {
+    let home = model.persons.get(&model.leads_to(id)).map_or(area(0), |insured| insured.area);
+    match (pick.is_multiple_of(3), pick < 128) {
+        (true, true) => Caller::Province(home.province()),
+        (true, false) => Caller::Agency(home),
+        (false, _) => Caller::National,
+    }
+}
+
 impl Sender {
+    /// A change of id: to a new one, to that of an idle person, or to any.
+    fn replacement(&self, model: &Model, plan: &RequestPlan) -> (Caller, ReplaceId) {
+        let [subject_pick, other_kind_pick, other_pick, variation, caller_pick, file_pick, ..] = plan.picks;
+        let who = self.pick_person(model, subject_pick);
+        let idle = self
+            .pick_person_where(model, other_pick, |model, id| model.first_id(id) == id && model.is_idle(id));
+        let other = match other_kind_pick {
+            0..70 => Person([0x70 | (other_pick % 16); 16]),
+            70..170 => idle.map_or(person(other_pick), |id| model.current_id(id)),
+            170..190 => who,
+            190.. => person(other_pick),
+        };
+        let (person, new_id) = if variation < 190 { (who, other) } else { (other, model.current_id(who)) };
+
+        (corrector(model, person, caller_pick), ReplaceId { person, new_id, file: file(file_pick) })
+    }
+
     pub(super) fn correction_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let [subject_pick, _, _, variation, caller_pick, file_pick, ..] = plan.picks;
         let file = file(file_pick);
         let agency_of = |home_area: Area| {
             if caller_pick < 128 { Caller::Province(home_area.province()) } else { Caller::Agency(home_area) }
         };
-        let insured = |id| model.persons.get(&model.first_id(id));
+        let insured = |id| model.persons.get(&model.leads_to(id));
         let home = |id| insured(id).map_or(area(0), |insured| insured.area);
         let keeper = |id| insured(id).and_then(|insured| insured.account).unwrap_or(home(id));
         let usually = |condition: &dyn Fn(&Model, Person) -> bool| {
@@ -26,22 +53,24 @@ impl Sender {
         let is_dead = |model: &Model, id| model.insured(id).status == InsuranceStatus::Deceased;
         match plan.verb {
             Verb::ReplaceId => {
-                let [_, other_kind_pick, other_pick, ..] = plan.picks;
-                let who = self.pick_person(model, subject_pick);
-                let idle = self.pick_person_where(model, other_pick, |model, id| {
-                    model.first_id(id) == id && model.is_idle(id)
-                });
-                let other = match other_kind_pick {
-                    0..70 => Person([0x70 | (other_pick % 16); 16]),
-                    70..170 => idle.map_or(person(other_pick), |id| model.current_id(id)),
-                    170..190 => who,
-                    190.. => person(other_pick),
+                let (by, replacement) = self.replacement(model, plan);
+                (by, replacement.into())
+            }
+            Verb::FreeId => {
+                let [_, kind_pick, ..] = plan.picks;
+                let (by, ReplaceId { person, new_id, .. }) = self.replacement(model, plan);
+                let renamed = usually(&|model, id| model.current_id(id) != id);
+                let (id, new_id) = match kind_pick % 8 {
+                    0..3 => (renamed, None),
+                    3 => (model.current_id(renamed), Some(renamed)),
+                    4 => (person, None),
+                    _ => (person, Some(new_id)),
                 };
-                let (person, new_id) =
-                    if variation < 190 { (who, other) } else { (other, model.current_id(who)) };
-                let by =
-                    if caller_pick.is_multiple_of(3) { agency_of(home(person)) } else { Caller::National };
-                (by, ReplaceId { person, new_id, file }.into())
+                (by, FreeId { id, new_id, file }.into())
+            }
+            Verb::UndoJoin => {
+                let person = model.current_id(usually(&|model, id| model.last_joined(id).is_some()));
+                (corrector(model, person, caller_pick), UndoJoin { person, file }.into())
             }
             Verb::DateDeath => {
                 let [_, day_pick, ..] = plan.picks;

@@ -136,6 +136,8 @@ verbs! {
     8 RecallImport,
     20 TrackCancellation,
     10 SetCoverage,
+    8 FreeId,
+    6 UndoJoin,
 }
 
 /// The start of a history.

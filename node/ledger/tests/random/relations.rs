@@ -195,7 +195,7 @@ impl Sender {
         ] = plan.picks;
         let strangers: Vec<Person> = (0..PERSON_COUNT)
             .map(person)
-            .filter(|id| !model.persons.contains_key(&model.first_id(*id)))
+            .filter(|id| !model.persons.contains_key(&model.leads_to(*id)))
             .collect();
         let stranger = |pick: u8| strangers.get(usize::from(pick) % strangers.len().max(1)).copied();
         if unknown_pick.is_multiple_of(2) {

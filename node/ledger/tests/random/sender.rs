@@ -229,6 +229,9 @@ impl Sender {
         }
         let tombstone = self.tombstones.iter().rev().take(6).find(|(_, by)| *by == caller).copied();
         let (request, caller) = match (anomaly, old, tombstone) {
+            (11..=13, Some(Transaction { request, caller: Caller::Person(id), .. }), _) => {
+                (request, Caller::Person(model.current_id(model.leads_to(id))))
+            }
             (11..=18, Some(old), _) => (old.request, old.caller),
             (19..=22, ..) => (self.new_request_id(self.stamp - 25 * HOUR_MS), caller),
             (23..=25, ..) => (self.new_request_id(self.stamp + 61 * 60_000), caller),

@@ -456,6 +456,9 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             format!("{} is {coverage} in {}", person_name(*person), area_name(*area))
         }
         Event::EnrolledProvisionally { person } => format!("{} is provisional", person_name(*person)),
+        Event::RetentionEnded { person, amount } => {
+            format!("{} can be debited {}", person_name(*person), amount.get())
+        }
         other => correction(stage, other),
     }
 }
@@ -472,6 +475,16 @@ fn correction(stage: &Stage, event: &Event) -> String {
             ),
             file,
         ),
+        Event::IdFreed { person, id, file } => {
+            (format!("{} no longer leads to {}", person_name(id), person_name(person)), file)
+        }
+        Event::JoinUndone { person, other, ref other_spent, file, .. } => {
+            let [person, other] = [person, other].map(person_name);
+            let spent = other_spent
+                .iter()
+                .map(|spent| format!(", who has spent {} in {}", spent.fen(), spent.province));
+            (format!("{person} is no longer joined to {other}{}", spent.collect::<String>()), file)
+        }
         Event::DeathDated { person, day, file } => {
             (format!("{} died on {}", person_name(person), date(day)), file)
         }

@@ -70,7 +70,8 @@ fn default_caller(stage: &mut Stage, parties: Vec<Caller>, call: &Call) -> Calle
 
 impl CommandReader<'_, '_> {
     fn word(&mut self, field: &str) -> Result<String> {
-        let name = field.replace('_', "-");
+        // `id=` names the request.
+        let name = if field == "id" { "wrong-id".to_owned() } else { field.replace('_', "-") };
         let given = self.items.pop().or_else(|| self.args.remove(name.as_str()).map(str::to_owned));
         let from_base = || match self.base.get(field)? {
             serde_json::Value::Bool(yes) => Some(if *yes { "yes" } else { "no" }.to_owned()),
@@ -118,7 +119,7 @@ impl CommandReader<'_, '_> {
     /// Adds the parties to a record.
     fn add_parties(&mut self, field: &str, at: Position) {
         let state = &self.stage.state;
-        let as_caller = |number| Caller::Person(state.persons.key(number));
+        let as_caller = |number| Caller::Person(state.current_id(number));
         let relation = match field {
             "offer" => state.offers.get(OfferId(at)).map(|offer| &state.relations[offer.relation]),
             "application" => state

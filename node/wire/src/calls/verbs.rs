@@ -136,6 +136,8 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         PbCall::EnrolAndPropose(message) => {
             ("enrol_and_propose", Read::read(message).map(Call::ProposeRelation))
         }
+        PbCall::FreeId(message) => ("free_id", Read::read(message).map(Call::FreeId)),
+        PbCall::UndoJoin(message) => ("undo_join", Read::read(message).map(Call::UndoJoin)),
     };
     result.map_err(|error| error.within(name))
 }
@@ -221,6 +223,8 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::RecallImport(verb) => PbCall::RecallImport(verb.write()),
         Call::TrackCancellation(verb) => PbCall::TrackCancellation(verb.write()),
         Call::SetCoverage(verb) => PbCall::SetCoverage(verb.write()),
+        Call::FreeId(verb) => PbCall::FreeId(verb.write()),
+        Call::UndoJoin(verb) => PbCall::UndoJoin(verb.write()),
     }
 }
 
@@ -291,6 +295,8 @@ conversions! {
     RecallImport { relation, amount, file }
     TrackCancellation { payment, reference, step, number, booked_on }
     SetCoverage { person, covered }
+    FreeId { id, new_id, file }
+    UndoJoin { person, file }
 }
 
 /// A random call of each verb.
@@ -375,5 +381,7 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::RecallImport(Random::random(source)),
         Call::TrackCancellation(Random::random(source)),
         Call::SetCoverage(Random::random(source)),
+        Call::FreeId(Random::random(source)),
+        Call::UndoJoin(Random::random(source)),
     ]
 }

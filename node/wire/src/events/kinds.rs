@@ -450,6 +450,21 @@ pub fn kind(event: &Event) -> Kind {
         Event::EnrolledProvisionally { person } => {
             Kind::EnrolledProvisionally(pb::EnrolledProvisionally { person: person.write() })
         }
+        Event::IdFreed { person, id, file } => {
+            Kind::IdFreed(pb::IdFreed { person: person.write(), id: id.write(), file: file.write() })
+        }
+        Event::JoinUndone { person, other, other_former_ids, other_spent, file } => {
+            Kind::JoinUndone(pb::JoinUndone {
+                person: person.write(),
+                other: other.write(),
+                other_former_ids: other_former_ids.write(),
+                other_spent: other_spent.write(),
+                file: file.write(),
+            })
+        }
+        Event::RetentionEnded { person, amount } => {
+            Kind::RetentionEnded(pb::RetentionEnded { person: person.write(), amount: amount.write() })
+        }
     }
 }
 
@@ -787,5 +802,18 @@ pub fn random_events(source: &mut RandomSource) -> Vec<Event> {
             covered: Random::random(source),
         },
         Event::EnrolledProvisionally { person: Random::random(source) },
+        Event::IdFreed {
+            person: Random::random(source),
+            id: Random::random(source),
+            file: Random::random(source),
+        },
+        Event::JoinUndone {
+            person: Random::random(source),
+            other: Random::random(source),
+            other_former_ids: Random::random(source),
+            other_spent: Random::random(source),
+            file: Random::random(source),
+        },
+        Event::RetentionEnded { person: Random::random(source), amount: Random::random(source) },
     ]
 }

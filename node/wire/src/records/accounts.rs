@@ -44,6 +44,11 @@ pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
         amount: format_yuan(open.amount),
         lapses_at: Some(stamp_to_proto(open.lapses)),
     });
+    let freed_ids = account.freed_ids.iter().map(|lost| pb::FreedId {
+        id: format_person(lost.id),
+        index: lost.position.index,
+        join_undone: lost.join_undone,
+    });
     pb::BookAccount {
         person: format_person(account.person),
         former_ids: account.former_ids.iter().copied().map(format_person).collect(),
@@ -52,6 +57,7 @@ pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
         spent: format_fen(account.spent),
         applications: applications.collect(),
         uncovered: account.uncovered,
+        freed_ids: freed_ids.collect(),
     }
 }
 

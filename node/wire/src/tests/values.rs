@@ -1,7 +1,7 @@
 //! Random values of all types.
 
 use super::*;
-use ledger::decision::{Legs, Skipped};
+use ledger::decision::{Legs, ProvinceSpent, Skipped};
 use ledger::digest::Digest;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
@@ -264,6 +264,13 @@ impl Random for PayPremium {
                 })
                 .filter(|invoice| **invoice != Invoice::default()),
         }
+    }
+}
+
+impl Random for ProvinceSpent {
+    fn random(source: &mut RandomSource) -> ProvinceSpent {
+        let [funded, debited] = [(); 2].map(|()| Fen::random(source).into());
+        ProvinceSpent { province: Random::random(source), funded, debited }
     }
 }
 

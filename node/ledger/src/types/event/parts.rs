@@ -1,7 +1,7 @@
 //! The values that occur only in events.
 
-use crate::id::RelationId;
-use crate::money::Fen;
+use crate::id::{Province, RelationId};
+use crate::money::{Fen, Sum};
 use crate::types::refusal::Refusal;
 use serde::{Deserialize, Serialize};
 
@@ -86,5 +86,23 @@ impl CaseStep {
             CaseStep::Send => 0,
             CaseStep::Complete => 1,
         }
+    }
+}
+
+/// The money that a province's book has frozen and unfrozen for an empty account. It has spent the difference.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProvinceSpent {
+    /// The province.
+    pub province: Province,
+    /// The sum of its fundings.
+    pub funded: Sum,
+    /// The sum of the debits that it has unfrozen.
+    pub debited: Sum,
+}
+
+impl ProvinceSpent {
+    /// The fen that the book has spent. They are negative if it has got more back.
+    pub fn fen(&self) -> i128 {
+        self.funded.get() as i128 - self.debited.get() as i128 // sums of amounts stay far below 2^127
     }
 }

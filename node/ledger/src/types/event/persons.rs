@@ -30,6 +30,7 @@ impl Event {
             | Event::CreditBooked { person, .. }
             | Event::CoverageSet { person, .. }
             | Event::EnrolledProvisionally { person }
+            | Event::RetentionEnded { person, .. }
             | Event::AccountDebited { person, .. }
             | Event::ApplicationMade { donor: person, .. }
             | Event::QuotaFunded { donor: person, .. } => *person = current_id(*person),

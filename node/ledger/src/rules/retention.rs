@@ -1,0 +1,168 @@
+//! Retains the money of a refund while that may be undone (rules `retention-time` and `retention-unanswered`).
+//! Otherwise a province would debit it within moments, and the undoing would find nothing to take.
+//!
+//! This file has no verb. `Refund`, `Recover` and `TrackCancellation` begin retentions. `Tick` and the step
+//! `undo_refund` end them. Whatever returns unused quota to its donor calls [`follow_release`].
+
+use super::{RuleResult, ensure};
+use crate::decision::{Event, Events, Refusal};
+use crate::id::RefundId;
+use crate::level;
+use crate::limits::{MAX_RETENTION_MS, MAX_RETENTIONS, RETENTIONS_PER_TICK};
+use crate::money::Fen;
+use crate::stamp::Stamp;
+use crate::state::{
+    Destination, PaymentNo, PersonNo, RecordNo, RefundNo, RefundPart, RelationNo, Retention, State,
+    is_cut_short,
+};
+use alloc::vec::Vec;
+
+/// Retains the refund of this transaction for as long as its request can be reversed. Only a province's own book
+/// takes money away unasked, so accounts in the ledger retain nothing.
+pub(super) fn begin_for_request(state: &mut State) {
+    let remembered =
+        state.now.max(Stamp(state.request.time_ms())).plus_ms(state.policy.request_window_ms + 1);
+    let until = remembered.min(state.now.plus_ms(MAX_RETENTION_MS));
+    begin(state, until, State::is_outside);
+}
+
+/// Retains the refund that a cancellation has made in this transaction.
+pub(super) fn begin_for_cancellation(state: &mut State) {
+    begin(state, state.now.plus_ms(MAX_RETENTION_MS), |_, _| true);
+}
+
+fn begin(state: &mut State, until: Stamp, applies_to: fn(&State, PersonNo) -> bool) {
+    if state.rule_level() < level::RETENTION {
+        return;
+    }
+    let refund = state.refunds.find(RefundId(state.position)).expect("the transaction has made a refund");
+    for Part { owner, relation, part } in parts(state, refund) {
+        if applies_to(state, owner) && state.persons[owner].retentions(state.now).count() < MAX_RETENTIONS {
+            let (in_quota, in_account) = match part.to {
+                Destination::Quota(_) => (part.amount, Fen::ZERO),
+                Destination::Account(_) | Destination::Transit(_) => (Fen::ZERO, part.amount),
+            };
+            let retention = Retention { refund, relation, in_quota, in_account, until, unanswered: false };
+            state.change_retentions(owner, |retentions| retentions.push(retention));
+        }
+    }
+}
+
+/// A part of a refund, with the person who has its money.
+struct Part {
+    owner: PersonNo,
+    relation: Option<RelationNo>,
+    part: RefundPart,
+}
+
+fn parts(state: &State, refund: RefundNo) -> Vec<Part> {
+    let record = &state.refunds[refund];
+    let payment = &state.payments[record.payment];
+    let legs = record.legs.iter().map(|&part| {
+        let relation = payment.legs[usize::from(part.place)].relation;
+        Part { owner: state.owner(state.relations[relation].donor), relation: Some(relation), part }
+    });
+    let own = record.own.map(|part| Part { owner: state.owner(payment.beneficiary), relation: None, part });
+    legs.chain(own).collect()
+}
+
+/// The persons who retain a part of a refund now. One may come twice.
+fn retainers(state: &State, refund: RefundNo) -> Vec<PersonNo> {
+    let retains = |owner: &PersonNo| {
+        state.persons[*owner].retentions(state.now).any(|retention| retention.refund == refund)
+    };
+    parts(state, refund).into_iter().map(|part| part.owner).filter(retains).collect()
+}
+
+/// Notes whether the cancellations of a payment wait for the platform's answer, after a step or a reversal.
+pub(super) fn follow_cancellations(state: &mut State, payment: PaymentNo) {
+    let record = &state.payments[payment];
+    let Some(refund) = record.cancellations.as_ref().and_then(|cancellations| cancellations.refund) else {
+        return;
+    };
+    let unanswered = record.awaits_platform();
+    let now = state.now;
+    for owner in retainers(state, refund) {
+        state.change_retentions(owner, |retentions| {
+            let is_part =
+                |retention: &&mut Retention| retention.refund == refund && retention.is_in_force(now);
+            retentions.iter_mut().filter(is_part).for_each(|retention| retention.unanswered = unanswered);
+        });
+    }
+}
+
+/// Follows retained money from a quota to the donor's account, after so much of the quota was `released`. Retained
+/// money is the last to leave. Returns the amount of it that has left.
+pub(super) fn follow_release(state: &mut State, relation: RelationNo, released: Fen) -> Fen {
+    let now = state.now;
+    let quota = &state.relations[relation];
+    let donor = quota.donor;
+    let is_in_quota =
+        |retention: &Retention| retention.relation == Some(relation) && retention.is_in_force(now);
+    let retained = state.persons[donor].retentions(now).filter(|retention| is_in_quota(retention));
+    let retained: u128 = retained.map(|retention| u128::from(retention.in_quota.get())).sum();
+    let lacking = retained.saturating_sub(quota.unused.get().into()).min(released.get().into());
+    let moved = Fen::new(lacking as u64).expect("no more than was released");
+    if moved.is_zero() {
+        return moved;
+    }
+
+    let mut remaining = moved;
+    state.change_retentions(donor, |retentions| {
+        // The money of unanswered cancellations is certainly there. That of the others may have been spent again.
+        for unanswered in [true, false] {
+            let in_turn =
+                |retention: &&mut Retention| retention.unanswered == unanswered && is_in_quota(retention);
+            for retention in retentions.iter_mut().filter(in_turn) {
+                let part = super::pay::take(&mut remaining, retention.in_quota);
+                retention.in_quota = retention.in_quota.checked_sub(part).expect("no more than it has");
+                retention.in_account = retention.in_account.checked_add(part).expect("no more than the part");
+            }
+        }
+    });
+    moved
+}
+
+/// Ends the retentions of a refund, because its undoing takes the money.
+pub(super) fn end_for_undoing(state: &mut State, refund: RefundNo) {
+    let now = state.now;
+    for owner in retainers(state, refund) {
+        state.change_retentions(owner, |retentions| {
+            retentions.retain(|retention| retention.refund != refund || !retention.is_in_force(now));
+        });
+    }
+}
+
+/// Refuses while an account has money and retains some, because all of it is about to leave its province.
+pub(super) fn ensure_none_retained(state: &State, person: PersonNo) -> RuleResult<()> {
+    let has_money = state.persons[person].account.is_some_and(|account| !account.is_empty());
+    ensure(!has_money || last_end(state, person).is_none(), Refusal::MoneyRetained)
+}
+
+/// The moment from which a person's account retains nothing.
+pub(super) fn last_end(state: &State, person: PersonNo) -> Option<Stamp> {
+    state.persons[person].retentions(state.now).map(|retention| retention.until).max()
+}
+
+/// The persons who have a retention that is over. One may come several times.
+pub(super) fn due(state: &State, now: Stamp) -> impl Iterator<Item = PersonNo> {
+    let schedule = &state.retentions_by_end;
+    let over = schedule.range(..(now.plus_ms(1), RecordNo::MIN));
+    let latest = schedule.range((now.plus_ms(MAX_RETENTION_MS), RecordNo::MIN)..);
+    over.chain(latest.filter(move |(until, _)| is_cut_short(*until, now))).map(|(_, person)| person)
+}
+
+/// Removes retentions that are over, and tells provinces what they can debit now. Ticks call this.
+pub(super) fn end_due(state: &mut State, events: &mut Events) {
+    let now = state.now;
+    for _ in 0..RETENTIONS_PER_TICK {
+        let Some(person) = due(state, now).next() else { return };
+        state.change_retentions(person, |retentions| {
+            retentions.retain(|retention| retention.is_in_force(now))
+        });
+        let amount = state.persons[person].removable_balance(now);
+        if !amount.is_zero() && state.is_outside(person) {
+            events.push(Event::RetentionEnded { person: state.current_id(person), amount });
+        }
+    }
+}
