@@ -16,6 +16,7 @@ gist() { # name, output file: prints its tables and counts
     storage) grep -E 'crash images |flipped bits in|^  .* told, ' "$2" ;;
     fuzz) grep ' inputs, .* accepted' "$2" ;;
     laws) grep -E ' worlds$|^refusals|^pairs' "$2" ;;
+    country) grep '^occurred ' "$2" ;;
     *) tail -n 3 "$2" ;;
   esac
 }
@@ -58,6 +59,8 @@ part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --profile 
 part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --profile nightly --workspace --test system year:: -- --nocapture
 part books 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=10 GONGJI_TEST_SKIP_NONE=1 \
   cargo test --profile nightly --workspace --test bridge http_chaos:: -- --nocapture
+part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 GONGJI_TEST_SKIP_NONE=1 \
+  cargo test --profile nightly --workspace --test whole_country -- --nocapture
 part clients 0 env "$program" tests/clients/judge.py --seed @seed
 part upgrade 0 scripts/upgrade.sh
 part mutants 0 tests/mutants/run.py

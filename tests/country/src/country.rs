@@ -29,10 +29,14 @@ pub struct Country {
     pub people: Vec<Person>,
     pub relations: Vec<Relation>,
     pub bills: Vec<Bill>,
+    /// The numbers of cards that were freed today. Their true owners come on the next working day.
+    pub freed_numbers: Vec<String>,
     /// The days on which anything has happened.
     pub days: Vec<Date>,
     /// For each closed month and province, the balance of receivables and payables in its signed statement.
     pub statements: BTreeMap<(String, &'static str), Fen>,
+    /// The family that the last step has concerned.
+    pub last_family: Option<usize>,
     /// The last number that a message, a bill, a card or a case has got.
     pub serial: Cell<u32>,
 }
@@ -78,6 +82,10 @@ impl Country {
         format!("K-{}", self.next_serial())
     }
 
+    pub fn card_number(&self) -> String {
+        format!("TEST-ID-{}", self.next_serial())
+    }
+
     /// A new message of an institution.
     pub fn message(&self, code: &str, infno: &'static str, input: Value) -> Message {
         let time = self.clock.date_time().replace(['-', ' ', ':'], "");
@@ -116,21 +124,29 @@ impl Country {
         Duration::from_millis(self.rng.random_range(0..250))
     }
 
-    /// Chooses a living person, with whose family the step is concerned.
+    /// Chooses one of several things, each of a family. Half of the time, that is the family of the last choice, because
+    /// faults need several steps that concern the same money.
+    fn pick<T>(&mut self, mut candidates: Vec<(usize, T)>) -> Option<T> {
+        let is_last = |(family, _): &(usize, T)| Some(*family) == self.last_family;
+        if self.rng.random_bool(0.5) && candidates.iter().any(is_last) {
+            candidates.retain(is_last);
+        }
+        let (family, chosen) = candidates.into_iter().choose(&mut self.rng)?;
+        self.last_family = Some(family);
+        self.story.subject.family = Some(family);
+        Some(chosen)
+    }
+
+    /// Chooses a living person.
     pub fn pick_person(&mut self, fits: impl Fn(&Person) -> bool) -> Option<(usize, Person)> {
-        let fitting =
-            self.people.iter().cloned().enumerate().filter(|(_, person)| person.is_alive && fits(person));
-        let (index, person) = fitting.choose(&mut self.rng)?;
-        self.story.subject.family = Some(person.family);
-        Some((index, person))
+        let fitting = self.people.iter().enumerate().filter(|(_, person)| person.is_alive && fits(person));
+        self.pick(fitting.map(|(index, person)| (person.family, (index, person.clone()))).collect())
     }
 
     /// Chooses an active relation.
     pub fn pick_relation(&mut self) -> Option<Relation> {
-        let relation =
-            self.relations.iter().filter(|relation| relation.is_active).choose(&mut self.rng)?.clone();
-        self.story.subject.family = Some(self.people[relation.donor].family);
-        Some(relation)
+        let active = self.relations.iter().filter(|relation| relation.is_active);
+        self.pick(active.map(|relation| (self.people[relation.donor].family, relation.clone())).collect())
     }
 
     /// Chooses a patient, most often one whom relatives help.
@@ -147,8 +163,8 @@ impl Country {
         let reach = if self.chance(0.3) { 4 } else { usize::MAX };
         let needs_aid = self.chance(0.9);
         let fitting = self.bills.iter().rev().filter(|bill| (bill.had_aid || !needs_aid) && fits(self, bill));
-        let fitting: Vec<Bill> = fitting.take(reach).cloned().collect();
-        let bill = fitting.into_iter().choose(&mut self.rng)?;
+        let fitting = fitting.take(reach).map(|bill| (self.people[bill.patient].family, bill.clone()));
+        let bill = self.pick(fitting.collect())?;
         self.story.subject = self.subject_of(&bill);
         Some(bill)
     }

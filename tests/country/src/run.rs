@@ -4,7 +4,7 @@ use crate::calendar::{self, Clock};
 use crate::country::Country;
 use crate::deployment::processes::{Processes, Victim};
 use crate::judge;
-use crate::steps::{self, STEPS, Step, clearing, founding};
+use crate::steps::{self, STEPS, Step, clearing, founding, ids};
 use crate::story::Counts;
 use futures::FutureExt;
 use rand::RngExt;
@@ -26,6 +26,8 @@ const COMMON_WEIGHT: u32 = 10;
 const KILL_PROBABILITY: f64 = 0.06;
 /// The day of the fourth month on which the last one is cleared. No refund can be undone by then.
 const LAST_DAY: i64 = 10;
+/// The time limit of a seed. It only ends one that hangs.
+const SEED_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 struct Run {
     country: Country,
@@ -62,7 +64,8 @@ pub async fn three_months(seed: u64) -> Counts {
     let mix = STEPS.iter().map(|step| (step, draw_weight(step, &mut rng))).collect();
     let mut run = Run { country, processes, mix, rng };
 
-    if let Err(panic) = AssertUnwindSafe(run.all_months()).catch_unwind().await {
+    let months = harness::within(SEED_TIMEOUT, format!("seed {seed}"), run.all_months());
+    if let Err(panic) = AssertUnwindSafe(months).catch_unwind().await {
         std::fs::write(folder.path().join("story.txt"), run.country.story.whole()).expect("written");
         folder.disable_cleanup(true);
         eprintln!("seed {seed}: the logs and story.txt are kept in {}", folder.path().display());
@@ -106,6 +109,8 @@ impl Run {
     async fn begin_day(&mut self, day: Date) {
         self.processes.pass_night(&self.country.ledger, day).await;
         self.country.days.push(day);
+        self.country.story.begin_step();
+        ids::enrol_true_owners(&mut self.country).await;
         self.country.story.begin_step();
     }
 

@@ -7,8 +7,8 @@ use time::Date;
 
 /// The kind of a settlement at a platform for which relatives have paid.
 pub const AIDED_SETTLEMENT: &str = "a settlement has aid";
-/// The most lines in the report of a failure.
-const MAX_REPORT_LINES: usize = 25;
+/// The most lines in the report of a failure, apart from those of its bill.
+const MAX_REPORT_LINES: usize = 20;
 
 /// Those whom a line or a finding concerns. With none of them, it concerns the whole country.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -70,11 +70,14 @@ impl Story {
         self.lines.push(Line { step: self.step, day, subject: self.subject.clone(), text });
     }
 
-    /// The last lines that concern a subject.
+    /// The last lines that concern a subject. For a bill, these are its own lines, and the last ones before their end.
     pub fn about(&self, subject: &Subject) -> String {
-        let lines: Vec<&Line> =
-            self.lines.iter().filter(|line| subject.is_touched_by(&line.subject)).collect();
-        lines[lines.len().saturating_sub(MAX_REPORT_LINES)..].iter().map(ToString::to_string).collect()
+        let is_of_bill = |line: &Line| subject.bill.is_some() && line.subject.bill == subject.bill;
+        let end = self.lines.iter().rposition(is_of_bill).map_or(self.lines.len(), |last| last + 1);
+        let lines = self.lines[..end].iter().rev().filter(|line| subject.is_touched_by(&line.subject));
+        let shown = lines.enumerate().filter(|(age, line)| *age < MAX_REPORT_LINES || is_of_bill(line));
+        let shown: Vec<String> = shown.map(|(_, line)| line.to_string()).collect();
+        shown.into_iter().rev().collect()
     }
 
     pub fn whole(&self) -> String {

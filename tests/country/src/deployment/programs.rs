@@ -29,6 +29,11 @@ impl Invocation {
         Invocation { program: program.to_owned(), arguments }
     }
 
+    pub fn and(mut self, more: &[&str]) -> Invocation {
+        self.arguments.extend(more.iter().map(ToString::to_string));
+        self
+    }
+
     fn command(&self, clock: &Clock) -> Command {
         let mut command = testbed::server::command(&self.program);
         command.args(&self.arguments).env("LD_PRELOAD", &*LIBFAKETIME);

@@ -13,9 +13,9 @@ use time::Date;
 pub async fn compare(country: &Country, first: Date) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (index, hospital) in country.hospitals.iter().enumerate() {
-        let classes: BTreeSet<_> =
-            hospital.rows.iter().map(|row| (&row.code, &row.insutype, &row.clr_type)).collect();
-        for (code, insutype, clr_type) in classes {
+        let classes: BTreeSet<_> = hospital.rows.iter().map(|row| (&row.insutype, &row.clr_type)).collect();
+        let code = hospital.code();
+        for (insutype, clr_type) in classes {
             let mut data = json!({
                 "insutype": insutype, "clr_type": clr_type, "setl_optins": code[1..7],
                 "stmt_begndate": first.to_string(), "stmt_enddate": country.clock.today().to_string(),
@@ -23,7 +23,7 @@ pub async fn compare(country: &Country, first: Date) -> Vec<Finding> {
             if let Some(flag) = hospital.refund_flag {
                 data["REFD_SETL_FLAG"] = flag.into();
             }
-            let comparison = Comparison { country, hospital, code, data };
+            let comparison = Comparison { country, hospital, data };
             if let Err(difference) = comparison.run().await {
                 let text = format!("{code} compares {}: {difference}", comparison.data);
                 findings.push(Finding { subject: Subject::hospital(index), text });
@@ -33,17 +33,16 @@ pub async fn compare(country: &Country, first: Date) -> Vec<Finding> {
     findings
 }
 
-/// The comparison of one class of rows under one code.
+/// The comparison of one class of rows.
 struct Comparison<'a> {
     country: &'a Country,
     hospital: &'a Hospital,
-    code: &'a str,
     data: Value,
 }
 
 impl Comparison<'_> {
     async fn run(&self) -> Result<(), String> {
-        let rows = rows::selected(&self.hospital.rows, self.code, &self.data);
+        let rows = rows::selected(&self.hospital.rows, self.hospital.code(), &self.data);
         self.compare_sums(&rows).await?;
         match rows.split_first() {
             Some((left_out, others)) => self.compare_rows(left_out, others).await,
@@ -79,7 +78,7 @@ impl Comparison<'_> {
     }
 
     async fn send(&self, infno: &'static str, input: Value) -> Result<Bytes, String> {
-        let message = self.country.message(self.code, infno, input);
+        let message = self.country.message(self.hospital.code(), infno, input);
         self.hospital.send(&self.country.clock, &message).await.ok_or(format!("{infno} has no answer"))
     }
 

@@ -17,6 +17,8 @@ use time::Date;
 
 /// The time after which a difference counts as lasting.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// The time in which a bridge usually books what the ledger has decided.
+const BRIDGE_LAG: Duration = Duration::from_millis(300);
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(3);
 const MAX_SHOWN_FINDINGS: usize = 8;
@@ -34,6 +36,9 @@ pub async fn compare_books(country: &Country) {
             Ok(readings) => readings,
             Err(finding) => return vec![finding],
         };
+        // Most often, only a bridge is behind, and the readings stay right.
+        testbed::poll(BRIDGE_LAG, async || accounts::compare(country, &readings).is_empty().then_some(()))
+            .await;
         let checks = [bills::compare, accounts::compare, provinces::compare];
         checks.into_iter().flat_map(|check| check(country, &readings)).collect()
     })

@@ -10,6 +10,7 @@ use crate::story::Subject;
 use futures::future::try_join_all;
 use serde_json::Value;
 use std::collections::BTreeMap;
+use time::Date;
 
 pub struct Readings {
     /// By the index of the person.
@@ -73,11 +74,8 @@ async fn read_days(country: &Country, hospital: usize) -> Result<BTreeMap<String
     let mut rows = BTreeMap::new();
     for code in &country.hospitals[hospital].codes {
         for day in &country.days {
-            let path = format!("/v1/institutions/{code}/days/{day}");
-            let listed = country.ledger.get(&Role::Institution(code.clone()), &path).await?;
-            rows.extend(
-                items(&listed["rows"]).iter().map(|row| (text(&row["position"]).to_owned(), row.clone())),
-            );
+            let listed = read_day(country, hospital, code, *day).await?;
+            rows.extend(listed.into_iter().map(|row| (text(&row["position"]).to_owned(), row)));
         }
     }
     let mut owed = BTreeMap::new();
@@ -86,6 +84,20 @@ async fn read_days(country: &Country, hospital: usize) -> Result<BTreeMap<String
             fen(&row["parts"]["aid"]) + fen(&row["parts"]["own"]);
     }
     Ok(owed)
+}
+
+async fn read_day(country: &Country, hospital: usize, code: &str, day: Date) -> Result<Vec<Value>, String> {
+    let path = format!("/v1/institutions/{code}/days/{day}");
+    let filed = &country.hospitals[hospital].filed_days;
+    if let Some(rows) = filed.borrow().get(&path) {
+        return Ok(rows.clone());
+    }
+    let listed = country.ledger.get(&Role::Institution(code.to_owned()), &path).await?;
+    let rows = items(&listed["rows"]).to_vec();
+    if listed["day_over"] == true {
+        filed.borrow_mut().insert(path, rows.clone());
+    }
+    Ok(rows)
 }
 
 async fn read_position(country: &Country, province: &'static str) -> Result<Fen, String> {

@@ -1,7 +1,7 @@
 //! A hospital or a pharmacy, and its line to the gateways of its province.
 
 use super::platform::Treatment;
-use super::rows::Row;
+use super::rows::{self, Row};
 use crate::calendar::Clock;
 use crate::deployment::https;
 use crate::deployment::ledger::Role;
@@ -10,6 +10,8 @@ use gateway::signature::{Family, Key};
 use hyper::{Request, StatusCode};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use std::cell::RefCell;
+use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;
 use testbed::cluster::READY_TIMEOUT;
@@ -71,6 +73,8 @@ pub struct Hospital {
     pub refund_flag: Option<&'static str>,
     /// The book of its tills, with the answers that they got from the gateways.
     pub rows: Vec<Row>,
+    /// The ledger's rows of the days that are over, by the path from which the hospital has fetched them.
+    pub filed_days: RefCell<HashMap<String, Vec<Value>>>,
 }
 
 impl Hospital {
@@ -87,7 +91,7 @@ impl Hospital {
     }
 
     pub fn possible_codes(&self) -> Vec<String> {
-        (1..=MAX_CODES).map(|number| format!("{}{number}", &self.codes[0][..11])).collect()
+        (1..=MAX_CODES).map(|number| format!("{}{number}", rows::institution(self.code()))).collect()
     }
 
     pub fn secret(code: &str) -> String {

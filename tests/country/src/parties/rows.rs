@@ -96,12 +96,17 @@ pub fn stands(rows: &[Row], row: &Row) -> bool {
     row.cancels.is_none() && rows.iter().all(|other| other.cancels.as_ref() != Some(&row.setl_id))
 }
 
-/// The rows of an institution that a comparison (3201, 3202) is about. With `REFD_SETL_FLAG` 0, it leaves out the
-/// cancellations, and the settlements that they have cancelled.
+/// The part that all codes of an institution have in common.
+pub fn institution(code: &str) -> &str {
+    &code[..11]
+}
+
+/// The rows of an institution that a comparison (3201, 3202) is about, under any of its codes. With `REFD_SETL_FLAG` 0,
+/// it leaves out the cancellations, and the settlements that they have cancelled.
 pub fn selected<'a>(rows: &'a [Row], code: &str, data: &Value) -> Vec<&'a Row> {
     let days = text(&data["stmt_begndate"])..=text(&data["stmt_enddate"]);
     let is_selected = |row: &&Row| {
-        row.code == code
+        institution(&row.code) == institution(code)
             && days.contains(&row.day())
             && data["clr_type"] == row.clr_type
             && data["insutype"] == row.insutype

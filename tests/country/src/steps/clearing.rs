@@ -62,48 +62,53 @@ fn about(line: &Value, amount: Fen) -> Value {
     json!({"month": line["month"], "payer": line["payer"], "payee": line["payee"], "amount": yuan(amount)})
 }
 
-/// Pays a line in two parts. The first one may be recalled.
+/// Pays a line. Now and then, a part is marked in the statement, recalled, and marked again with the same reference.
 async fn pay(country: &mut Country, line: &Value) {
-    let payer = Role::Province(country.province(text(&line["payer"])).code);
-    let payee = Role::Province(country.province(text(&line["payee"])).code);
+    let payer = country.province(text(&line["payer"])).code;
+    let payee = country.province(text(&line["payee"])).code;
     let amount = fen(&line["amount"]);
-    let part = amount / 3;
+    let part = if country.chance(0.1) { amount / 3 } else { 0 };
     if part > 0 {
-        country.demand(&payer, "pay_clearing", about(line, part)).await;
-    }
-    if part > 0 && country.chance(0.2) {
+        approve_part_payment(country, payer, line, part).await;
         let mut recall = about(line, part);
         recall["file"] = country.case_number().into();
-        country.demand(&payer, "recall_clearing", recall).await;
-        country.demand(&payee, "confirm_recall", about(line, part)).await;
-        country.demand(&payer, "pay_clearing", about(line, part)).await;
+        country.demand(&Role::Province(payer), "recall_clearing", recall).await;
+        country.demand(&Role::Province(payee), "confirm_recall", about(line, part)).await;
+        approve_part_payment(country, payer, line, part).await;
         country.story.counts.add(PAYMENT_RECALLED);
     }
-    country.demand(&payer, "pay_clearing", about(line, amount - part)).await;
+    country.demand(&Role::Province(payer), "pay_clearing", about(line, amount - part)).await;
+}
+
+/// One person marks a part payment in the sheet of lines, and another one approves it by its code.
+async fn approve_part_payment(country: &mut Country, province: &'static str, line: &Value, part: Fen) {
+    let [month, payer, payee, amount] = ["month", "payer", "payee", "amount"].map(|name| text(&line[name]));
+    let part = yuan(part);
+    let sheet = format!(
+        "处理,异议案号或银行流水号,部分付款金额,月份,省份,付方统筹区,收方统筹区,清算金额,未付金额\n\
+         部分付款,B-{payer}-{payee},{part},{month},{province},{payer},{payee},{amount},{amount}\n"
+    );
+    let file = country.folder.join(format!("marks-{month}-{province}.csv")).display().to_string();
+    std::fs::write(&file, sheet).expect("written");
+    let shown = statement_command(country, province, &["submit", &file, "-o", "json"]).await;
+    let shown: Value = serde_json::from_str(&shown).expect("JSON");
+    statement_command(country, province, &["submit", &file, "--approve", text(&shown["code"])]).await;
+    country.tell(format!("province {province} approves the part payment of {part} from {payer} to {payee}"));
+}
+
+/// Runs `gongji statement` with the certificate of a province.
+async fn statement_command(country: &Country, province: &'static str, arguments: &[&str]) -> String {
+    let certs = country.ledger.certificates.folder_of(&Role::Province(province).name());
+    let nodes = country.ledger.addresses.join(",");
+    let invocation = Invocation::new(program::gongji(), &[&"statement"]).and(arguments);
+    invocation.and(&["--certs", &certs.to_string_lossy(), "--addr", &nodes]).run(&country.clock).await
 }
 
 /// Writes the statement of a province, and returns its rows by the other provinces.
 async fn statement(country: &Country, month: &str, province: &'static str) -> BTreeMap<String, StatementRow> {
     let folder = country.folder.join("statements");
-    let certs = country.ledger.certificates.folder_of(&Role::Province(province).name());
-    let nodes = country.ledger.addresses.join(",");
-    let build = Invocation::new(
-        program::gongji(),
-        &[
-            &"statement",
-            &"build",
-            &month,
-            &"--province",
-            &province,
-            &"--out",
-            &folder,
-            &"--certs",
-            &certs,
-            &"--addr",
-            &nodes,
-        ],
-    );
-    build.run(&country.clock).await;
+    let build = ["build", month, "--province", province, "--out", &folder.to_string_lossy()];
+    statement_command(country, province, &build).await;
 
     let file = folder.join(format!("gongji-{month}-{province}-provinces.csv"));
     let mut reader = csv::Reader::from_path(file).expect("a statement");

@@ -118,6 +118,17 @@ pub async fn pay_premium(country: &mut Country) -> Option<()> {
     pay_premium_as(country, patient, &person.app()).await
 }
 
+pub async fn pay_premium_at_counter(country: &mut Country) -> Option<()> {
+    let (patient, person) = country.pick_person(|person| person.insurance == Insurance::Resident)?;
+    pay_premium_as(country, patient, &person.agency()).await
+}
+
+pub async fn pay_premium_as_donor(country: &mut Country) -> Option<()> {
+    let relation = country.pick_relation()?;
+    pay_premium_as(country, relation.beneficiary, &country.people[relation.donor].app()).await
+}
+
+/// Pays the premium of this year or the next. Often the payer changes her mind, so that it can be paid again.
 async fn pay_premium_as(country: &mut Country, patient: usize, role: &Role) -> Option<()> {
     let bill = new_bill(country, patient, None);
     let fields = json!({
@@ -126,6 +137,11 @@ async fn pay_premium_as(country: &mut Country, patient: usize, role: &Role) -> O
     });
     let done = country.ask(role, "pay_premium", fields).await?;
     book(country, &bill, &done);
+    if country.chance(0.4)
+        && let Some(reversed) = country.ask(role, "reverse", json!({"original": done.request_id()})).await
+    {
+        book(country, &bill, &reversed);
+    }
     Some(())
 }
 

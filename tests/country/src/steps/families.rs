@@ -4,6 +4,7 @@ use super::founding;
 use crate::calendar;
 use crate::country::Country;
 use crate::deployment::ledger::{Done, Role};
+use crate::judge;
 use crate::money::{text, yuan};
 use crate::parties::people::{Insurance, Person, Relation};
 use rand::RngExt;
@@ -107,4 +108,23 @@ pub async fn reduce_quota(country: &mut Country) -> Option<()> {
     let relation = country.pick_relation()?;
     let fields = json!({"relation": relation.id, "amount": yuan(country.amount(200))});
     country.ask(&country.people[relation.donor].app(), "reduce_quota", fields).await.map(drop)
+}
+
+/// A counter funds a quota with too large an amount, and takes the excess back.
+pub async fn fund_too_much(country: &mut Country) -> Option<()> {
+    let relation = country.pick_relation()?;
+    let area = country.people[relation.donor].account_area?;
+    let book = country.province(area).systems.as_ref()?.book.clone();
+    // The bridge freezes this money afterwards, so the counter sees to it that nothing else takes it first.
+    judge::compare_books(country).await;
+    let free = book.lock().accounts.get(&relation.donor)?.free();
+    let amount = Some(country.amount(900)).filter(|amount| *amount <= free)?;
+    let fields = json!({"relation": relation.id, "amount": yuan(amount), "reference": country.case_number()});
+    country.ask(&Role::Agency(area), "fund_quota", fields).await?;
+    tokio::time::sleep(country.reaction_time()).await;
+    let excess =
+        json!({"relation": relation.id, "amount": yuan(amount * 9 / 10), "file": country.case_number()});
+    country.demand(&Role::Agency(area), "recall_import", excess).await;
+    judge::compare_books(country).await;
+    Some(())
 }

@@ -30,7 +30,7 @@ const INSTITUTIONS: [(&str, &str); 4] = [
 ];
 const SIGNATURES: [(&str, &dyn Family); 3] = [("tif", &Tif), ("csb", &Csb), ("x-ca", &XCa)];
 const REFUND_FLAGS: [Option<&str>; 4] = [None, Some(""), Some("0"), Some("1")];
-const FAMILIES: usize = 4;
+pub const FAMILIES: usize = 3;
 const MEMBERS: [Insurance; 4] =
     [Insurance::Employee, Insurance::Employee, Insurance::Resident, Insurance::Resident];
 
@@ -55,6 +55,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
             signature: *SIGNATURES.choose(&mut rng).expect("a family"),
             refund_flag,
             rows: Vec::new(),
+            filed_days: Default::default(),
         }
     });
     Country {
@@ -68,8 +69,10 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
         people: Vec::new(),
         relations: Vec::new(),
         bills: Vec::new(),
+        freed_numbers: Vec::new(),
         days: Vec::new(),
         statements: Default::default(),
+        last_family: None,
         serial: Default::default(),
     }
 }
@@ -122,7 +125,8 @@ pub async fn populate(country: &mut Country) {
         country.story.subject.family = Some(family);
         for insurance in MEMBERS {
             let person = new_person(country, family, insurance);
-            enrol(country, person).await;
+            let index = enrol(country, person).await;
+            pay_opening_balance(country, index).await;
         }
     }
     for _ in 0..FAMILIES * MEMBERS.len() {
@@ -135,20 +139,23 @@ pub async fn populate(country: &mut Country) {
 pub fn new_person(country: &mut Country, family: usize, insurance: Insurance) -> Person {
     let areas: Vec<&str> = country.provinces.iter().flat_map(|province| province.areas).collect();
     let area = *areas.choose(&mut country.rng).expect("an area");
-    let number = format!("TEST-ID-{}", country.next_serial());
+    let number = country.card_number();
     let account_area = (insurance == Insurance::Employee).then_some(area);
     Person { family, id: id_of(&number), number, insurance, area, account_area, is_alive: true }
 }
 
-/// Enrols a person, and opens the account with some money. Returns the person's index.
+/// Enrols a person. Returns the person's index.
 pub async fn enrol(country: &mut Country, person: Person) -> usize {
     let index = country.people.len();
     country.people.push(person.clone());
     let fields = json!({"person": person.id, "insurance": person.insurance.name(), "area": person.area});
     country.demand(&person.agency(), "enrol_person", fields).await;
     country.demand(&person.app(), "activate_wallet", json!({"person": person.id})).await;
-    if person.account_area.is_some() {
+    index
+}
+
+pub async fn pay_opening_balance(country: &mut Country, index: usize) {
+    if country.people[index].account_area.is_some() {
         accounts::credit(country, index, 800_000).await;
     }
-    index
 }

@@ -1,27 +1,105 @@
 //! People get new ids, for good reasons and by mistake.
 
+use super::founding::{self, FAMILIES};
+use super::{accounts, till};
 use crate::country::Country;
-use crate::parties::people::id_of;
+use crate::deployment::ledger::Role;
+use crate::parties::book::Book;
+use crate::parties::people::{Insurance, Person, id_of};
+use parking_lot::MutexGuard;
+use rand::RngExt;
 use serde_json::json;
 
-/// Lets every book that has an account of a person find it by one more id.
-fn add_to_books(country: &Country, person: usize, id: &str) {
-    for systems in country.provinces.iter().filter_map(|province| province.systems.as_ref()) {
-        let mut book = systems.book.lock();
-        if book.accounts.contains_key(&person) {
-            book.owners.insert(id.to_owned(), person);
-        }
+pub const TRUE_OWNER_ENROLLED: &str = "the true owner of a freed number is enrolled";
+
+fn books(country: &Country) -> impl Iterator<Item = MutexGuard<'_, Book>> {
+    country.provinces.iter().filter_map(|province| Some(province.systems.as_ref()?.book.lock()))
+}
+
+/// Gives a person another card. Every book that has an account of the person finds it by the new id, too.
+fn hand_out_card(country: &mut Country, index: usize, number: String) -> String {
+    let id = id_of(&number);
+    for mut book in books(country).filter(|book| book.accounts.contains_key(&index)) {
+        book.owners.insert(id.clone(), index);
     }
+    country.tell(format!("{} gets a card with the id {id}", country.people[index].id));
+    country.people[index].number = number;
+    country.people[index].id.clone_from(&id);
+    id
 }
 
 pub async fn get_new_card(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_person(|_| true)?;
-    let number = format!("TEST-ID-{}", country.next_serial());
-    let id = id_of(&number);
-    add_to_books(country, index, &id);
+    let id = hand_out_card(country, index, country.card_number());
     let fields = json!({"person": person.id, "new_id": id, "file": country.case_number()});
     country.demand(&person.agency(), "replace_id", fields).await;
-    country.people[index].number = number;
-    country.people[index].id = id;
     Some(())
+}
+
+/// The number under which a person has been enrolled turns out to be somebody else's.
+pub async fn correct_wrong_number(country: &mut Country) -> Option<()> {
+    let (index, person) = country.pick_person(|_| true)?;
+    let id = hand_out_card(country, index, country.card_number());
+    let fields = json!({"id": person.id, "new_id": id, "file": country.case_number()});
+    country.demand(&person.agency(), "free_id", fields).await;
+    country.freed_numbers.push(person.number);
+    Some(())
+}
+
+/// A clerk gives a person the number of a stranger, and takes it back.
+pub async fn mistype_number(country: &mut Country) -> Option<()> {
+    let (index, person) = country.pick_person(|_| true)?;
+    let number = country.card_number();
+    let fields = json!({"person": person.id, "new_id": id_of(&number), "file": country.case_number()});
+    country.demand(&person.agency(), "replace_id", fields).await;
+    till::work_meanwhile(country, Some(index)).await;
+    let fields = json!({"id": id_of(&number), "new_id": person.id, "file": country.case_number()});
+    country.demand(&person.agency(), "free_id", fields).await;
+    country.freed_numbers.push(number);
+    Some(())
+}
+
+/// The books forget the numbers that were freed, and their true owners take part.
+pub async fn enrol_true_owners(country: &mut Country) {
+    for number in std::mem::take(&mut country.freed_numbers) {
+        let id = id_of(&number);
+        for mut book in books(country) {
+            book.owners.remove(&id);
+        }
+        let owner = Person { number, id, ..stranger(country) };
+        country.story.subject.family = Some(owner.family);
+        let index = founding::enrol(country, owner).await;
+        founding::pay_opening_balance(country, index).await;
+        country.story.counts.add(TRUE_OWNER_ENROLLED);
+    }
+}
+
+fn stranger(country: &mut Country) -> Person {
+    let family = country.rng.random_range(0..FAMILIES);
+    let insurance = if country.chance(0.7) { Insurance::Employee } else { Insurance::Resident };
+    founding::new_person(country, family, insurance)
+}
+
+/// The nation joins a person with a stranger who has just been enrolled, and undoes that.
+pub async fn join_strangers(country: &mut Country) -> Option<()> {
+    let (index, person) = country.pick_person(|_| true)?;
+    let stranger = stranger(country);
+    let mut ids = [person.id, stranger.id.clone()];
+    let account_area = stranger.account_area;
+    let other = founding::enrol(country, stranger).await;
+    if let Some(area) = account_area {
+        accounts::open_in_book(country, other, area);
+    }
+    if country.chance(0.5) {
+        ids.reverse();
+    }
+    let fields = json!({"person": ids[0], "new_id": ids[1], "file": country.case_number()});
+    let joined = country.ask(&Role::Nation, "replace_id", fields).await;
+    if joined.is_some() {
+        till::work_meanwhile(country, Some(index)).await;
+        let fields = json!({"person": ids[1], "file": country.case_number()});
+        country.demand(&Role::Nation, "undo_join", fields).await;
+    }
+    founding::pay_opening_balance(country, other).await;
+    joined.map(drop)
 }

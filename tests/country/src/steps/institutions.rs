@@ -1,8 +1,10 @@
 //! Hospitals and pharmacies get new codes, and change their areas.
 
 use super::founding::register_code;
+use super::till;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
+use crate::parties::rows;
 use crate::story::Subject;
 use rand::RngExt;
 use serde_json::json;
@@ -23,6 +25,28 @@ pub async fn get_new_code(country: &mut Country) -> Option<()> {
     register_code(country, index, &successor).await;
     country.demand(&province, "replace_institution", fields).await;
     country.hospitals[index].codes.push(successor);
+    Some(())
+}
+
+/// A clerk names another institution as the successor, and withdraws that. The other one then has no right to refund.
+pub async fn name_wrong_successor(country: &mut Country) -> Option<()> {
+    let (index, province) = pick(country);
+    let code = country.hospitals[index].code().to_owned();
+    let other = format!("{}9", rows::institution(&code));
+    register_code(country, index, &other).await;
+    let fields = json!({"institution": code, "successor": other, "file": country.case_number()});
+    country.demand(&province, "replace_institution", fields).await;
+    till::work_meanwhile(country, None).await;
+    if country.chance(0.5) {
+        let fields = json!({"institution": code, "successor": code, "file": country.case_number()});
+        country.demand(&province, "replace_institution", fields).await;
+    }
+    register_code(country, index, &code).await;
+
+    if let Some(bill) = country.pick_bill(|_, bill| bill.hospital == Some(index) && bill.payment.is_some()) {
+        // The hospital does not book this, so the judge notices if it is done.
+        country.ask(&Role::Institution(other), "refund", json!({"payment": bill.payment})).await;
+    }
     Some(())
 }
 

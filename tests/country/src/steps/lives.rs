@@ -24,9 +24,10 @@ pub async fn move_within_province(country: &mut Country) -> Option<()> {
 
 /// An employee takes a job in another province. If the transfer is refused or fails, the old insurance goes on.
 pub async fn transfer(country: &mut Country) -> Option<()> {
-    let (index, person) = country.pick_person(|person| person.insurance == Insurance::Employee)?;
-    let elsewhere = country.provinces.iter().filter(|province| !province.areas.contains(&person.area));
-    let to = elsewhere.flat_map(|province| province.areas).choose(&mut country.rng)?;
+    let has_account_here = |person: &Person| person.account_area == Some(person.area);
+    let (index, person) =
+        country.pick_person(|person| person.insurance == Insurance::Employee && has_account_here(person))?;
+    let to = area_elsewhere(country, &person);
     let status = |status: &str| json!({"person": person.id, "status": status});
     country.demand(&person.agency(), "set_insurance_status", status("INSURANCE_STATUS_STOPPED")).await;
     if transfer_account(country, index, to).await.is_none() {
@@ -36,6 +37,41 @@ pub async fn transfer(country: &mut Country) -> Option<()> {
     country.people[index].area = to;
     accounts::credit(country, index, 300_000).await;
     Some(())
+}
+
+/// An area of another province than that of a person's insurance.
+fn area_elsewhere(country: &mut Country, person: &Person) -> &'static str {
+    let elsewhere = country.provinces.iter().filter(|province| !province.areas.contains(&person.area));
+    elsewhere.flat_map(|province| province.areas).choose(&mut country.rng).expect("another province")
+}
+
+/// An insurance is terminated, and the person is insured in another province without a transfer.
+pub async fn start_anew_elsewhere(country: &mut Country) -> Option<()> {
+    let (index, person) = country.pick_person(|person| person.insurance == Insurance::Employee)?;
+    let to = area_elsewhere(country, &person);
+    let insurance = if country.chance(0.8) { Insurance::Employee } else { Insurance::Resident };
+    let termination = json!({"person": person.id, "reason": "TERMINATION_OTHER"});
+    country.demand(&person.agency(), "terminate_insurance", termination).await;
+    country.end_relations(index);
+    accounts::open_in_book(country, index, to);
+
+    let enrolment = |insurance: Insurance, area| json!({"person": person.id, "insurance": insurance.name(), "area": area});
+    if country.ask(&Role::Agency(to), "enrol_person", enrolment(insurance, to)).await.is_none() {
+        country.demand(&person.agency(), "enrol_person", enrolment(person.insurance, person.area)).await;
+        return None;
+    }
+    let record = country.read(&person.app(), &format!("/v1/persons/{}", person.id)).await;
+    let has_come_along = record["person"]["account"]["area"] == to;
+    let account_area = if has_come_along { Some(to) } else { person.account_area };
+    country.people[index] = Person { insurance, area: to, account_area, ..person };
+    accounts::credit(country, index, 300_000).await;
+    Some(())
+}
+
+pub async fn fetch_left_account(country: &mut Country) -> Option<()> {
+    let (index, person) =
+        country.pick_person(|person| person.account_area.is_some_and(|area| area != person.area))?;
+    transfer_account(country, index, person.area).await
 }
 
 async fn transfer_account(country: &mut Country, index: usize, to: &'static str) -> Option<()> {
@@ -57,9 +93,7 @@ async fn transfer_account(country: &mut Country, index: usize, to: &'static str)
         return None;
     }
 
-    if let Some(systems) = &country.province(to).systems {
-        systems.book.lock().open(index, &person.id);
-    }
+    accounts::open_in_book(country, index, to);
     let received = country.demand(&Role::Agency(to), "receive_transfer", case.clone()).await;
     let amount = fen(&received.event("transfer_received")["amount"]);
     country.province_mut(to).book(index, amount);
@@ -116,10 +150,7 @@ pub async fn suspend_for_a_while(country: &mut Country) -> Option<()> {
     let party = json!({"person": person.id});
     let fields = json!({"party": party, "reason": "SUSPENSION_REASON_OTHER", "file": country.case_number()});
     country.demand(&province, "suspend", fields).await;
-    let subject = country.story.subject.clone();
-    till::settle(country).await;
-    till::cancel(country).await;
-    country.story.subject = subject;
+    till::work_meanwhile(country, None).await;
     country
         .demand(&province, "lift_suspension", json!({"party": party, "file": country.case_number()}))
         .await;

@@ -8,7 +8,7 @@ pub mod clearing;
 mod direct;
 mod families;
 pub mod founding;
-mod ids;
+pub mod ids;
 mod institutions;
 mod lives;
 mod till;
@@ -39,8 +39,10 @@ pub static STEPS: &[Step] = steps![
     16 families::part,
     30 families::set_quota,
     5 families::reduce_quota,
+    2 families::fund_too_much,
     50 till::settle,
     36 till::cancel,
+    6 till::cancel_by_mistake,
     8 till::reverse_settlement,
     12 till::reverse_cancellation,
     14 direct::settle,
@@ -48,7 +50,9 @@ pub static STEPS: &[Step] = steps![
     6 direct::refund,
     4 direct::refund_by_mistake,
     3 direct::reverse,
-    6 direct::pay_premium,
+    3 direct::pay_premium,
+    2 direct::pay_premium_at_counter,
+    4 direct::pay_premium_as_donor,
     3 direct::recover,
     3 direct::recover_by_mistake,
     6 accounts::contribute,
@@ -56,16 +60,27 @@ pub static STEPS: &[Step] = steps![
     2 accounts::credit_by_mistake,
     3 lives::move_within_province,
     4 lives::transfer,
+    2 lives::start_anew_elsewhere,
+    2 lives::fetch_left_account,
     1 lives::die,
     2 lives::register_death_by_mistake,
     2 lives::suspend_for_a_while,
     2 ids::get_new_card,
+    1 ids::correct_wrong_number,
+    1 ids::mistype_number,
+    1 ids::join_strangers,
     2 institutions::get_new_code,
+    1 institutions::name_wrong_successor,
     1 institutions::move_to_other_area,
 ];
 
 /// The outcomes inside of steps that a long run must meet, too.
 pub fn rare_outcomes() -> Vec<String> {
-    let named = [clearing::PAYMENT_RECALLED, families::EXPIRY_SET, lives::BALANCE_TRANSFERRED];
+    let named = [
+        clearing::PAYMENT_RECALLED,
+        families::EXPIRY_SET,
+        ids::TRUE_OWNER_ENROLLED,
+        lives::BALANCE_TRANSFERRED,
+    ];
     named.into_iter().map(String::from).chain(till::troubles()).collect()
 }

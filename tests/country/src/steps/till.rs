@@ -28,7 +28,23 @@ fn trouble_kind(purpose: &str, conduct: Conduct) -> String {
 }
 
 pub async fn settle(country: &mut Country) -> Option<()> {
-    let (patient, person) = country.pick_patient()?;
+    let (patient, _) = country.pick_patient()?;
+    settle_for(country, patient).await
+}
+
+/// The tills go on working while something else is under way, which then is the subject again.
+pub async fn work_meanwhile(country: &mut Country, patient: Option<usize>) {
+    let subject = country.story.subject.clone();
+    match patient {
+        Some(patient) => settle_for(country, patient).await,
+        None => settle(country).await,
+    };
+    cancel(country).await;
+    country.story.subject = subject;
+}
+
+async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
+    let person = country.people[patient].clone();
     let behind_gateways =
         (0..country.hospitals.len()).filter(|index| country.hospitals[*index].gateways.is_some());
     let hospital = behind_gateways.choose(&mut country.rng)?;
@@ -55,21 +71,34 @@ pub async fn settle(country: &mut Country) -> Option<()> {
 }
 
 pub async fn cancel(country: &mut Country) -> Option<()> {
+    cancel_any(country).await.map(drop)
+}
+
+/// A cashier cancels the wrong settlement, and reverses that before anything else happens. It must then stand again.
+pub async fn cancel_by_mistake(country: &mut Country) -> Option<()> {
+    let (bill, row) = cancel_any(country).await?;
+    tokio::time::sleep(country.reaction_time()).await;
+    let reversed = reverse_row(country, &bill, &row, treatment(&row).cancel, &[]).await;
+    assert!(reversed.is_some(), "a cancellation stays:\n{}", country.story.about(&country.story.subject));
+    reversed
+}
+
+async fn cancel_any(country: &mut Country) -> Option<(Bill, Row)> {
     let (bill, row) = pick_last_row(country, |row| row.cancels.is_none())?;
     let data = json!({"psn_no": row.psn_no, "setl_id": row.setl_id, "mdtrt_id": row.mdtrt_id});
     let code = country.hospitals[bill.hospital?].code();
     let message = country.message(code, treatment(&row).cancel, json!({"data": data}));
-    transact(country, &bill, "cancellation", message).await.map(drop)
+    transact(country, &bill, "cancellation", message).await.map(|row| (bill, row))
 }
 
 pub async fn reverse_settlement(country: &mut Country) -> Option<()> {
     let (bill, row) = pick_last_row(country, |row| row.cancels.is_none())?;
-    reverse_row(country, &bill, &row, treatment(&row).settle).await
+    reverse_row(country, &bill, &row, treatment(&row).settle, &[Conduct::Refuses]).await
 }
 
 pub async fn reverse_cancellation(country: &mut Country) -> Option<()> {
     let (bill, row) = pick_last_row(country, |row| row.cancels.is_some())?;
-    reverse_row(country, &bill, &row, treatment(&row).cancel).await
+    reverse_row(country, &bill, &row, treatment(&row).cancel, &[Conduct::Refuses]).await
 }
 
 fn treatment(row: &Row) -> Treatment {
@@ -103,8 +132,14 @@ async fn transact(country: &mut Country, bill: &Bill, purpose: &str, message: Me
 }
 
 /// Reverses a message whose answer the till has booked.
-async fn reverse_row(country: &mut Country, bill: &Bill, row: &Row, infno: &str) -> Option<()> {
-    let answer = reverse(country, bill, infno, &row.msgid, &[Conduct::Refuses]).await;
+async fn reverse_row(
+    country: &mut Country,
+    bill: &Bill,
+    row: &Row,
+    infno: &str,
+    refusals: &[Conduct],
+) -> Option<()> {
+    let answer = reverse(country, bill, infno, &row.msgid, refusals).await;
     if answer["infcode"] != 0 {
         // The aid of a settlement has gone back before the platform is asked.
         if row.cancels.is_none() && text(&answer["err_msg"]).contains(TAKE_CASH) {
