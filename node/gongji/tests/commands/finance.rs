@@ -5,6 +5,7 @@ use crate::family::{FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, month, populate, 
 use crate::program::{Secured, gongji};
 use crate::single_node::set;
 use calamine::{Data, Range, Reader, Xlsx, open_workbook};
+use client::v1::{ConfirmRecall, RecallClearing};
 use client::{Caller, InstitutionKind};
 use rust_xlsxwriter::Workbook;
 use serde_json::Value;
@@ -231,6 +232,40 @@ async fn a_month_is_paid_from_the_sheets_alone() {
     }
     let fund = secured.run("32", &["query", "fund", "32", "-o", "json"]).await.json(0);
     assert_eq!(fund["fund"]["balance"], "400.00");
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_recalled_payment_is_booked_again_with_the_same_reference() {
+    let secured = Secured::new().await;
+    let cluster = &secured.cluster;
+    let Spending { month, .. } = spend(&secured).await;
+    close(&secured, &month).await;
+    let [jiangsu, henan] = ["32", "41"].map(|province| cluster.acting_as(Caller::province(province)));
+    let amount = "300.00";
+    for province in [&jiangsu, &henan] {
+        cluster.done(province.confirm_clearing(&month, SUZHOU, LUOYANG, amount)).await;
+    }
+    let recall = async || {
+        let [month, payer, payee, amount] = [&month, SUZHOU, LUOYANG, amount].map(str::to_owned);
+        let confirmation = ConfirmRecall { month, payer, payee, amount };
+        let ConfirmRecall { month, payer, payee, amount } = confirmation.clone();
+        cluster.done(jiangsu.call(RecallClearing { month, payer, payee, amount, file: "YB-9".into() })).await;
+        cluster.done(henan.call(confirmation)).await;
+    };
+    let paid = [("处理", "已付款"), ("异议案号或银行流水号", "GH-1")];
+    build(&secured, "32", &month).await.write("清算", "河南洛阳", &paid).approve().await;
+
+    // Each approval must book the payment once: from a new workbook, and then from that same one.
+    recall().await;
+    let sheet = build(&secured, "32", &month).await.write("清算", "河南洛阳", &paid);
+    sheet.approve().await;
+    recall().await;
+    sheet.approve().await;
+
+    let lines = cluster.client.clearing(&month).all().await.expect("lines");
+    let line = lines.iter().find(|line| line.payee == LUOYANG).expect("the line");
+    assert_eq!(line.outstanding, "0.00");
     secured.cluster.node.shutdown().await;
 }
 

@@ -77,22 +77,13 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
         let error = CliError::new(Exit::Differs, message).because(tr!("nothing was sent"));
         return Err(error.next(tr!("gongji statement submit {place}, and compare the list again", place)));
     }
-    let caller = Caller::province(marked.province.to_string());
-    let client = args.nodes.client()?.acting_as(caller.clone());
+    let client = args.nodes.client()?.acting_as(Caller::province(marked.province.to_string()));
     let (mut states, sums) = check(&client, &marked).await?;
     let refused =
         |states: &[MarkState]| states.iter().filter(|state| matches!(state, MarkState::Refused(_))).count();
     let will_send = args.approve.is_some() && refused(&states) == 0;
     if will_send {
-        let pending: Vec<usize> =
-            (0..states.len()).filter(|index| states[*index] == MarkState::Pending).collect();
-        let lines = pending.iter().map(|index| &marked.lines[*index]);
-        let transactions =
-            lines.map(|line| (transaction(&marked, line, &caller), discriminator(line))).collect();
-        let results = submit::send(&args.nodes, &args.file, transactions).await?;
-        for (index, result) in pending.into_iter().zip(results) {
-            states[index] = state_after(result, MarkState::Done)?;
-        }
+        send(&args, &client, &marked, &mut states).await?;
     }
     match args.output {
         Output::Json => show::line(marks_json(&marked, &states, &sums, will_send)),
@@ -119,6 +110,44 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
         show::line(format!("  gongji statement submit {place} --approve {code}"));
     }
     Ok(Exit::Done)
+}
+
+/// Sends the pending lines, and notes their new states.
+///
+/// A request id follows from its line, so the ledger repeats the answer to an equal payment even if that was recalled
+/// since. Only the clearing line tells the two cases apart. If it still lacks the payment, this is sent under its next id.
+async fn send(
+    args: &SubmitMarks,
+    client: &Client,
+    marked: &MarkedLines,
+    states: &mut [MarkState],
+) -> Result<(), CliError> {
+    let caller = client.caller().expect("the client was created with a caller");
+    let mut pending: Vec<usize> =
+        (0..states.len()).filter(|index| states[*index] == MarkState::Pending).collect();
+    let mut recalls = 0;
+    while !pending.is_empty() {
+        let lines = pending.iter().map(|index| &marked.lines[*index]);
+        let transactions =
+            lines.map(|line| (transaction(marked, line, caller), discriminator(line, recalls)));
+        let results = submit::send(&args.nodes, &args.file, transactions.collect()).await?;
+        for (index, result) in pending.iter().zip(results) {
+            states[*index] = state_after(result, MarkState::Done)?;
+        }
+
+        pending.retain(|index| {
+            marked.lines[*index].mark.is_payment() && states[*index] == MarkState::DoneBefore
+        });
+        if !pending.is_empty() {
+            let (current, _) = check(client, marked).await?;
+            for index in &pending {
+                states[*index] = current[*index].clone();
+            }
+            pending.retain(|index| states[*index] == MarkState::Pending);
+        }
+        recalls += 1;
+    }
+    Ok(())
 }
 
 /// Compares the marked lines with the ledger. Returns the state and the amounts of each.
@@ -222,8 +251,13 @@ fn transaction(marked: &MarkedLines, line: &MarkedLine, caller: &Caller) -> Tran
 }
 
 /// A text that tells a payment from an earlier one of the same amount, which a workbook of the same name may have had.
-fn discriminator(line: &MarkedLine) -> String {
-    if line.mark.is_payment() { format!("{} {}", line.outstanding, line.number) } else { String::new() }
+/// `recalls` is the number of equal payments that were taken back.
+fn discriminator(line: &MarkedLine, recalls: u32) -> String {
+    match recalls {
+        _ if !line.mark.is_payment() => String::new(),
+        0 => format!("{} {}", line.outstanding, line.number),
+        _ => format!("{}/{recalls} {}", line.outstanding, line.number),
+    }
 }
 
 /// The state of a line after an answer of the ledger. `done` is the state after success.
