@@ -173,6 +173,12 @@ pub const SUCCESSIONS_END: u16 = 6;
 /// An agency can take back any unused quota, and not only that of the first wallet (rule `correction-import`).
 pub const QUOTA_RECALLS: u16 = 6;
 
+/// The request to recall the payment of a clearing line can be withdrawn (rule `correction-clearing`).
+pub const RECALL_WITHDRAWALS: u16 = 6;
+
+/// A new registration corrects a kind that contradicts the institution's code (rule `institution-registration`).
+pub const KIND_CORRECTIONS: u16 = 6;
+
 /// A fund keeps what its province owes, and its usage counts against its balance (rules `correction-fund` and
 /// `fund-usage`).
 pub const FUND_GUARANTEE: u16 = 6;

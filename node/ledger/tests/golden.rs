@@ -155,7 +155,7 @@ fn later_fields() -> Vec<(String, Vec<u8>)> {
     .into_iter()
     .chain(correction_fields(&state))
     .chain(history_fields(&state))
-    .chain(clearing_and_transfer_fields(&state))
+    .chain(agency_fields(&state))
     .chain(book_fields(&state))
     .collect()
 }
@@ -199,13 +199,20 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     ]
 }
 
-/// Encoded records with the later fields of closed months and of transfers.
-fn clearing_and_transfer_fields(state: &State) -> Vec<(String, Vec<u8>)> {
+/// Encoded records with the later fields of closed months, transfers and institutions.
+fn agency_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let mut period = state.periods.iter().map(|(_, period)| period.clone()).next().expect("a period");
     period.fund_balances = Some(vec![(province(32), fen(8))]);
     let mut case = state.cases.iter().map(|(_, case)| case.clone()).next().expect("a case");
     case.kept_status = Some(ledger::command::InsuranceStatus::Arrears);
-    vec![("period.fund_balances".into(), encode(&period)), ("case.kept_status".into(), encode(&case))]
+    let mut institution = state.institutions.iter().map(|(_, record)| record.clone()).next().expect("a code");
+    institution.lineage.get_or_insert_default().former_kind =
+        Some(ledger::command::InstitutionKind::Pharmacy);
+    vec![
+        ("period.fund_balances".into(), encode(&period)),
+        ("case.kept_status".into(), encode(&case)),
+        ("institution.former_kind".into(), encode(&institution)),
+    ]
 }
 
 /// Encoded records with the later fields that link a person's history.
@@ -241,6 +248,7 @@ fn correction_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     }));
     let mut institution = state.institutions.get(hospital()).expect("an institution").clone();
     institution.lineage = Some(Box::new(Lineage {
+        former_kind: None,
         left: vec![area(410_300)],
         predecessors: vec![hospital()],
         successor: Some(hospital()),

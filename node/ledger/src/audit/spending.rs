@@ -125,7 +125,9 @@ impl Auditor<'_, '_> {
                 state.institutions.get(institution).is_some_and(|registered| {
                     let left = registered.lineage.iter().flat_map(|lineage| &lineage.left);
                     let mut areas = [&registered.area].into_iter().chain(left);
-                    usage(registered.kind, med_type) == record.usage
+                    let former_kind = registered.lineage.as_ref().and_then(|lineage| lineage.former_kind);
+                    let mut kinds = [registered.kind].into_iter().chain(former_kind);
+                    kinds.any(|kind| usage(kind, med_type) == record.usage)
                         && areas.any(|area| self.are_same_area(*area, record.area))
                 })
             }

@@ -22,7 +22,7 @@ pub struct RecallClearing {
     pub payer: Area,
     /// The area that is owed.
     pub payee: Area,
-    /// The amount.
+    /// The amount. From `level::RECALL_WITHDRAWALS` on, zero withdraws a request that waits.
     pub amount: Fen,
     /// The case number.
     pub file: FileNumber,
@@ -39,12 +39,14 @@ impl Verb for RecallClearing {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &RecallClearing { month, payer, payee, amount, file } = self;
-        require_line(state, month, payer, payee)?;
-        ensure(!amount.is_zero(), Refusal::AmountZero)?;
+        let is_waiting = require_line(state, month, payer, payee)?.recall.is_some();
+        let can_withdraw = is_waiting && state.rule_level() >= level::RECALL_WITHDRAWALS;
+        ensure(!amount.is_zero() || can_withdraw, Refusal::AmountZero)?;
         ensure(amount <= max_recall(state, (month, payer, payee)), Refusal::CorrectionTooLarge)?;
 
         // From here on it must succeed.
-        state.lines.get_or_default((month, payer, payee)).recall = Some(Box::new(Recall { amount, file }));
+        let recall = (!amount.is_zero()).then(|| Box::new(Recall { amount, file }));
+        state.lines.get_or_default((month, payer, payee)).recall = recall;
         done(Event::RecallAsked { month, payer, payee, amount, file })
     }
 }

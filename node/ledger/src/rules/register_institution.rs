@@ -5,11 +5,12 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, InstitutionKind};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Institution};
+use crate::level;
 use crate::state::{InstitutionRecord, State};
 use serde::{Deserialize, Serialize};
 
-/// Designates an institution, or changes whether it accepts the wallet. The kind cannot change, and
-/// only [`MoveInstitution`](super::MoveInstitution) changes the area. A code that accepts the wallet has no
+/// Designates an institution, or changes whether it accepts the wallet. The kind changes only to that of the code,
+/// and only [`MoveInstitution`](super::MoveInstitution) changes the area. A code that accepts the wallet has no
 /// successor any more (rule `institution-succession-end`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterInstitution {
@@ -36,15 +37,24 @@ impl Verb for RegisterInstitution {
         let area = state.effective_area(area);
         if let Some(existing) = existing {
             let record = &state.institutions[existing];
+            let corrects_kind =
+                state.rule_level() >= level::KIND_CORRECTIONS && kind == kind_of_code(institution);
             ensure(
-                record.kind == kind && state.effective_area(record.area) == area,
+                (record.kind == kind || corrects_kind) && state.effective_area(record.area) == area,
                 Refusal::InstitutionDiffers,
             )?;
         }
 
         // From here on the designation must succeed.
         match existing {
-            Some(existing) => state.institutions[existing].wallet_open = wallet_open,
+            Some(existing) => {
+                let record = &mut state.institutions[existing];
+                record.wallet_open = wallet_open;
+                if record.kind != kind {
+                    record.lineage.get_or_insert_default().former_kind = Some(record.kind);
+                    record.kind = kind;
+                }
+            }
             None => {
                 let record = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
                 state.institutions.add(institution, record);
@@ -55,4 +65,9 @@ impl Verb for RegisterInstitution {
         }
         done(Event::InstitutionRegistered { institution, kind, wallet_open })
     }
+}
+
+/// The kind that the first letter of a code stands for.
+fn kind_of_code(institution: Institution) -> InstitutionKind {
+    if institution.as_str().starts_with('P') { InstitutionKind::Pharmacy } else { InstitutionKind::Hospital }
 }

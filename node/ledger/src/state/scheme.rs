@@ -211,6 +211,9 @@ pub struct Lineage {
     pub predecessors: Vec<Institution>,
     /// The code that has succeeded it.
     pub successor: Option<Institution>,
+    /// The kind as which it was registered by mistake. Payments of that time keep their use.
+    #[serde(with = "codec::later")]
+    pub former_kind: Option<InstitutionKind>,
 }
 
 /// The days of a year that differ from their weekday.

@@ -127,10 +127,15 @@ impl Model {
     pub(super) fn recall_clearing(&mut self, params: &RecallClearing) -> RuleResult {
         let &RecallClearing { month, payer, payee, amount, file } = params;
         let mut reasons = Reasons::new();
-        self.line(&mut reasons, (month, payer, payee))?;
-        self.check_amount(reasons, params.clone(), amount)?;
-        self.lines.get_mut(&(month, payer, payee)).expect("known").recall =
-            Some(Box::new(Recall { amount, file }));
+        let waiting = self.line(&mut reasons, (month, payer, payee))?.recall;
+        let recall = match (amount.get(), waiting) {
+            (0, Some(_)) if self.rule_level >= level::RECALL_WITHDRAWALS => None,
+            _ => {
+                self.check_amount(reasons, params.clone(), amount)?;
+                Some(Box::new(Recall { amount, file }))
+            }
+        };
+        self.lines.get_mut(&(month, payer, payee)).expect("known").recall = recall;
         Ok(vec![Event::RecallAsked { month, payer, payee, amount, file }])
     }
 

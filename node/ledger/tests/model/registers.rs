@@ -1,7 +1,7 @@
 //! Settings of the nation and the provinces: policies, areas, openings, tariffs, calendars and
 //! institutions.
 
-use super::{Model, Openings, Reasons, RuleResult, in_force};
+use super::{Model, Openings, Reasons, RuleResult, in_force, level};
 use ledger::command::{InstitutionKind, KinshipScope, Policy, Premium, Tariff};
 use ledger::stamp::{DAY_MS, Day, HOUR_MS};
 use ledger::state::{CalendarRecord, InstitutionRecord};
@@ -190,15 +190,23 @@ impl Model {
         wallet_open: bool,
     ) -> RuleResult {
         let known = self.institutions.get(&institution);
+        let letter = if kind == InstitutionKind::Hospital { "H" } else { "P" };
+        let may_correct =
+            self.rule_level >= level::KIND_CORRECTIONS && institution.as_str().starts_with(letter);
         let mut reasons = Reasons::new();
         reasons.add_if(!self.areas.contains_key(&area), Refusal::AreaUnknown);
         reasons.add_if(
-            known.is_some_and(|code| code.kind != kind || self.counts_as(code.area) != area),
+            known.is_some_and(|code| code.kind != kind && !may_correct || self.counts_as(code.area) != area),
             Refusal::InstitutionDiffers,
         );
         reasons.check()?;
         let new = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
-        self.institutions.entry(institution).or_insert(new).wallet_open = wallet_open;
+        let record = self.institutions.entry(institution).or_insert(new);
+        record.wallet_open = wallet_open;
+        let before = std::mem::replace(&mut record.kind, kind);
+        if before != kind {
+            record.lineage.get_or_insert_default().former_kind = Some(before);
+        }
         if wallet_open && self.can_end_succession(institution) {
             self.end_succession(institution);
         }
