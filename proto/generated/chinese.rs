@@ -79,7 +79,7 @@
 ("recall_clearing", "申请撤回清算付款"),
 ("confirm_recall", "确认撤回清算付款"),
 ("recall_prepayment", "撤回预付金"),
-("recall_import", "撤回历史额度"),
+("recall_import", "撤回额度"),
 ("track_cancellation", "登记撤销进度"),
 ("set_coverage", "登记冻结资金是否足额"),
 ("enrol_and_propose", "登记并申请共济关系"),

@@ -270,7 +270,7 @@ pub enum Reason {
     PremiumPaid = 618,
     /// The amount differs from the tariff.
     PremiumDiffers = 619,
-    /// The bill is already paid, or money is held for it.
+    /// The bill is already paid, or money is held for it. A bill that was cancelled or recovered stays taken.
     BillPaid = 630,
     /// The beneficiary's area has not opened quotas for payments like this one.
     QuotaClosed = 627,
@@ -1468,6 +1468,8 @@ impl ::prost::Name for SetPolicy {
     }
 }
 /// Designates an institution, or changes if it accepts the wallet. MoveInstitution changes its area.
+/// From rule level 6 on, registering a code as accepting the wallet ends its succession, and a
+/// kind that contradicts the first letter of the code can be corrected.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RegisterInstitution {
     /// Its code: H (hospital) or P (pharmacy) and eleven digits.
@@ -1992,6 +1994,8 @@ impl ::prost::Name for VoidSpend {
     }
 }
 /// Pays a yearly premium: first from the own account, then from quotas in their order, then in cash.
+/// The insured sends it. From rule level 6 on, so may the agency that insures the person, and a donor.
+/// A donor pays from the own quota alone, and is refused with NOT_COVERED if that can pay nothing.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PayPremium {
     /// The insured person: a UUID.
@@ -2042,7 +2046,8 @@ impl ::prost::Name for PayPremium {
     }
 }
 /// Reverses an earlier request of the same caller, whatever its outcome was (冲正). A request that has
-/// not arrived yet is refused when it comes.
+/// not arrived yet is refused when it comes. From rule level 6 on, a person reverses a premium only
+/// while the insured could refund it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Reverse {
     /// The id of the earlier request.
@@ -2271,7 +2276,8 @@ impl ::prost::Name for MoveWithinProvince {
     }
 }
 /// Applies for a transfer to another province. All relations end, and the account is closed until
-/// the case ends.
+/// the case ends. From rule level 6 on, it also brings an account that was left behind to the area
+/// that insures its owner. The agency that keeps it may apply, too, and the insurance keeps its status.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ApplyTransfer {
     /// The person: a UUID.
@@ -2395,7 +2401,8 @@ impl ::prost::Name for FailTransfer {
 }
 /// Stops all spending of a person or at an institution. Refunds and releases stay possible.
 /// From rule level 5 on, the institution confirms no hold and undoes no refund, and the person is
-/// neither paid out nor transferred.
+/// neither paid out nor transferred. From rule level 6 on, the person's account is not debited for a
+/// correction, and neither a relation of the person nor a quota from the account is imported.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Suspend {
     /// The person or the institution.
@@ -2792,7 +2799,8 @@ impl ::prost::Name for BookCredit {
     }
 }
 /// Takes available money out of a personal account, as the agency that keeps it. Frozen money is never
-/// taken. Needs rule level 5.
+/// taken. Needs rule level 5. From rule level 6 on, a suspension prevents it, unless the money returns
+/// to a province that has set a changeover to its own book.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DebitAccount {
     /// The account's owner: a UUID.
@@ -3082,7 +3090,7 @@ impl ::prost::Name for RevokeDeath {
 }
 /// Refunds a settlement or a premium, as the area that was paid or its province (追回). The institution
 /// may be suspended or closed, and cannot undo this. The policy's time limit for refunds does not
-/// apply. Needs rule level 5.
+/// apply. Needs rule level 5. From rule level 6 on, the bill cannot be paid again.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Recover {
     /// The settlement or premium: "INDEX-PLACE".
@@ -3137,7 +3145,8 @@ pub struct ReplaceInstitution {
     /// The old code.
     #[prost(string, tag = "1")]
     pub institution: ::prost::alloc::string::String,
-    /// The code of a registered institution of the same kind and province.
+    /// The code of a registered institution of the same kind and province. From rule level 6 on, the old
+    /// code itself withdraws the succession. RegisterInstitution then opens that code again.
     #[prost(string, tag = "2")]
     pub successor: ::prost::alloc::string::String,
     /// The case number, as in Suspend.
@@ -3221,7 +3230,7 @@ pub struct RecallClearing {
     /// The payee's area, by its six digits.
     #[prost(string, tag = "3")]
     pub payee: ::prost::alloc::string::String,
-    /// The amount in yuan.
+    /// The amount in yuan. From rule level 6 on, zero withdraws a request that waits.
     #[prost(string, tag = "4")]
     pub amount: ::prost::alloc::string::String,
     /// The case number, as in Suspend.
@@ -3266,7 +3275,7 @@ impl ::prost::Name for ConfirmRecall {
     }
 }
 /// Takes back money that a province has paid into its fund, as far as it is not advanced. Needs rule
-/// level 5.
+/// level 5. From rule level 6 on, the fund keeps what the province owes other provinces.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RecallPrepayment {
     /// The province, by its two digits.
@@ -3290,13 +3299,14 @@ impl ::prost::Name for RecallPrepayment {
     }
 }
 /// Returns unused quota of the first wallet to the donor, as the agency that keeps the account. If all
-/// of it returns, the relation may take some over again. Needs rule level 5.
+/// of it returns, the relation may take some over again. Needs rule level 5. From rule level 6 on, a
+/// larger amount takes the relation's other unused quota, too. That corrects a wrong FundQuota.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RecallImport {
     /// The relation: "INDEX-PLACE".
     #[prost(string, tag = "1")]
     pub relation: ::prost::alloc::string::String,
-    /// The amount in yuan. If absent, all that is unused.
+    /// The amount in yuan. If absent, all unused quota of the first wallet.
     #[prost(string, optional, tag = "2")]
     pub amount: ::core::option::Option<::prost::alloc::string::String>,
     /// The case number, as in Suspend.
@@ -4404,7 +4414,7 @@ pub mod event {
         /// A province has taken money back from its fund.
         #[prost(message, tag = "86")]
         PrepaymentRecalled(super::PrepaymentRecalled),
-        /// The reduction of the event before took back quota of the first wallet.
+        /// The reduction of the event before was an agency's correction of a wrong import or funding.
         #[prost(message, tag = "87")]
         ImportRecalled(super::ImportRecalled),
         /// The quotas of an account that is kept outside have stopped paying, or pay again.
@@ -5694,7 +5704,8 @@ pub struct PrepaymentAlarm {
     /// The province of the fund, by its two digits.
     #[prost(string, tag = "2")]
     pub province: ::prost::alloc::string::String,
-    /// The clearing in percent of the fund's size, rounded down.
+    /// The clearing in percent of the fund's balance before its advances, rounded down. It is 100 for an
+    /// empty fund. Below rule level 6, it is in percent of the fund's size.
     #[prost(uint64, tag = "3")]
     pub percent: u64,
     /// True for the red alarm, false for the yellow one.
@@ -6408,13 +6419,13 @@ impl ::prost::Name for InstitutionMoved {
         "/gongji.v1.InstitutionMoved".into()
     }
 }
-/// An institution's code got a successor.
+/// An institution's code got a successor, or lost it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct InstitutionReplaced {
     /// The old code.
     #[prost(string, tag = "1")]
     pub institution: ::prost::alloc::string::String,
-    /// The new code.
+    /// The new code, or the old one if the succession was withdrawn.
     #[prost(string, tag = "2")]
     pub successor: ::prost::alloc::string::String,
     /// The case number.
@@ -6495,7 +6506,7 @@ pub struct RecallAsked {
     /// The payee's area, by its six digits.
     #[prost(string, tag = "3")]
     pub payee: ::prost::alloc::string::String,
-    /// The amount in yuan.
+    /// The amount in yuan. Zero withdraws the earlier request.
     #[prost(string, tag = "4")]
     pub amount: ::prost::alloc::string::String,
     /// The case number.
@@ -6570,7 +6581,7 @@ impl ::prost::Name for PrepaymentRecalled {
         "/gongji.v1.PrepaymentRecalled".into()
     }
 }
-/// The reduction of the event before took back quota of the first wallet.
+/// The reduction of the event before was an agency's correction of a wrong import or funding.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ImportRecalled {
     /// The relation: "INDEX-PLACE".
@@ -10190,7 +10201,8 @@ pub struct Fund {
     /// The province's payable to others for that month, in yuan. Preliminary for an open month.
     #[prost(string, tag = "8")]
     pub used: ::prost::alloc::string::String,
-    /// `used` in percent of the size, rounded down. Absent without a size.
+    /// `used` in percent of the balance, rounded down, or 100 for an empty fund. A closed month counts
+    /// against the balance before its advances. Below rule level 6, the size counts. Absent without a size.
     #[prost(uint64, optional, tag = "9")]
     pub percent: ::core::option::Option<u64>,
     /// The alarm level for that usage.
@@ -11705,9 +11717,9 @@ pub mod query_client {
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetPayment"));
             self.inner.unary(req, path, codec).await
         }
-        /// The payments of an institution with a reference, the newest first, and the last payment of the
-        /// bill with this number. At most 17 are found. The list is empty if there are none, or if the caller
-        /// may not see them.
+        /// The payments of an institution with a reference, the newest first, and the last payment of the bill
+        /// with this number. Those of the codes that it has succeeded follow. At most 17 are found for each
+        /// code. The list is empty if there are none, or if the caller may not see them.
         pub async fn find_payment(
             &mut self,
             request: impl tonic::IntoRequest<super::FindPaymentRequest>,
@@ -12450,9 +12462,9 @@ pub mod query_server {
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
-        /// The payments of an institution with a reference, the newest first, and the last payment of the
-        /// bill with this number. At most 17 are found. The list is empty if there are none, or if the caller
-        /// may not see them.
+        /// The payments of an institution with a reference, the newest first, and the last payment of the bill
+        /// with this number. Those of the codes that it has succeeded follow. At most 17 are found for each
+        /// code. The list is empty if there are none, or if the caller may not see them.
         async fn find_payment(
             &self,
             request: tonic::Request<super::FindPaymentRequest>,

@@ -141,7 +141,7 @@ async fn a_month_can_be_followed_to_its_last_payment() {
     cluster.done(jiangsu.fund_prepayment("32", yuan("150.00"))).await;
     cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("190.00")).all_or_nothing()).await;
     let fund = cluster.client.fund("32").await.expect("answered").value;
-    assert_eq!((fund.used.as_str(), fund.percent, fund.level()), ("190.00", Some(95), pb::FundLevel::Red));
+    assert_eq!((fund.used.as_str(), fund.percent, fund.level()), ("190.00", Some(126), pb::FundLevel::Red));
     let none = cluster.client.fund("41").await.expect("answered").value;
     assert_eq!((none.size.as_str(), none.percent, none.recommended_months), ("0.00", None, 0));
     let so_far = cluster.client.positions(&month).await.expect("answered").value;

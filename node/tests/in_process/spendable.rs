@@ -209,6 +209,7 @@ async fn populate_more(cluster: &SingleNode, own_account_first: bool) {
     cluster.done(national.set_area_open(HEFEI, soon).until(soon + SOON)).await;
     cluster.done(national.set_area_open(SHENZHEN, soon)).await;
     cluster.done(national.adjust_prepayment("44", yuan("1.00"))).await;
+    cluster.done(cluster.acting_as(Caller::province("44")).fund_prepayment("44", yuan("1.00"))).await;
     let policy = Policy { hard_stop: true, own_account_first, ..Policy::NATIONAL_2026 };
     cluster.done(national.set_policy(soon, wire::policy_to_proto(&policy))).await;
     for province in ["32", "41"] {
