@@ -131,7 +131,7 @@ impl Coverage {
                 cases.push("account only".to_owned());
             }
             Event::PersonEnrolled { person, insurance: Insurance::Employee, area }
-                if model.insured(model.first_id(*person)).account != Some(*area) =>
+                if model.insured(model.leads_to(*person)).account != Some(*area) =>
             {
                 cases.push("account left behind".to_owned());
             }
