@@ -62,6 +62,10 @@ impl Hospital {
 
     async fn replace_code(&self, old: &str, new: &str) {
         self.take_code(new).await;
+        self.name_successor(old, new).await;
+    }
+
+    async fn name_successor(&self, old: &str, new: &str) {
         let replace =
             ReplaceInstitution { institution: old.into(), successor: new.into(), file: "K-1".into() };
         let replaced = self.client.acting_as(Caller::province("41")).call(replace).send().await;
@@ -117,14 +121,17 @@ fn every_message_finds_the_payments_of_former_codes() {
     });
 }
 
-/// The platform knows the new code, and the ledger has no succession.
+/// The platform knows the new code, and the succession in the ledger was withdrawn.
 #[test]
 fn aid_under_a_code_that_was_not_succeeded_is_not_shown_as_cash() {
     run(async |seed| {
         let hospital = Hospital::open(seed).await;
         let cancelled = hospital.settle_under(HOSPITAL).await;
         let reversed = hospital.settle_under(HOSPITAL).await;
-        hospital.take_code(SECOND).await;
+        hospital.replace_code(HOSPITAL, SECOND).await;
+        assert_eq!(hospital.aid_under(SECOND, &cancelled).await, 900);
+        hospital.name_successor(HOSPITAL, HOSPITAL).await;
+        assert_eq!(hospital.aid_under(SECOND, &cancelled).await, 0);
         let before = incidents("aid_astray");
         let refund = hospital.cancel_under(SECOND, &cancelled).await;
         let reversal = hospital.done_under(SECOND, "2601", reversed.reversal("2207")).await;
