@@ -5,6 +5,7 @@
 mod audit;
 mod bounds;
 mod clearing;
+mod corrections;
 mod digest;
 mod fuzz;
 mod golden;
