@@ -62,6 +62,11 @@ pub enum Command {
         #[arg(long, value_name = "NAME")]
         view: Option<String>,
     },
+    /// Let a book with procedures be called again with an id that was freed
+    ConfirmId {
+        /// The id, by which the book now finds the account of its true owner, or none
+        person: String,
+    },
     /// Take the frozen money out of the book, once the ledger keeps the accounts again
     HandBack,
     /// Decline all applications from now on, and end every quota, so that nothing stays frozen

@@ -2,7 +2,7 @@
 
 use crate::error::{Result, unreadable};
 use client::Yuan;
-use client::v1::DeclineReason;
+use client::v1::{DeclineReason, JoinUndone};
 use language::message;
 use serde::{Deserialize, Serialize};
 
@@ -66,4 +66,10 @@ pub fn signed_fen(yuan: &str) -> Result<i64> {
         Some(magnitude) => Ok(-fen(magnitude)?),
         None => fen(yuan),
     }
+}
+
+/// The money that the person who returns from a join had spent in a province.
+pub fn spent_by_other(undone: &JoinUndone, province: &str) -> Result<i64> {
+    let sum = undone.other_spent.iter().find(|sum| sum.province == province);
+    sum.map_or(Ok(0), |sum| signed_fen(&sum.spent))
 }

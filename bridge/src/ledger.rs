@@ -112,6 +112,10 @@ pub fn ledger_error(error: Error) -> BridgeError {
         Error::Rejected { code: Code::PermissionDenied | Code::Unauthenticated, .. }
         | Error::Certificates { .. } => with_exit(Exit::NotAllowed)
             .next(message!("gongji cert show FOLDER, with the folder of ledger.certs")),
+        Error::Rejected { code: Code::Unimplemented, .. } => {
+            BridgeError::new(Exit::WrongState, message!("the nodes are older than this bridge"))
+                .next(message!("upgrade the nodes first"))
+        }
         Error::Address { .. } => with_exit(Exit::Usage).next(message!("correct ledger.nodes")),
         Error::Absent { .. } | Error::Malformed { .. } => {
             with_exit(Exit::Usage).next(message!("check `province` in the settings"))

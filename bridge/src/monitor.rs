@@ -51,6 +51,8 @@ pub struct Progress {
     pub waiting: i64,
     /// The accounts whose quotas do not pay, because the book does not cover them.
     pub uncovered: i64,
+    /// The freed ids that are not used until an operator confirms them.
+    pub freed_ids: i64,
     /// True once this process has tried every call that was waiting.
     pub has_tried_all: bool,
 }
@@ -226,6 +228,7 @@ impl Monitor {
                 "Accounts whose quotas the book does not cover",
                 progress.uncovered as f64,
             ),
+            ("freed_ids", "Freed ids that wait for a confirmation", progress.freed_ids as f64),
         ];
         for (name, help, value) in gauges {
             registry.register(name, help, ConstGauge::new(value));

@@ -36,7 +36,7 @@ pub enum LedgerRequest {
 pub enum RequestResult {
     /// The feed will show its effect.
     Answered,
-    /// Nothing was available at this index. The feed has no event for that.
+    /// Nothing could be debited at this index, although a refund may be retained. The feed has no event for that.
     Empty(i64),
     /// It must be sent again.
     Failed(String),

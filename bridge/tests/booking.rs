@@ -5,7 +5,9 @@ use bridge::call::Action;
 use bridge::error::{BridgeError, Exit, Result};
 use bridge::http::account::{Application, Entry, LedgerAccount, Target};
 use bridge::http::book::{Answer, Call, Decision, Figures};
-use bridge::http::booking::{Applications, Job, Obstacle, Owner, Parties, Report, Reported, book};
+use bridge::http::booking::{Applications, Job, Report, book};
+use bridge::http::owner::Owner;
+use bridge::http::parties::{Obstacle, Parties, Reported};
 use bridge::http::version::{Position, Version};
 use bridge::request::LedgerRequest;
 use client::v1::PostingKind;
@@ -100,6 +102,7 @@ impl World {
             latest: Some(account.target(Position::end_of(target.position.index), 0, None)),
             reported,
             must_read: !self.has_faults,
+            is_established: false,
             applications: Applications::Fund,
             now_ms: 0,
         }
@@ -314,7 +317,8 @@ async fn a_new_id_with_an_account_of_its_own_is_not_charged_again() {
     let shared = with_unbooked_payment().await;
     shared.0.lock().book.open("new", 5_000);
     let job = shared.0.lock().job(2, 2, None);
-    let job = Job { owner: Owner { ledger: "ledger".into(), ids: vec!["new".into(), PERSON.into()] }, ..job };
+    let renamed = LedgerAccount { former_ids: vec![PERSON.into()], ..job.account.clone() };
+    let job = Job { owner: Owner::new("ledger", "new", &renamed), ..job };
     assert_eq!(book(&shared, &job).await.done, [Action::Spend]);
     assert_eq!(shared.0.lock().book.account("new").balance, 5_000);
 

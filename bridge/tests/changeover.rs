@@ -3,9 +3,9 @@
 use crate::nation::{Nation, refund};
 use crate::province::{Province, accounts, book};
 use crate::{WAIT_TIMEOUT, mistakes, run, until};
-use client::Caller;
 use client::v1::transaction::Call;
 use client::v1::{self, ApplicationState, DeclineReason};
+use client::{Caller, Receipt};
 use country::Family;
 use rustix::process::Signal;
 use std::collections::BTreeSet;
@@ -29,7 +29,8 @@ impl Story<'_> {
         assert_eq!((application.state(), application.reason()), (ApplicationState::Declined, reason));
     }
 
-    async fn take_over(&self) {
+    /// Returns a refund, which the ledger retains for the rest of the story.
+    async fn take_over(&self) -> Receipt {
         let Story { nation, province, rich, poor, unknown } = *self;
         province.open([&rich.donor], 100_000).await;
         province.open([&poor.donor], 10_000).await;
@@ -38,7 +39,7 @@ impl Story<'_> {
         nation.everybody.set_account_keeping(province.code, true, 600).await;
         // The book hears of this payment and its refund from the bridge, although they come before the take-over.
         let paid = nation.everybody.pay(rich, 7_000).await;
-        nation.everybody.done(refund(rich, &paid, 2_000)).await;
+        let refunded = nation.everybody.done(refund(rich, &paid, 2_000)).await;
 
         // The first attempt is killed after it has listed the accounts, while it waits for an account that somebody has locked.
         let mut other = province.database.connect().await;
@@ -63,6 +64,7 @@ impl Story<'_> {
         province.await_balance(&rich.donor, 95_000, 35_000).await;
         let ledger = accounts(&nation.everybody.client, province.code).await;
         assert!(ledger.values().all(|row| row.available == "0.00" && row.debited == "600.00"), "{ledger:?}");
+        refunded
     }
 
     async fn work(&self) {
@@ -172,12 +174,17 @@ impl Story<'_> {
     }
 
     /// The province leaves, comes back with one quota, and then lets the ledger keep its accounts.
-    async fn go_back(&self) {
+    async fn go_back(&self, refunded: &Receipt) {
         let Story { nation, province, rich, unknown, .. } = *self;
         let everybody = &nation.everybody;
         province.fails("hand-back", 9, "are not inside").await;
-        assert!(province.succeeds("leave --end-relations").await.contains("2 relations have ended"));
-        province.await_balance(&rich.donor, 90_000, 0).await;
+        province
+            .fails("leave --end-relations", 8, "2 relations have ended, but the ledger still holds 20.00")
+            .await;
+        let reverse = v1::Reverse { original: refunded.request_id.to_string() };
+        everybody.done((Caller::institution(country::hospital(rich.area)), Call::Reverse(reverse))).await;
+        province.succeeds("leave --end-relations").await;
+        province.await_balance(&rich.donor, 88_000, 0).await;
         province.await_balance(&unknown.donor, 40_000, 0).await;
 
         let mut bridge = province.run().await;
@@ -196,7 +203,7 @@ impl Story<'_> {
         everybody.pay(&rich, 1_000).await;
         for _ in 0..2 {
             province.succeeds("hand-back").await;
-            province.await_balance(&rich.donor, 60_000, 0).await;
+            province.await_balance(&rich.donor, 58_000, 0).await;
         }
         assert_eq!(accounts(&everybody.client, province.code).await[&rich.donor].reserved, "290.00");
         let exit = bridge.server.wait(WAIT_TIMEOUT).await;
@@ -204,7 +211,7 @@ impl Story<'_> {
 
         // The book takes the account over again, with what the ledger still holds.
         province
-            .sql(&format!("UPDATE book_accounts SET balance = 89000 WHERE person = '{}'", rich.donor))
+            .sql(&format!("UPDATE book_accounts SET balance = 87000 WHERE person = '{}'", rich.donor))
             .await;
         everybody.set_account_keeping(province.code, true, 600).await;
         province.succeeds("take-over").await;
@@ -222,11 +229,11 @@ fn a_province_takes_its_accounts_over_and_goes_back() {
             let [rich, poor, unknown] = [0, 2, 4].map(|number| &families[number + index]);
             let story = Story { nation, province, rich, poor, unknown };
             mistakes::are_found_by_the_check(nation, province).await;
-            story.take_over().await;
+            let refunded = story.take_over().await;
             story.work().await;
             story.fund_at_the_counter().await;
             story.recover().await;
-            story.go_back().await;
+            story.go_back(&refunded).await;
         });
         futures::future::join_all(stories).await;
         nation.audit();

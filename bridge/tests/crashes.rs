@@ -292,12 +292,10 @@ impl World {
             let ledger = accounts(client, province.code).await;
             for row in province.database.connect().await.query(sql, &[]).await.expect("the book") {
                 let account = &ledger[&row.text(0)];
-                let spent = in_fen(&account.credited) - in_fen(&account.debited) - in_fen(&account.reserved);
+                let held = in_fen(&account.reserved) + in_fen(&account.available);
+                let spent = in_fen(&account.credited) - in_fen(&account.debited) - held;
                 let left = OPENING_BALANCE_FEN.cast_signed() + row.number(2).expect("fen") - spent;
-                assert!(
-                    left >= in_fen(&account.reserved),
-                    "more was spent or promised than there was: {row:?} {account:?}"
-                );
+                assert!(left >= held, "more was spent or promised than there was: {row:?} {account:?}");
                 assert_eq!(row.number(1), Ok(left), "the balance of {account:?}");
             }
         }

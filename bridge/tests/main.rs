@@ -1,26 +1,31 @@
 //! Tests of the bridge, with real nodes and real databases.
 //!
 //! [`databases`] starts PostgreSQL and MariaDB, [`nation`] a cluster with families, [`province`] puts a database
-//! and a bridge together, and [`example`] runs the book in Java. The other modules are the tests.
+//! and a bridge together, and [`example`] runs the book in Java. [`either`] has a province with either kind of book.
+//! The other modules are the tests.
 
 mod booking;
 mod changeover;
 mod crashes;
 mod databases;
+mod either;
 mod example;
 mod go_live;
 mod http;
 mod http_chaos;
 mod http_check;
 mod http_speed;
+mod ids;
 mod isolation;
 mod memory_book;
 mod mistakes;
 mod mysql_transactions;
 mod names;
 mod nation;
+mod owners;
 mod plan;
 mod province;
+mod refunds;
 mod releases;
 mod restores;
 mod service;

@@ -6,7 +6,7 @@ use bridge::arguments::Arguments;
 use bridge::call::{self, Action};
 use bridge::error::Exit;
 use bridge::monitor::{BookKind, Monitor};
-use bridge::procedures::account::{Coverage, Trouble};
+use bridge::procedures::account::{Coverage, IdState, Obstacle, Trouble};
 use bridge::procedures::plan::{Phase, Stage};
 use bridge::procedures::schema;
 use bridge::settings::{Dialect, Settings};
@@ -86,6 +86,10 @@ fn tables_and_procedures_are_published() {
         names.extend(
             Action::ALL.iter().map(|action| format!("value gongji_waiting.action {}", action.word())),
         );
+        names.extend(
+            IdState::ALL.iter().map(|state| format!("value gongji_accounts.id_state {}", state.word())),
+        );
+        names.push(format!("value gongji_waiting.answer {}", Obstacle::FreedId.word()));
         let reasons = (1..100).filter_map(|number| DeclineReason::try_from(number).ok());
         names.extend(reasons.map(|reason| format!("answer {}", call::reason_word(Some(reason)))));
         names.push(format!("reference {}", call::funding_reference("APPLICATION")));

@@ -3,8 +3,8 @@
 use crate::WAIT_TIMEOUT;
 use client::trust::Name;
 use client::v1::transaction::Call;
-use client::v1::{ApplicationState, SetAccountKeeping, event};
-use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, Receipt, Submitter};
+use client::v1::{ApplicationState, DebitAccount, DebitReason, SetAccountKeeping, event};
+use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, Receipt, RequestId, Submitter};
 use country::{Family, Plan, Request};
 use node::trust::issue::{self, Authority};
 use std::fs;
@@ -262,6 +262,18 @@ impl Everybody {
         crate::until("the end of an application", async || read().await.state() != ApplicationState::Open)
             .await;
         read().await
+    }
+
+    /// Checks that a bridge has left nothing to debit in an account. All that is available there is a retained refund.
+    pub async fn assert_all_retained(&self, province: &str, person: &str) {
+        let debit = DebitAccount {
+            person: person.into(),
+            amount: None,
+            reason: DebitReason::Returned.into(),
+            reference: format!("judge:{}", RequestId::fresh()),
+        };
+        let outcome = self.ask((Caller::province(province), Call::DebitAccount(debit))).await;
+        assert_eq!(outcome.err(), Some(Reason::BalanceExceeded), "money waits in the ledger for {person}");
     }
 
     /// The beneficiary pays at the hospital of the own area.

@@ -2,7 +2,7 @@
 
 use bridge::call::Action;
 use bridge::call::Action::{Freeze, GiveBack, Spend, Unfreeze};
-use bridge::procedures::account::{Account, Call, Coverage, ListedAccount, Obstacle, Trouble};
+use bridge::procedures::account::{Account, Call, Coverage, IdState, ListedAccount, Obstacle, Trouble};
 use bridge::procedures::plan::{Application, Context, Phase, Plan, Stage, owners};
 use client::v1::event::Kind;
 use client::v1::{self, DeclineReason, FeedEvent, Posting, PostingKind};
@@ -160,8 +160,7 @@ fn quotas_are_uncovered_from_a_refusal_until_all_calls_are_done() {
     account.calls[0].obstacle = Some(Obstacle::Trouble(Trouble::Locked));
     account.update_coverage();
     assert_eq!(account.coverage, Coverage::Stopped);
-    account.calls =
-        vec![Call { action: Freeze, amount: 1, reference: "gongji:A:7-0".into(), obstacle: None }];
+    account.calls = vec![Call::new(Freeze, 1, "gongji:A:7-0")];
     account.update_coverage();
     assert_eq!(account.coverage.due(), Some(true));
 }
@@ -199,4 +198,113 @@ fn frozen_money_follows_a_new_id() {
     assert_eq!(read(&mut plan, None, Some((PostingKind::Spent, "3.00", true))), [(Spend, 300)]);
     assert_eq!(plan.accounts["old"], Account { pending: 200, ..Account::default() });
     assert_eq!(plan.accounts["p"], Account { amount: 700, spent: 350, debit_index: 4, ..Account::default() });
+}
+
+fn replaced(former: &str, person: &str, joined: bool) -> Kind {
+    Kind::IdReplaced(v1::IdReplaced {
+        former: former.into(),
+        person: person.into(),
+        joined,
+        ..Default::default()
+    })
+}
+
+fn freed(id: &str, person: &str) -> Kind {
+    Kind::IdFreed(v1::IdFreed { id: id.into(), person: person.into(), ..Default::default() })
+}
+
+#[test]
+fn the_freeze_of_an_open_application_leaves_a_freed_id() {
+    let mut plan = Plan::default();
+    *plan.account("wrong") = Account { amount: 1_000, pending: 200, ..Account::default() };
+    let application = Application {
+        person: "wrong".into(),
+        relation: String::new(),
+        amount: 200,
+        index: 7,
+        stage: Stage::Frozen,
+        reason: None,
+    };
+    plan.applications.insert("7-0".into(), application);
+    read(&mut plan, Some(replaced("wrong", "p", false)), None);
+    read(&mut plan, Some(freed("wrong", "p")), None);
+    let lapsed = v1::ApplicationLapsed { application: "7-0".into(), ..Default::default() };
+    assert_eq!(read(&mut plan, Some(Kind::ApplicationLapsed(lapsed)), None), [(Unfreeze, 200)]);
+    assert_eq!(plan.accounts["p"], Account { amount: 1_000, ..Account::default() });
+    assert_eq!(
+        plan.accounts["wrong"],
+        Account { id_state: IdState::Freed, freed_index: 9, ..Account::default() }
+    );
+}
+
+#[test]
+fn a_take_over_keeps_apart_two_holders_of_an_id_since_the_changeover() {
+    // The list has the true owner under "p". The first holder has paid under it before.
+    let mut plan = Plan::default();
+    plan.account("p").take_over(5, listed(300, 0, -300), "gongji:T:5:0-1");
+    plan.account("p").free_id(4);
+    let listed_owner = plan.accounts["p"].clone();
+    let payment = Posting {
+        person: "p".into(),
+        area: "320500".into(),
+        kind: PostingKind::Spent.into(),
+        amount: "1.00".into(),
+        outside: true,
+        ..Default::default()
+    };
+    let mut context =
+        Context { province: "32", taken_index: 5, phase: Phase::Following, now: SystemTime::now() };
+    let changes = [replaced("p", "first", false), freed("p", "first")].map(|kind| FeedEvent {
+        index: 4,
+        event: Some(v1::Event { kind: Some(kind) }),
+        ..Default::default()
+    });
+    for event in
+        [FeedEvent { index: 3, postings: vec![payment], ..Default::default() }].iter().chain(&changes)
+    {
+        plan.read(event, &mut context).expect("a known event");
+    }
+    assert_eq!(plan.accounts["p"], listed_owner);
+    assert_eq!(take_calls(plan.account("first")), [(Freeze, 100), (Spend, 100)]);
+    assert_eq!(plan.accounts["first"].opening, 100);
+}
+
+#[test]
+fn strangers_get_their_own_figures_and_calls_back_when_a_join_is_undone_or_lost() {
+    let undone = Kind::JoinUndone(v1::JoinUndone {
+        person: "donor".into(),
+        other: "idle".into(),
+        other_spent: vec![v1::ProvinceSpent { province: "32".into(), spent: "-0.70".into() }],
+        ..Default::default()
+    });
+    let join = replaced("donor", "idle", true);
+    let back = replaced("idle", "donor", false);
+    for (booked, lost) in [
+        (vec![&join, &back, &undone], vec![]),
+        (vec![&join], vec![&join]),
+        (vec![&join, &back, &undone], vec![&undone, &back, &join]),
+    ] {
+        let mut plan = Plan::default();
+        *plan.account("donor") = Account { amount: 400, spent: 10, opening: 5, ..Account::default() };
+        *plan.account("idle") = Account { amount: 30, spent: -100, opening: 100, ..Account::default() };
+        plan.account("idle").spend(30, "own");
+        booked.into_iter().for_each(|change| drop(read(&mut plan, Some(change.clone()), None)));
+        lost.into_iter().for_each(|change| plan.take_back(change));
+        assert_eq!(
+            plan.accounts["donor"],
+            Account { amount: 400, spent: 10, opening: 5, ..Account::default() }
+        );
+        let idle = plan.account("idle");
+        assert_eq!([idle.amount, idle.spent, idle.opening], [0, -70, 100]);
+        assert_eq!(take_calls(idle), [(Spend, 30)]);
+    }
+}
+
+#[test]
+fn two_who_have_swapped_their_numbers_keep_their_money() {
+    let mut plan = Plan::default();
+    plan.account("one").amount = 1;
+    plan.account("two").amount = 2;
+    plan.move_all(&[("one", "two"), ("two", "one")].into());
+    assert_eq!([plan.accounts["one"].amount, plan.accounts["two"].amount], [2, 1]);
 }

@@ -211,14 +211,16 @@ impl Province {
         .await;
     }
 
-    /// Checks that the book has frozen exactly the quotas, that both views agree with the ledger, and that no two
-    /// calls had the same reference. Returns the sum.
+    /// Checks that the book has frozen exactly the quotas and the retained refunds, that both views agree with the ledger,
+    /// and that no two calls had the same reference. Returns the sum of the quotas.
     pub async fn assert_reconciled(&self, nation: &Nation) -> i64 {
         let ledger = accounts(&nation.everybody.client, self.code).await;
-        assert!(ledger.values().all(|row| row.available == "0.00"), "money waits in the ledger: {ledger:?}");
-        let quotas =
-            ledger.iter().map(|(person, row)| (person.clone(), in_fen(&row.reserved) + in_fen(&row.held)));
-        let quotas: BTreeMap<String, i64> = quotas.filter(|(_, fen)| *fen > 0).collect();
+        for row in ledger.values().filter(|row| row.available != "0.00") {
+            nation.everybody.assert_all_retained(self.code, &row.person).await;
+        }
+        let quotas = |row: &AccountRow| in_fen(&row.reserved) + in_fen(&row.held);
+        let held = ledger.iter().map(|(person, row)| (person.clone(), quotas(row) + in_fen(&row.available)));
+        let held: BTreeMap<String, i64> = held.filter(|(_, fen)| *fen > 0).collect();
         let rows = self
             .database
             .connect()
@@ -228,8 +230,8 @@ impl Province {
         let frozen: BTreeMap<String, i64> =
             rows.expect("the book").iter().map(|row| (row.text(0), row.number(1).expect("fen"))).collect();
         assert_eq!(
-            quotas, frozen,
-            "the quotas in the ledger, and the frozen money in the book of {}",
+            held, frozen,
+            "the money in the ledger, and the frozen money in the book of {}",
             self.code
         );
         // Only the book's own view is a proof, and it is the default.
@@ -239,7 +241,7 @@ impl Province {
              HAVING COUNT(*) > 1 OR LENGTH(reference) > 64 \
              OR (reference LIKE 'gongji:A:%' AND MAX(action) <> 'freeze')";
         assert_eq!(self.database.connect().await.query(sql, &[]).await, Ok(Vec::new()));
-        quotas.values().sum()
+        ledger.values().map(quotas).sum()
     }
 
     /// Runs the daily comparison, with further arguments for `balances`, which must end with an exit code.

@@ -67,9 +67,12 @@ CREATE TABLE IF NOT EXISTS gongji_accounts (
   spent        BIGINT NOT NULL DEFAULT 0,
   opening      BIGINT NOT NULL DEFAULT 0,
   coverage     VARCHAR(64) NOT NULL DEFAULT 'covered',
+  id_state     VARCHAR(64) NOT NULL DEFAULT 'usual',
+  freed_index  BIGINT NOT NULL DEFAULT 0,
   CHECK (not_frozen BETWEEN 0 AND amount AND pending >= 0),
   INDEX gongji_accounts_debit (debit_index),
-  INDEX gongji_accounts_coverage (coverage)
+  INDEX gongji_accounts_coverage (coverage),
+  INDEX gongji_accounts_id_state (id_state)
 ) ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin //
 
 CREATE TABLE IF NOT EXISTS gongji_waiting (
@@ -79,7 +82,16 @@ CREATE TABLE IF NOT EXISTS gongji_waiting (
   amount    BIGINT NOT NULL,
   reference VARCHAR(64) NOT NULL,
   answer    VARCHAR(32) NOT NULL,
+  joined_id VARCHAR(64) NOT NULL DEFAULT '',
   PRIMARY KEY (person, place)
+) ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin //
+
+-- What each of two accounts had when they were joined, in case the join is undone.
+CREATE TABLE IF NOT EXISTS gongji_joins (
+  person  VARCHAR(36) PRIMARY KEY,
+  amount  BIGINT NOT NULL,
+  spent   BIGINT NOT NULL,
+  opening BIGINT NOT NULL
 ) ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin //
 
 -- The money that the ledger holds at the index `as_of`, and that was spent until then, in yuan.

@@ -68,11 +68,14 @@ CREATE TABLE IF NOT EXISTS gongji_accounts (
   listed_index bigint NOT NULL,
   spent        bigint NOT NULL DEFAULT 0,
   opening      bigint NOT NULL DEFAULT 0,
-  coverage     text NOT NULL DEFAULT 'covered'
+  coverage     text NOT NULL DEFAULT 'covered',
+  id_state     text NOT NULL DEFAULT 'usual',
+  freed_index  bigint NOT NULL DEFAULT 0
 ) WITH (fillfactor = 80);
 CREATE INDEX IF NOT EXISTS gongji_accounts_debit ON gongji_accounts (debit_index) WHERE debit_index > 0;
 CREATE INDEX IF NOT EXISTS gongji_accounts_coverage ON gongji_accounts (coverage)
   WHERE coverage IN ('stopping', 'stopped', 'resuming');
+CREATE INDEX IF NOT EXISTS gongji_accounts_id_state ON gongji_accounts (id_state) WHERE id_state = 'freed';
 
 CREATE TABLE IF NOT EXISTS gongji_waiting (
   person    text COLLATE "C" NOT NULL,
@@ -81,7 +84,16 @@ CREATE TABLE IF NOT EXISTS gongji_waiting (
   amount    bigint NOT NULL,
   reference text NOT NULL,
   answer    text NOT NULL,
+  joined_id text NOT NULL DEFAULT '',
   PRIMARY KEY (person, place)
+);
+
+-- What each of two accounts had when they were joined, in case the join is undone.
+CREATE TABLE IF NOT EXISTS gongji_joins (
+  person  text COLLATE "C" PRIMARY KEY,
+  amount  bigint NOT NULL,
+  spent   bigint NOT NULL,
+  opening bigint NOT NULL
 );
 
 -- The money that the ledger holds at the index `as_of`, and that was spent until then, in yuan.

@@ -23,6 +23,22 @@ pub struct Application {
     pub lapses_ms: u64,
 }
 
+/// The way in which a person has lost an id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Parting {
+    WrongNumber,
+    UndoneJoin,
+}
+
+/// An id that has led to a person, and may now lead to somebody else.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FreedId {
+    pub id: String,
+    /// The index at which the person has lost it.
+    pub index: u64,
+    pub parting: Parting,
+}
+
 /// An account in the ledger. Amounts are fen.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LedgerAccount {
@@ -33,11 +49,12 @@ pub struct LedgerAccount {
     /// The open applications, oldest first. Only the first one is ever answered, so that all bridges agree on the
     /// amount that may be frozen.
     pub applications: Vec<Application>,
-    /// The index at which money last became available, until it is debited.
+    /// The index at which money last came free, until the ledger has answered a debit. Retained money comes free again.
     pub freed_index: Option<u64>,
     /// True while the ledger pays nothing from the account's quotas.
     pub is_uncovered: bool,
     pub former_ids: Vec<String>,
+    pub freed_ids: Vec<FreedId>,
 }
 
 /// The call by which a book that is up to date follows an event.
@@ -72,6 +89,11 @@ impl LedgerAccount {
                 lapses_ms: millis(time_of(open.lapses_at)),
             });
         }
+        let freed_ids = row.freed_ids.iter().map(|freed| FreedId {
+            id: freed.id.clone(),
+            index: freed.index,
+            parting: if freed.join_undone { Parting::UndoneJoin } else { Parting::WrongNumber },
+        });
         Ok(LedgerAccount {
             total: fen(&row.total)?,
             spent: signed_fen(&row.spent)?,
@@ -79,6 +101,7 @@ impl LedgerAccount {
             freed_index: (fen(&row.available)? > 0).then_some(index),
             is_uncovered: row.uncovered,
             former_ids: row.former_ids.clone(),
+            freed_ids: freed_ids.collect(),
         })
     }
 
@@ -142,5 +165,12 @@ impl LedgerAccount {
         self.former_ids.push(former_id.into());
         self.former_ids.extend(former.former_ids);
         self.former_ids.retain(|id| id != person);
+        self.freed_ids.extend(former.freed_ids);
+    }
+
+    /// Notes that an id no longer leads to this person.
+    pub fn lose_id(&mut self, id: &str, index: u64, parting: Parting) {
+        self.former_ids.retain(|former| former != id);
+        self.freed_ids.push(FreedId { id: id.into(), index, parting });
     }
 }

@@ -87,6 +87,16 @@ impl Figures {
         }
     }
 
+    /// True unless the account looks as if it had never been called.
+    pub fn is_in_use(&self) -> bool {
+        self.has_money() || !self.version.is_empty()
+    }
+
+    /// True if anything is frozen or spent for the ledger.
+    pub fn has_money(&self) -> bool {
+        self.frozen != 0 || self.spent != 0
+    }
+
     fn is_in_range(&self) -> bool {
         let amounts = [self.balance, self.frozen, self.spent];
         amounts.iter().all(|fen| fen.unsigned_abs() < MAX_FEN)

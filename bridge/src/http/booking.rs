@@ -11,128 +11,16 @@
 
 use super::account::{Application, LedgerAccount, Target};
 use super::book::{Answer, Call, Decision, Figures};
+use super::owner::Owner;
+use super::parties::{NO_ACCOUNT, Obstacle, Parties, Reported, TOO_LITTLE};
 use super::version::{Position, Version, short_hash};
-use crate::call::{Action, funding_reference, reason_word};
-use crate::error::Result;
+use crate::call::{Action, funding_reference};
 use crate::request::LedgerRequest;
 use client::v1::DeclineReason;
-use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
-use std::fmt;
 
 /// The limit of calls for one target. It needs three at most, unless another bridge is faster again and again.
 const MAX_CALLS: usize = 8;
-
-/// The book and the ledger.
-pub trait Parties: Sync {
-    /// Calls the book. After an error, the outcome is unknown.
-    fn call(&self, call: &Call) -> impl Future<Output = Result<Answer>> + Send;
-
-    /// Sends a request to the ledger. Returns true if the ledger has decided it.
-    fn request(&self, request: LedgerRequest) -> impl Future<Output = bool> + Send;
-}
-
-/// The reason why an account is not booked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Obstacle {
-    /// The book or the ledger has not answered, or another bridge is ahead. This passes by itself.
-    Delayed,
-    Refused(DeclineReason),
-    /// The book has said `OK`, but has not stored the version.
-    NoEffect,
-    /// `frozen` or `spent` is not what the last call has left.
-    ChangedByOthers,
-    /// The version was written for another person or another ledger.
-    ForeignVersion,
-    /// The person's ids lead to different accounts that are both in use.
-    TwoAccounts,
-    /// The balance is less than the frozen part.
-    Overdrawn,
-}
-
-impl fmt::Display for Obstacle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Obstacle::Delayed => "NO_ANSWER",
-            Obstacle::Refused(reason) => reason_word(Some(*reason)),
-            Obstacle::NoEffect => "NO_EFFECT",
-            Obstacle::ChangedByOthers => "CHANGED_BY_OTHERS",
-            Obstacle::ForeignVersion => "FOREIGN_VERSION",
-            Obstacle::TwoAccounts => "TWO_ACCOUNTS",
-            Obstacle::Overdrawn => "OVERDRAWN",
-        })
-    }
-}
-
-const NO_ACCOUNT: Obstacle = Obstacle::Refused(DeclineReason::AccountUnknown);
-const TOO_LITTLE: Obstacle = Obstacle::Refused(DeclineReason::BalanceExceeded);
-
-/// An account as the book has last reported it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Reported {
-    /// The id by which the book finds it.
-    pub id: String,
-    pub figures: Figures,
-}
-
-impl Reported {
-    fn position(&self) -> Position {
-        Version::parse(&self.figures.version).map_or(Position::default(), |version| version.position)
-    }
-}
-
-/// The ids of a person in a ledger.
-#[derive(Clone, Debug)]
-pub struct Owner {
-    pub ledger: String,
-    /// The current id, and then the former ones.
-    pub ids: Vec<String>,
-}
-
-impl Owner {
-    pub fn new(ledger: &str, person: &str, account: &LedgerAccount) -> Owner {
-        let ids = [person.to_owned()].into_iter().chain(account.former_ids.iter().cloned());
-        Owner { ledger: ledger.into(), ids: ids.collect() }
-    }
-
-    /// Finds the account in the book, under whichever id it is in use.
-    pub async fn find(&self, parties: &impl Parties) -> std::result::Result<Reported, Obstacle> {
-        let mut accounts = Vec::new();
-        for id in &self.ids {
-            let answer = parties.call(&Call::read(id)).await.map_err(|_| Obstacle::Delayed)?;
-            accounts.extend(answer.account.map(|figures| Reported { id: id.clone(), figures }));
-        }
-
-        let is_in_use = |account: &&Reported| {
-            let Figures { frozen, spent, version, .. } = &account.figures;
-            *frozen != 0 || *spent != 0 || !version.is_empty()
-        };
-        let version_owner =
-            |account: &Reported| Version::parse(&account.figures.version).map(|version| version.owner);
-        let mut in_use = accounts.iter().filter(is_in_use);
-        let Some(first) = in_use.next() else { return accounts.into_iter().next().ok_or(NO_ACCOUNT) };
-        let is_same = |other: &Reported| match version_owner(first) {
-            Some(owner) => version_owner(other) == Some(owner),
-            None => other.figures == first.figures,
-        };
-        if in_use.all(is_same) { Ok(first.clone()) } else { Err(Obstacle::TwoAccounts) }
-    }
-
-    /// The version of the account, if calls may be based on it.
-    pub fn version(&self, account: &Reported) -> std::result::Result<Version, Obstacle> {
-        let figures = &account.figures;
-        if figures.version.is_empty() {
-            return Ok(Version::opening(Version::owner(&self.ledger, &account.id), figures));
-        }
-        let is_ours =
-            |version: &Version| self.ids.iter().any(|id| Version::owner(&self.ledger, id) == version.owner);
-        let version = Version::parse(&figures.version).filter(is_ours).ok_or(Obstacle::ForeignVersion)?;
-        if version.frozen != figures.frozen || version.spent != figures.spent {
-            return Err(Obstacle::ChangedByOthers);
-        }
-        Ok(version)
-    }
-}
 
 /// What the bridge does with applications.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -155,6 +43,8 @@ pub struct Job {
     pub reported: Option<Reported>,
     /// True if the account must be read in any case.
     pub must_read: bool,
+    /// True if the account has had a version for so long that no restore of the book should take it away.
+    pub is_established: bool,
     pub applications: Applications,
     /// The time by the ledger's clock.
     pub now_ms: u64,
@@ -224,7 +114,7 @@ pub async fn book(parties: &impl Parties, job: &Job) -> Report {
         // The book may know the account by another id now.
         result = booking.reach_all(None).await;
     }
-    if result == Err(Obstacle::ForeignVersion)
+    if matches!(result, Err(Obstacle::ForeignVersion | Obstacle::SharedAccount))
         && !job.account.has_money()
         && job.account.applications.is_empty()
     {
@@ -259,7 +149,8 @@ impl<P: Parties> Booking<'_, P> {
         let version = owner.version(reported).ok()?;
         let may_fund =
             account.applications.first().is_some_and(|open| version.application.as_ref() == Some(&open.id));
-        (!must_read && !account.is_uncovered && !may_fund).then(|| reported.clone())
+        (!must_read && !account.is_uncovered && !may_fund && !owner.has_shared_ids())
+            .then(|| reported.clone())
     }
 
     /// Notes an answer of the book.
@@ -270,12 +161,12 @@ impl<P: Parties> Booking<'_, P> {
         self.report.reported = Some(reported);
     }
 
-    fn version(&self) -> std::result::Result<Version, Obstacle> {
+    fn version(&self) -> Result<Version, Obstacle> {
         self.job.owner.version(self.report.reported.as_ref().ok_or(NO_ACCOUNT)?)
     }
 
     /// Reaches one target after the other.
-    async fn reach_all(&mut self, remembered: Option<Reported>) -> std::result::Result<(), Obstacle> {
+    async fn reach_all(&mut self, remembered: Option<Reported>) -> Result<(), Obstacle> {
         let job = self.job;
         match remembered {
             Some(reported) => self.note(reported),
@@ -307,7 +198,7 @@ impl<P: Parties> Booking<'_, P> {
     }
 
     /// Calls the book until it shows a target, or has gone past it.
-    async fn reach(&mut self, target: &Target) -> std::result::Result<(), Obstacle> {
+    async fn reach(&mut self, target: &Target) -> Result<(), Obstacle> {
         for _ in 0..MAX_CALLS {
             let version = self.version()?;
             if version.position > target.position {
@@ -340,7 +231,7 @@ impl<P: Parties> Booking<'_, P> {
         version: &Version,
         target: &Target,
         amount: i64,
-    ) -> std::result::Result<(), Obstacle> {
+    ) -> Result<(), Obstacle> {
         let free =
             self.report.reported.as_ref().map_or(0, |reported| reported.figures.balance - version.frozen);
         if !(1..amount).contains(&free) {
@@ -383,7 +274,12 @@ impl<P: Parties> Booking<'_, P> {
     }
 
     /// Makes a call. Succeeds if the account has a new version, by this call or by another one.
-    async fn call(&mut self, call: &Call) -> std::result::Result<(), Obstacle> {
+    async fn call(&mut self, call: &Call) -> Result<(), Obstacle> {
+        let is_unused = self.report.reported.as_ref().is_some_and(|reported| !reported.figures.is_in_use());
+        if is_unused && self.job.is_established {
+            // The province has probably given the id to somebody else, who would pay all that the person has spent.
+            return Err(Obstacle::OtherAccount);
+        }
         let Answer { decision, account } = self.parties.call(call).await.map_err(|_| Obstacle::Delayed)?;
         let figures = account.ok_or(NO_ACCOUNT)?;
         let has_moved = figures.version != call.expected_version;
@@ -400,7 +296,7 @@ impl<P: Parties> Booking<'_, P> {
     }
 
     /// True if the book has frozen all that the ledger holds, and all that it has spent and the book has not booked.
-    fn is_covered(&self, result: std::result::Result<(), Obstacle>) -> bool {
+    fn is_covered(&self, result: Result<(), Obstacle>) -> bool {
         let account = &self.job.account;
         if account.total == 0 {
             return true;
@@ -410,7 +306,7 @@ impl<P: Parties> Booking<'_, P> {
             // The next job will tell.
             return !account.is_uncovered;
         }
-        if matches!(result, Err(NO_ACCOUNT | Obstacle::ForeignVersion)) {
+        if matches!(result, Err(NO_ACCOUNT | Obstacle::ForeignVersion | Obstacle::OtherAccount)) {
             return false;
         }
         let booked = Version::parse(&figures.version).map_or(figures.spent, |version| version.spent);
@@ -420,8 +316,8 @@ impl<P: Parties> Booking<'_, P> {
     /// Freezes the amount of the first open application. Returns the answer for the ledger, if there is one.
     async fn answer_application(
         &mut self,
-        booked: std::result::Result<(), Obstacle>,
-    ) -> std::result::Result<Option<LedgerRequest>, Obstacle> {
+        booked: Result<(), Obstacle>,
+    ) -> Result<Option<LedgerRequest>, Obstacle> {
         let job = self.job;
         let Some(application) = job.account.applications.first().filter(|open| open.lapses_ms > job.now_ms)
         else {

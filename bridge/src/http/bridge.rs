@@ -1,7 +1,7 @@
 //! The two connections that every command uses.
 
 use super::book::{Answer, Book, Call};
-use super::booking::Parties;
+use super::parties::Parties;
 use crate::error::Result;
 use crate::ledger::Ledger;
 use crate::monitor::{BookKind, Monitor};

@@ -48,6 +48,20 @@ async fn list_after_changeover(bridge: &Bridge, store: &mut Store, keeping: Acco
     }
 }
 
+/// Lets every account without a version count as new, whatever the book has shown before.
+fn forget_first_versions(store: &mut Store) -> Result<()> {
+    let mut scan = Scan::default();
+    while let Some(page) = scan.next(store)? {
+        let mut tables = store.tables()?;
+        for (person, mut record) in page {
+            if record.first_version.take().is_some() {
+                tables.set(&person, Some(&record))?;
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Brings the money that the ledger holds into the book, and fills the service's store.
 pub async fn take_over(bridge: &Bridge, balances: Balances) -> Result<String> {
     let mut store = Store::open(&bridge.settings.store)?;
@@ -64,6 +78,7 @@ pub async fn take_over(bridge: &Bridge, balances: Balances) -> Result<String> {
         ensure_balances_stay(bridge, &mut store).await?;
     }
     store.state.take_over = TakeOver::Done;
+    forget_first_versions(&mut store)?;
     store.commit()?;
 
     bridge.catch_up(&mut store, TICK_INTERVAL).await?;
@@ -126,6 +141,6 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
         format_signed(total)
     );
     Err(BridgeError::new(Exit::Differs, what).next(message!(
-        "keep the bridge running until open holds and delayed returns have ended, then run this again"
+        "keep the bridge running until holds, delayed returns and the retention of refunds have ended, then run this again"
     )))
 }

@@ -6,9 +6,9 @@
 
 use super::account::Target;
 use super::book::Figures;
-use super::booking::{Obstacle, Reported};
 use super::bridge::Bridge;
 use super::mirror;
+use super::parties::{Obstacle, Reported};
 use super::store::{Scan, Store, TemporaryStore, Trouble};
 use super::survey::{Reading, read_accounts};
 use super::version::Position;
@@ -90,7 +90,6 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
     let mut temporary = TemporaryStore::new()?;
     let store = &mut temporary.store;
     mirror::list(&bridge.ledger, store).await?;
-    let ledger_id = store.state.ledger.clone();
     let next_index = store.state.next_index.expect("the accounts are listed");
     let frozen = format_signed(store.state.counts.total);
     let mut feed = bridge.ledger.client.feed(Some(next_index));
@@ -103,7 +102,7 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
         while let Some(mut page) = scan.next(store)? {
             page.retain(|(_, record)| round == 1 || record.trouble.is_some());
             accounts += if round == 1 { page.len() } else { 0 };
-            let readings: Vec<Reading> = read_accounts(bridge, &ledger_id, page).collect().await;
+            let readings: Vec<Reading> = read_accounts(bridge, store, page)?.collect().await;
             if readings.is_empty() {
                 continue;
             }

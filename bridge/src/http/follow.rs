@@ -1,8 +1,9 @@
 //! The loop of the bridge: applies the feed to the store, and runs the jobs that follow from it.
 
 use super::account::millis;
-use super::booking::{self, Applications, Obstacle, Report};
+use super::booking::{self, Applications, Report};
 use super::bridge::Bridge;
+use super::parties::Obstacle;
 use super::schedule::{self, Schedule};
 use super::store::{Store, Tables};
 use super::{mirror, survey};
@@ -31,6 +32,27 @@ const SECOND: Duration = Duration::from_secs(1);
 const RELOAD_PROBES: u64 = 60;
 /// The time after the date of a changeover by which the ledger has an entry that is past it.
 const CHANGEOVER_MARGIN: Duration = Duration::from_secs(3);
+/// The lag behind the ledger from which no job begins. An id may have changed hands in the part that is not read yet.
+const MAX_MIRROR_LAG: Duration = Duration::from_secs(30);
+
+/// Measures how far the store is behind the ledger.
+struct MirrorLag {
+    /// The next status whose index the store must pass.
+    awaited: LedgerStatus,
+    /// The store has all that was decided before this moment.
+    complete_until: Option<Instant>,
+}
+
+impl MirrorLag {
+    /// Notes the store's index and the newest status. Returns true if the store is recent enough for jobs.
+    fn is_small(&mut self, next_index: u64, status: &LedgerStatus) -> bool {
+        if next_index.cast_signed() > self.awaited.index {
+            self.complete_until = Some(self.awaited.at);
+            self.awaited.clone_from(status);
+        }
+        self.complete_until.is_some_and(|until| until.elapsed() < MAX_MIRROR_LAG)
+    }
+}
 
 /// What the reader of the feed delivers.
 enum Delivery {
@@ -144,6 +166,7 @@ impl Bridge {
         let mut jobs: JoinSet<(String, Report)> = JoinSet::new();
         let started = Instant::now();
         let mut next_second = started;
+        let mut lag = MirrorLag { awaited: status.clone(), complete_until: None };
 
         loop {
             let mut delivery = None;
@@ -204,8 +227,10 @@ impl Bridge {
             }
             schedule
                 .add_checks(&mut tables, if has_slow_checks { self.settings.checks_per_second } else { 0 })?;
-            for job in schedule.next_jobs(&tables, now_ms)? {
-                jobs.spawn(self.clone().run(job));
+            if lag.is_small(next_index, &status) {
+                for job in schedule.next_jobs(&tables, now_ms)? {
+                    jobs.spawn(self.clone().run(job));
+                }
             }
             self.publish(&tables, next_index, oldest_event_ms);
 

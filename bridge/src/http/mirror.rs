@@ -1,14 +1,14 @@
 //! Keeps the store's accounts equal to the ledger's: first by a list, and then by the feed.
 
-use super::account::{Application, Entry, LedgerAccount, millis};
-use super::store::{Due, Lane, Record, Scan, Store, Tables, TakeOver};
+use super::account::{Application, Entry, LedgerAccount, Parting, millis};
+use super::store::{Due, FirstVersion, Lane, Record, Scan, Store, Tables, TakeOver};
 use super::version::Position;
-use crate::call::{Action, DEBIT_PREFIX, fen};
+use crate::call::{Action, DEBIT_PREFIX, fen, spent_by_other};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, ledger_error, time_of};
 use client::FeedPage;
-use client::v1::FeedEvent;
 use client::v1::event::Kind;
+use client::v1::{FeedEvent, JoinUndone};
 use language::message;
 use std::time::{Duration, Instant};
 
@@ -55,7 +55,8 @@ pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
     let mut scan = Scan::default();
     while let Some(page) = scan.next(store)? {
         let mut tables = store.tables()?;
-        for (person, _) in page.iter().filter(|(_, record)| record.listed_index != index) {
+        for (person, record) in page.iter().filter(|(_, record)| record.listed_index != index) {
+            distrust_freed_ids(&mut tables, record)?;
             take_row(&mut tables, person, LedgerAccount::default(), index, time_ms)?;
         }
     }
@@ -75,6 +76,19 @@ pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
     store.commit()
 }
 
+/// A restore may have given a person's wrong numbers back, while the book has them for their true owners. So no account
+/// without a version counts as the person's.
+fn distrust_freed_ids(tables: &mut Tables<'_>, unlisted: &Record) -> Result<()> {
+    let Some(first) = &unlisted.first_version else { return Ok(()) };
+    for freed in &unlisted.account.freed_ids {
+        if let Some(mut record) = tables.get(&freed.id)? {
+            record.first_version = Some(FirstVersion { seen_ms: 0, ..first.clone() });
+            tables.set(&freed.id, Some(&record))?;
+        }
+    }
+    Ok(())
+}
+
 /// Stores an account of the list of an index.
 fn take_row(
     tables: &mut Tables<'_>,
@@ -87,7 +101,11 @@ fn take_row(
         tables.set(former, None)?;
     }
     let mut record = tables.get(person)?.unwrap_or_default();
-    if record.account.former_ids != account.former_ids {
+    for freed in &account.freed_ids {
+        // These are the targets of this person, and not of the id's next holder.
+        tables.remove_targets(&freed.id, Position::end_of(freed.index))?;
+    }
+    if record.account.former_ids != account.former_ids || record.account.freed_ids != account.freed_ids {
         record.reported = None;
         tables.remove_targets(person, Position::end_of(index))?;
     }
@@ -130,7 +148,8 @@ fn change(
     let first_application = record.account.applications.first().cloned();
     edit(tables, &mut record)?;
 
-    record.revision += 1;
+    tables.state.revision += 1;
+    record.revision = tables.state.revision;
     let has_new_application =
         record.account.applications.first().is_some_and(|first| Some(first) != first_application.as_ref());
     record.due = Some(match record.due {
@@ -182,6 +201,18 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
             })?;
         }
         Some(Kind::IdReplaced(ids)) => rename(tables, &ids.former, &ids.person, time_ms)?,
+        Some(Kind::IdFreed(freed)) => change(tables, &freed.person, time_ms, |_, record| {
+            record.account.lose_id(&freed.id, event.index, Parting::WrongNumber);
+            Ok(())
+        })?,
+        Some(Kind::JoinUndone(undone)) => {
+            let joined = tables.get(&undone.person)?.unwrap_or_default();
+            // The event does not say which of the two has lost these ids.
+            if joined.account.freed_ids.iter().any(|freed| freed.parting == Parting::WrongNumber) {
+                return Ok(false);
+            }
+            part(tables, undone, joined.account, event.index, time_ms)?;
+        }
         // The accounts may have another keeper at the earlier time.
         Some(Kind::TimeSetBack(_)) => return Ok(false),
         // One of the bridge's debits was on its way when the accounts went inside.
@@ -245,6 +276,34 @@ fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) 
         record.account.absorb(person, former_id, former.account);
         record.has_applied |= former.has_applied;
         record.reported = None;
+        record.first_version = former.first_version.or(record.first_version.take());
         tables.remove_targets(person, Position::end_of(u64::MAX))
     })
+}
+
+/// Makes two accounts of a joined one. Either account of the book may have been called for it, so both are read again.
+fn part(
+    tables: &mut Tables<'_>,
+    undone: &JoinUndone,
+    mut account: LedgerAccount,
+    index: u64,
+    time_ms: u64,
+) -> Result<()> {
+    let other = LedgerAccount {
+        spent: spent_by_other(undone, &tables.state.province)?,
+        former_ids: undone.other_former_ids.clone(),
+        ..LedgerAccount::default()
+    };
+    account.spent -= other.spent;
+    for id in other.former_ids.iter().chain([&undone.other]) {
+        account.lose_id(id, index, Parting::UndoneJoin);
+    }
+    tables.set(&undone.person, None)?;
+    for (person, account) in [(&undone.person, account), (&undone.other, other)] {
+        change(tables, person, time_ms, |_, record| {
+            *record = Record { account, has_applied: true, ..Record::default() };
+            Ok(())
+        })?;
+    }
+    Ok(())
 }

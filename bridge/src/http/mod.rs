@@ -5,8 +5,8 @@
 //! all the same case.
 //!
 //! * [`mirror`] copies the ledger's [`account`]s into the [`store`], with a target for each posting.
-//! * [`schedule`] chooses the accounts to work on, and [`booking`] makes the calls for one of them. Each call leaves a
-//!   [`version`] in the [`book`].
+//! * [`schedule`] chooses the accounts to work on, and [`booking`] makes the calls for one of them to the [`parties`].
+//!   Each call leaves a [`version`] in the [`book`], by which the account's [`owner`] is known.
 //! * [`follow`] is the loop around these. It begins once [`survey`] has found that the book was taken over.
 //! * [`changeover`], [`compare`] and [`check`] are the other commands.
 
@@ -19,6 +19,8 @@ pub mod check;
 pub mod compare;
 pub mod follow;
 pub mod mirror;
+pub mod owner;
+pub mod parties;
 pub mod schedule;
 pub mod store;
 pub mod survey;
@@ -45,6 +47,7 @@ pub async fn execute(settings: &Settings, book: &BookSettings, command: Command)
     match command {
         Command::Init { .. } => return Err(only_with_procedures("init", "gongji-bridge check")),
         Command::Balances { .. } => return Err(only_with_procedures("balances", "gongji-bridge compare")),
+        Command::ConfirmId { .. } => return Err(only_with_procedures("confirm-id", "gongji-bridge compare")),
         Command::TakeOver { booked_until: Some(_), .. } => {
             return Err(only_with_procedures("--booked-until", "gongji-bridge take-over"));
         }

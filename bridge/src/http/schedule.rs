@@ -3,9 +3,11 @@
 //! An account has one job at a time, so its calls come in order. Each job takes one connection to the book.
 
 use super::account::Target;
-use super::booking::{Applications, Job, Obstacle, Owner, Report};
-use super::store::{Due, Lane, Record, Tables, Trouble};
-use super::version::Position;
+use super::booking::{Applications, Job, Report};
+use super::owner::Owner;
+use super::parties::Obstacle;
+use super::store::{Due, FirstVersion, Lane, Record, Tables, Trouble};
+use super::version::{Position, Version};
 use crate::error::Result;
 use std::collections::HashMap;
 
@@ -16,6 +18,8 @@ const MIN_BACKOFF_MS: u64 = 200;
 const MAX_BACKOFF_MS: u64 = 5_000;
 /// The longest backoff while a donor waits.
 const MAX_APPLICATION_BACKOFF_MS: u64 = 1_000;
+/// The age of an account's first version from which its loss is not taken for a restore of the book.
+const ESTABLISHED_MS: u64 = 86_400_000;
 
 /// The facts about a record from which its job was made.
 #[derive(Clone, Debug)]
@@ -23,7 +27,7 @@ struct Started {
     lane: Lane,
     revision: u64,
     freed_index: Option<u64>,
-    former_ids: Vec<String>,
+    owner: Owner,
     /// True if the job ends at the latest target.
     is_complete: bool,
 }
@@ -72,20 +76,25 @@ impl Schedule {
                 let is_complete = targets.len() < MAX_JOB_TARGETS;
                 let latest =
                     is_complete.then(|| account.target(Position::end_of(next_index - 1), now_ms, None));
+                let owner = Owner::load(tables, &person, &account)?;
+                let is_established = record.first_version.is_some_and(|first| {
+                    owner.has_name(&first.owner) && first.seen_ms + ESTABLISHED_MS <= now_ms
+                });
                 let started = Started {
                     lane,
                     revision: record.revision,
                     freed_index: account.freed_index,
-                    former_ids: account.former_ids.clone(),
+                    owner: owner.clone(),
                     is_complete,
                 };
                 jobs.push(Job {
-                    owner: Owner::new(&tables.state.ledger, &person, &account),
+                    owner,
                     account,
                     targets,
                     latest,
                     reported: record.reported,
                     must_read: lane == Lane::Check || record.trouble.is_some(),
+                    is_established,
                     applications: self.applications,
                     now_ms,
                 });
@@ -112,8 +121,16 @@ impl Schedule {
         if let Some(reached) = report.reached {
             tables.remove_targets(person, reached)?;
         }
-        if report.reported.is_some() && record.account.former_ids == started.former_ids {
-            record.reported = report.reported;
+        if let Some(reported) = report.reported
+            && record.account.former_ids == started.owner.ids[1..]
+        {
+            if let Some(Version { owner, .. }) = Version::parse(&reported.figures.version)
+                && started.owner.has_name(&owner)
+                && record.first_version.as_ref().is_none_or(|first| first.owner != owner)
+            {
+                record.first_version = Some(FirstVersion { owner, seen_ms: now_ms });
+            }
+            record.reported = Some(reported);
         }
         if !report.done.is_empty() {
             tables.state.last_booked = Some(person.into());
@@ -181,6 +198,8 @@ fn is_idle(record: &Record) -> bool {
     record.due.is_none()
         && !account.has_money()
         && !account.is_uncovered
+        && account.freed_ids.is_empty()
+        && record.first_version.is_none()
         && !record.has_applied
         && !was_called
 }

@@ -4,7 +4,7 @@
 //! damaged, or has another format, is replaced by an empty one.
 
 use super::account::{LedgerAccount, Target};
-use super::booking::Reported;
+use super::parties::Reported;
 use super::version::Position;
 use crate::error::{BridgeError, Exit, Result};
 use language::message;
@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
 /// The format of the values. It enters their checksums. Raise it with every change of a stored type.
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
 const FILE: &str = "store.redb";
 const CACHE_BYTES: usize = 64 << 20;
 /// The number of accounts in a page of a scan.
@@ -33,6 +33,8 @@ const ACCOUNTS: TableDefinition<&str, &[u8]> = TableDefinition::new("accounts");
 const TARGETS: TableDefinition<(&str, PositionKey), &[u8]> = TableDefinition::new("targets");
 /// The donor of each open application.
 const DONORS: TableDefinition<&str, &str> = TableDefinition::new("donors");
+/// Each id that was freed, with the person who has lost it.
+const LOSERS: TableDefinition<(&str, &str), ()> = TableDefinition::new("losers");
 /// The accounts that have work, by lane and time.
 const SCHEDULE: TableDefinition<(u8, u64, &str), ()> = TableDefinition::new("schedule");
 
@@ -64,17 +66,26 @@ pub enum Trouble {
     Refused,
 }
 
+/// The first version that the bridge has seen in a person's account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FirstVersion {
+    pub owner: String,
+    /// The time at which it was seen, by the ledger's clock.
+    pub seen_ms: u64,
+}
+
 /// All that the bridge keeps about a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     pub account: LedgerAccount,
-    /// Counts the events, so that a job can tell whether any has come meanwhile.
+    /// The number of the last event, so that a job can tell whether any has come meanwhile.
     pub revision: u64,
     /// The index of the last list that had the account.
     pub listed_index: u64,
     /// True if the person has ever applied. A call for that application may still be on its way.
     pub has_applied: bool,
     pub reported: Option<Reported>,
+    pub first_version: Option<FirstVersion>,
     pub due: Option<Due>,
     pub trouble: Option<Trouble>,
     /// The number of jobs in a row that have met an obstacle.
@@ -133,6 +144,8 @@ pub struct State {
     pub take_over: TakeOver,
     /// The accounts are as they were before this index. None while they must be listed.
     pub next_index: Option<u64>,
+    /// The last revision that any record has got.
+    pub revision: u64,
     /// The person after whom the round of checks goes on.
     pub checked_person: String,
     /// The number of rounds of checks that go at full speed.
@@ -255,6 +268,7 @@ impl Store {
             accounts: transaction.open_table(ACCOUNTS).map_err(store_error)?,
             targets: transaction.open_table(TARGETS).map_err(store_error)?,
             donors: transaction.open_table(DONORS).map_err(store_error)?,
+            losers: transaction.open_table(LOSERS).map_err(store_error)?,
             schedule: transaction.open_table(SCHEDULE).map_err(store_error)?,
         })
     }
@@ -283,6 +297,7 @@ pub struct Tables<'a> {
     accounts: Table<'a, &'static str, &'static [u8]>,
     targets: Table<'a, (&'static str, PositionKey), &'static [u8]>,
     donors: Table<'a, &'static str, &'static str>,
+    losers: Table<'a, (&'static str, &'static str), ()>,
     schedule: Table<'a, (u8, u64, &'static str), ()>,
 }
 
@@ -292,7 +307,7 @@ impl Tables<'_> {
         bytes.map(|bytes| decode(self.path, person, bytes.value())).transpose()
     }
 
-    /// Stores a record, or removes it. The counts, the schedule and the donors follow.
+    /// Stores a record, or removes it. The counts, the schedule, the donors and the losers follow.
     pub fn set(&mut self, person: &str, record: Option<&Record>) -> Result<()> {
         let previous = match record {
             Some(record) => self.accounts.insert(person, &*encode(person, record)),
@@ -308,6 +323,9 @@ impl Tables<'_> {
             if let Some(due) = previous.due {
                 self.schedule.remove((due.lane as u8, due.time_ms, person)).map_err(store_error)?;
             }
+            for freed in &previous.account.freed_ids {
+                self.losers.remove((&*freed.id, person)).map_err(store_error)?;
+            }
             for application in &previous.account.applications {
                 if self.donor(&application.id)?.as_deref() == Some(person) {
                     self.donors.remove(&*application.id).map_err(store_error)?;
@@ -318,6 +336,9 @@ impl Tables<'_> {
         self.state.counts.add(record, 1);
         if let Some(due) = record.due {
             self.schedule.insert((due.lane as u8, due.time_ms, person), ()).map_err(store_error)?;
+        }
+        for freed in &record.account.freed_ids {
+            self.losers.insert((&*freed.id, person), ()).map_err(store_error)?;
         }
         for application in &record.account.applications {
             self.donors.insert(&*application.id, person).map_err(store_error)?;
@@ -340,6 +361,20 @@ impl Tables<'_> {
     /// The donor of an open application.
     pub fn donor(&self, application: &str) -> Result<Option<String>> {
         Ok(self.donors.get(application).map_err(store_error)?.map(|person| person.value().to_owned()))
+    }
+
+    /// The persons who have lost an id.
+    pub fn losers(&self, id: &str) -> Result<Vec<String>> {
+        let mut persons = Vec::new();
+        for row in self.losers.range((id, "")..).map_err(store_error)? {
+            let (key, _) = row.map_err(store_error)?;
+            let (freed_id, person) = key.value();
+            if freed_id != id {
+                break;
+            }
+            persons.push(person.to_owned());
+        }
+        Ok(persons)
     }
 
     pub fn add_target(&mut self, person: &str, target: &Target) -> Result<()> {

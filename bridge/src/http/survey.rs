@@ -1,7 +1,8 @@
 //! Reads many accounts from the book without changing any, and decides from them whether the book may be corrected.
 
-use super::booking::{Obstacle, Owner, Reported};
 use super::bridge::Bridge;
+use super::owner::Owner;
+use super::parties::{Obstacle, Reported};
 use super::store::{Record, Scan, Store, TakeOver};
 use crate::error::{BridgeError, Exit, Result};
 use futures::{Stream, StreamExt, stream};
@@ -22,27 +23,30 @@ pub struct Reading {
 }
 
 /// Reads accounts from the book, side by side. It leaves most connections to the service.
-pub fn read_accounts(
-    bridge: &Bridge,
-    ledger_id: &str,
-    records: impl IntoIterator<Item = (String, Record)>,
-) -> impl Stream<Item = Reading> {
-    let readings = stream::iter(records).map(move |(person, record)| async move {
-        let owner = Owner::new(ledger_id, &person, &record.account);
+pub fn read_accounts<'a, R: IntoIterator<Item = (String, Record)>>(
+    bridge: &'a Bridge,
+    store: &mut Store,
+    records: R,
+) -> Result<impl Stream<Item = Reading> + use<'a, R>> {
+    let tables = store.tables()?;
+    let mut owners = Vec::new();
+    for (person, record) in records {
+        owners.push((Owner::load(&tables, &person, &record.account)?, record));
+    }
+    let readings = stream::iter(owners).map(move |(owner, record)| async move {
         let reported = owner.find(bridge).await;
         Reading { owner, record, reported }
     });
-    readings.buffered(bridge.settings.connections / 4)
+    Ok(readings.buffered(bridge.settings.connections / 4))
 }
 
 /// True if the book has a version of this ledger in an account with money. None if that cannot be told now.
 pub async fn has_been_called(bridge: &Bridge, store: &mut Store) -> Result<Option<bool>> {
-    let ledger_id = store.state.ledger.clone();
     let mut is_certain = true;
     let mut scan = Scan::default();
     while let Some(page) = scan.next(store)? {
         let with_money = page.into_iter().filter(|(_, record)| record.account.has_money());
-        let mut readings = pin!(read_accounts(bridge, &ledger_id, with_money));
+        let mut readings = pin!(read_accounts(bridge, store, with_money)?);
         while let Some(Reading { owner, reported, .. }) = readings.next().await {
             match reported {
                 Ok(reported) if !reported.figures.version.is_empty() && owner.version(&reported).is_ok() => {
@@ -82,14 +86,13 @@ pub async fn ensure_taken_over(bridge: &Bridge, store: &mut Store) -> Result<()>
 
 /// Fails if bringing the book to the store's accounts would change a balance.
 pub async fn ensure_balances_stay(bridge: &Bridge, store: &mut Store) -> Result<()> {
-    let ledger_id = store.state.ledger.clone();
     let mut accounts = 0;
     let mut added = 0;
     let mut taken = 0;
     let mut scan = Scan::default();
     while let Some(page) = scan.next(store)? {
         let with_money = page.into_iter().filter(|(_, record)| record.account.has_money());
-        let mut readings = pin!(read_accounts(bridge, &ledger_id, with_money));
+        let mut readings = pin!(read_accounts(bridge, store, with_money)?);
         while let Some(Reading { record, reported, .. }) = readings.next().await {
             if reported == Err(Obstacle::Delayed) {
                 let error =

@@ -78,8 +78,12 @@ pub struct Version {
 
 impl Version {
     /// The name of a person in a ledger. It keeps the bridge from correcting an account by the figures of somebody else.
-    pub fn owner(ledger: &str, person: &str) -> String {
-        short_hash(&[ledger, person], 8)
+    /// The holder of an id that was freed before is named with the index of that event.
+    pub fn owner(ledger: &str, person: &str, freed_index: Option<u64>) -> String {
+        match freed_index {
+            None => short_hash(&[ledger, person], 8),
+            Some(index) => short_hash(&[ledger, person, &index.to_string()], 8),
+        }
     }
 
     /// The version of an account that no bridge has called. Its figures count as they are.

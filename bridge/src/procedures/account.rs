@@ -26,6 +26,8 @@ words! {
 pub enum Obstacle {
     Refused(DeclineReason),
     Trouble(Trouble),
+    /// The id has changed hands, and the book may still take it for the former holder's.
+    FreedId,
 }
 
 impl Obstacle {
@@ -33,10 +35,14 @@ impl Obstacle {
         match self {
             Obstacle::Refused(reason) => reason_word(Some(reason)),
             Obstacle::Trouble(trouble) => trouble.word(),
+            Obstacle::FreedId => "FREED_ID",
         }
     }
 
     pub fn of(word: &str) -> Option<Obstacle> {
+        if word == Obstacle::FreedId.word() {
+            return Some(Obstacle::FreedId);
+        }
         reason_of(word).map(Obstacle::Refused).or(Trouble::of(word).ok().map(Obstacle::Trouble))
     }
 }
@@ -85,6 +91,23 @@ impl Coverage {
     }
 }
 
+words! {
+    /// Whether the book may be called with an id.
+    #[derive(Default)]
+    IdState {
+        /// It has never changed hands.
+        #[default]
+        Usual = "usual",
+        /// It has changed hands, so its calls wait.
+        Freed = "freed",
+        /// An operator has said that the book knows of the change.
+        Confirmed = "confirmed",
+    }
+}
+
+/// The beginning of the references of a take-over.
+pub const TAKE_OVER_PREFIX: &str = "gongji:T";
+
 /// A call that the book has not done yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
@@ -93,16 +116,22 @@ pub struct Call {
     pub reference: String,
     /// The end of the last attempt.
     pub obstacle: Option<Obstacle>,
+    /// The id for which it was waiting when two persons were joined. It is empty for all other calls.
+    pub joined_id: String,
 }
 
 impl Call {
+    pub fn new(action: Action, amount: i64, reference: &str) -> Call {
+        Call { action, amount, reference: reference.into(), obstacle: None, joined_id: String::new() }
+    }
+
     /// The application for which this call freezes. For all other calls, the ledger has done its part already.
     pub fn application(&self) -> Option<&str> {
         self.reference.strip_prefix("gongji:A:")?.split(':').next()
     }
 
     pub fn is_refused(&self) -> bool {
-        matches!(self.obstacle, Some(Obstacle::Refused(_)))
+        matches!(self.obstacle, Some(Obstacle::Refused(_) | Obstacle::FreedId))
     }
 }
 
@@ -129,11 +158,15 @@ pub struct Account {
     pub spent: i64,
     /// The money that the ledger held at the changeover. The ledger counts it as given back, but the book had it already.
     pub opening: i64,
-    /// The index at which money last became available. 0 once nothing is left to debit.
+    /// The index at which money last came free. 0 once nothing can be debited. Retained money comes free again.
     pub debit_index: i64,
     /// The index of the last list of the ledger that had the account.
     pub listed_index: i64,
     pub coverage: Coverage,
+    /// The state of the id, which stays with the id when the person gets another one.
+    pub id_state: IdState,
+    /// The index at which the id has last changed hands.
+    pub freed_index: i64,
     /// The calls that are not done yet, in their order. The freezes of applications come last.
     pub calls: Vec<Call>,
 }
@@ -143,7 +176,7 @@ impl Account {
     pub fn call(&mut self, action: Action, amount: i64, reference: &str) {
         if amount > 0 {
             let place = self.calls.partition_point(|call| call.application().is_none());
-            self.calls.insert(place, Call { action, amount, reference: reference.into(), obstacle: None });
+            self.calls.insert(place, Call::new(action, amount, reference));
         }
     }
 
@@ -202,8 +235,8 @@ impl Account {
         amount - known
     }
 
-    /// Notes that nothing is available. Money that is still not frozen has changed places with frozen money: an undone
-    /// refund took available money, and the book spent it from the frozen part.
+    /// Notes that nothing more can be debited, and freezes what is still not frozen. That is a retained refund, or money
+    /// that has changed places with frozen money: an undone refund took available money, and the book spent frozen money.
     pub fn mark_emptied(&mut self, reference: &str) {
         self.call(Action::Freeze, self.not_frozen, reference);
         self.not_frozen = 0;
@@ -237,15 +270,48 @@ impl Account {
         self.take_over(index, listed, &format!("{reference}:cover"));
     }
 
+    /// Notes that the id has changed hands at an index, unless that is known.
+    pub fn free_id(&mut self, index: i64) {
+        if index > self.freed_index {
+            self.freed_index = index;
+            self.id_state = IdState::Freed;
+        }
+    }
+
+    /// Takes out the freezes of applications, whether they are done or wait.
+    pub fn take_applications(&mut self) -> Account {
+        let calls = self.calls.split_off(self.calls.partition_point(|call| call.application().is_none()));
+        Account { pending: std::mem::take(&mut self.pending), calls, ..Account::default() }
+    }
+
     /// Takes out what follows a person to a new id. Applications stay with the id under which they were made.
     pub fn take_all_but_applications(&mut self) -> Account {
-        let calls = self.calls.split_off(self.calls.partition_point(|call| call.application().is_none()));
-        let pending = std::mem::take(&mut self.pending);
-        std::mem::replace(self, Account { pending, calls, ..Account::default() })
+        let left = Account {
+            id_state: std::mem::take(&mut self.id_state),
+            freed_index: std::mem::take(&mut self.freed_index),
+            ..self.take_applications()
+        };
+        std::mem::replace(self, left)
+    }
+
+    /// Takes out what events have booked, and leaves what a take-over has listed under this id.
+    pub fn take_booked(&mut self) -> Account {
+        let is_booked =
+            |call: &mut Call| call.application().is_none() && !call.reference.starts_with(TAKE_OVER_PREFIX);
+        let booked = self.spent + self.opening;
+        self.opening -= booked;
+        Account {
+            opening: booked,
+            calls: self.calls.extract_if(.., is_booked).collect(),
+            ..Account::default()
+        }
     }
 
     /// Adds what was kept under another id of the same person.
-    pub fn absorb(&mut self, other: Account) {
+    pub fn absorb(&mut self, mut other: Account) {
+        let applications = other.take_applications();
+        self.pending += applications.pending;
+        self.calls.extend(applications.calls);
         self.amount += other.amount;
         self.not_frozen += other.not_frozen;
         self.spent += other.spent;

@@ -4,7 +4,7 @@
 //! the calls for later that it has not reached after a quarter of a second. It undoes a call that fails, and goes on
 //! with the next person.
 
-use super::account::{Account, Call, Obstacle, Trouble};
+use super::account::{Account, Call, IdState, Obstacle, Trouble};
 use super::cursor::Cursor;
 use super::database::{Connection, Parameter};
 use super::plan::{Application, Phase, Plan, Stage};
@@ -158,9 +158,20 @@ pub async fn make(
     timeout: Duration,
 ) -> Result<Outcome> {
     let mut made = Made::default();
+    let (freed, persons): (Vec<&String>, Vec<&String>) =
+        persons.iter().partition(|person| plan.accounts[*person].id_state == IdState::Freed);
+    for person in freed {
+        let account = plan.accounts.entry(person.clone()).or_default();
+        decline_waiting(account, &mut plan.applications, DeclineReason::AccountBlocked);
+        if let Some(first) = account.calls.first_mut() {
+            first.obstacle = Some(Obstacle::FreedId);
+        }
+        made.reached.insert(person.clone());
+    }
+
     let mut rows = Vec::new();
-    for person in persons {
-        for call in plan.accounts[person].calls.iter().take(MAX_CALLS) {
+    for person in &persons {
+        for call in plan.accounts[*person].calls.iter().take(MAX_CALLS) {
             let on_refusal = if call.application().is_some() { OnRefusal::Continue } else { OnRefusal::Wait };
             rows.push(row(person, call.action, call.amount, &call.reference, on_refusal));
         }

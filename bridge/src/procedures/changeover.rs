@@ -237,7 +237,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
         accounts
     );
     let next = message!(
-        "keep the bridge running until open holds and delayed returns have ended, then run this again"
+        "keep the bridge running until holds, delayed returns and the retention of refunds have ended, then run this again"
     );
     Err(BridgeError::new(Exit::Differs, what).next(next))
 }

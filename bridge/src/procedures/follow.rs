@@ -4,7 +4,7 @@
 //! accounts that are in trouble, and a third reads what still waits in the tables, such as the requests of a bridge that
 //! has died.
 
-use super::account::{Account, Obstacle, Trouble};
+use super::account::{Account, IdState, Obstacle, TAKE_OVER_PREFIX, Trouble};
 use super::agenda::Agenda;
 use super::bridge::Bridge;
 use super::calls::{self, Made, Outcome};
@@ -236,7 +236,8 @@ impl Follower<'_> {
         persons.extend(others.map(String::as_str));
         self.last_batch_size = events.len().max(due.len());
         let ended: Vec<&str> = unbooked.iter().filter_map(plan::ended_application).collect();
-        let mut batch = Batch::load(database, &ended, &persons).await?;
+        let ids: Vec<&str> = unbooked.iter().flat_map(plan::changed_ids).collect();
+        let mut batch = Batch::load_with_ids(database, &ended, &persons, &ids).await?;
 
         let mut context =
             Context { province, taken_index: cursor.taken_index, phase: cursor.phase, now: status.now() };
@@ -246,7 +247,7 @@ impl Follower<'_> {
         for EmptyAccount { person, index } in &emptied {
             let account = batch.plan.account(person);
             if (1..*index).contains(&account.debit_index) {
-                account.mark_emptied(&cursor.new_reference("gongji:T", *index));
+                account.mark_emptied(&cursor.new_reference(TAKE_OVER_PREFIX, *index));
             }
         }
         cursor.next_index = next;
@@ -375,6 +376,11 @@ fn report(monitor: &Monitor, batch: &Batch, made: &Made) {
         if matches!(application.stage, Stage::Funded | Stage::Declined | Stage::Lapsed) {
             monitor.applications.get_or_create(&[("end", application.stage.word())]).inc();
         }
+    }
+    let is_freed = |account: &Account| account.id_state == IdState::Freed;
+    let ids = batch.changed().filter(|change| is_freed(change.current) && !is_freed(change.previous)).count();
+    if ids > 0 {
+        tracing::warn!(ids, "ids were freed: correct the book, then run gongji-bridge confirm-id");
     }
     let accounts =
         batch.changed().filter(|change| change.current.is_refused() && !change.previous.is_refused()).count();

@@ -2,16 +2,17 @@
 //!
 //! This happens in one transaction that locks nothing of the book: the calls go to `gongji_waiting`, and are made later.
 
-use super::account::ListedAccount;
+use super::account::{ListedAccount, TAKE_OVER_PREFIX};
 use super::bridge::with_keep_alive;
 use super::cursor::Cursor;
 use super::database::{Connection, Parameter};
-use super::plan::{OpenApplication, Plan};
-use super::store::Batch;
+use super::ids::Returning;
+use super::plan::{OpenApplication, Phase, Plan};
+use super::store::{Batch, unended_applications};
 use crate::call::{DEBIT_PREFIX, fen, funding_reference, signed_fen};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
-use client::v1::{BookAccount, DebitAccount, DebitReason};
+use client::v1::{BookAccount, DebitAccount, DebitReason, FreedId};
 use client::{BookAccounts, RequestId};
 use language::message;
 use std::collections::BTreeMap;
@@ -87,31 +88,61 @@ pub async fn apply(
     status: &LedgerStatus,
     purpose: Purpose,
 ) -> Result<i64> {
-    let mut list = with_keep_alive(database, open(ledger, status)).await?;
-    let index = list.index().cast_signed();
-    let unended = unended_applications(database).await?;
-    let mut listing = Listing { cursor, purpose, index, now: status.now(), unended };
-    if purpose != Purpose::Correction {
-        listing.lose_applications(database).await?;
+    loop {
+        let mut list = with_keep_alive(database, open(ledger, status)).await?;
+        let index = list.index().cast_signed();
+        let unended = unended_applications(database).await?;
+        database.script("SAVEPOINT gongji_list").await?;
+        let mut listing = Listing { cursor, purpose, index, now: status.now(), unended, missed: Vec::new() };
+        if purpose != Purpose::Correction {
+            listing.lose_applications(database).await?;
+        }
+        while let Some(rows) = next_page(database, &mut list).await? {
+            listing.apply_page(database, &rows).await?;
+        }
+        if listing.missed.is_empty() {
+            listing.lose_applications(database).await?;
+            listing.empty_unlisted(database).await?;
+            return Ok(index);
+        }
+        // Accounts were compared with the rows of somebody else. The next list finds each under its own id.
+        database.script("ROLLBACK TO SAVEPOINT gongji_list").await?;
+        free_missed_ids(database, listing.missed).await?;
     }
-    while let Some(rows) = next_page(database, &mut list).await? {
-        listing.apply_page(database, &rows).await?;
-    }
-    listing.lose_applications(database).await?;
-    listing.empty_unlisted(database).await?;
-    Ok(index)
 }
 
-/// The applications that have not ended in the tables, by donor.
-async fn unended_applications(database: &mut Connection) -> Result<BTreeMap<String, Vec<String>>> {
-    // Each half has an index in PostgreSQL.
-    let sql = "SELECT person, application FROM gongji_applications WHERE state IN ('frozen', 'declining') \
-         UNION ALL SELECT person, application FROM gongji_applications WHERE state IN ('waiting', 'late')";
-    let mut unended: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for row in database.query(sql, &[]).await? {
-        unended.entry(row.text(0)).or_default().push(row.text(1));
+/// An id that a person has lost in a part of the feed that was not booked.
+struct MissedId {
+    freed: FreedId,
+    /// The present id of that person.
+    person: String,
+}
+
+/// Moves what the tables have under freed ids to those who have lost them.
+async fn free_missed_ids(database: &mut Connection, mut missed: Vec<MissedId>) -> Result<()> {
+    missed.sort_by_key(|missed| missed.freed.index);
+    let ids = missed.iter().flat_map(|missed| [missed.freed.id.as_str(), &missed.person]);
+    let mut batch = Batch::load_with_ids(database, &[], &[], &Vec::from_iter(ids)).await?;
+    let plan = &mut batch.plan;
+    let mut new_ids = BTreeMap::new();
+    for MissedId { freed, person } in &missed {
+        // The tables may have missed the join, too. They then have two accounts already.
+        if !freed.join_undone || plan.share(&freed.id).is_some() {
+            new_ids.entry(freed.id.as_str()).or_insert(person.as_str());
+        }
     }
-    Ok(unended)
+    plan.move_all(&new_ids);
+    for MissedId { freed, person } in &missed {
+        let index = freed.index.cast_signed();
+        plan.account(&freed.id).free_id(index);
+        match plan.share(&freed.id) {
+            _ if !freed.join_undone => {}
+            Some(share) => plan.part(person, Returning { id: &freed.id, spent: share.spent }),
+            // Or the join was before the take-over. An operator must look at the calls for both.
+            None => plan.account(person).free_id(index),
+        }
+    }
+    batch.save(database).await
 }
 
 struct Listing<'a> {
@@ -122,10 +153,12 @@ struct Listing<'a> {
     now: SystemTime,
     /// The open applications of the tables whose donors were not listed yet.
     unended: BTreeMap<String, Vec<String>>,
+    missed: Vec<MissedId>,
 }
 
 impl Listing<'_> {
     async fn apply_page(&mut self, database: &mut Connection, rows: &[BookAccount]) -> Result<()> {
+        self.note_freed_ids(database, rows).await?;
         let mut accounts = Vec::new();
         for row in rows {
             let listed = ListedAccount {
@@ -168,6 +201,26 @@ impl Listing<'_> {
         batch.save(database).await
     }
 
+    /// Lets the freed ids wait that the tables do not know of, and collects those whose rows are the former holder's.
+    async fn note_freed_ids(&mut self, database: &mut Connection, rows: &[BookAccount]) -> Result<()> {
+        // A cursor that is ahead of the ledger does not say what the tables have seen.
+        let booked_index = if self.cursor.as_of() <= self.index { self.cursor.as_of() } else { 0 };
+        let ids = rows.iter().flat_map(|row| &row.freed_ids).map(|freed| freed.id.as_str());
+        let mut batch = Batch::load(database, &[], &Vec::from_iter(ids)).await?;
+        for row in rows {
+            for freed in &row.freed_ids {
+                let index = freed.index.cast_signed();
+                let account = batch.plan.account(&freed.id);
+                if index > account.freed_index.max(booked_index) && self.cursor.phase != Phase::New {
+                    self.missed.push(MissedId { freed: freed.clone(), person: row.person.clone() });
+                } else {
+                    account.free_id(index);
+                }
+            }
+        }
+        batch.save(database).await
+    }
+
     fn apply_account(&mut self, plan: &mut Plan, person: &str, listed: ListedAccount) {
         let index = self.index;
         let account = plan.account(person);
@@ -176,7 +229,7 @@ impl Listing<'_> {
                 account.correct(index, listed, &self.cursor.new_reference("gongji:R", index))
             }
             Purpose::TakeOver | Purpose::TakeOverAgain => {
-                account.take_over(index, listed, &self.cursor.new_reference("gongji:T", index))
+                account.take_over(index, listed, &self.cursor.new_reference(TAKE_OVER_PREFIX, index))
             }
         }
     }

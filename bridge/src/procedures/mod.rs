@@ -3,6 +3,7 @@
 //! * [`follow`] books the events of the [`inbox`]. For each batch, [`plan`] and [`account`] decide what the book must do,
 //!   and [`calls`] does it in one transaction with the rows of [`store`] and the [`cursor`]. Only the feed and the ledger's
 //!   lists change the book. An answer of the ledger never does, so it does not matter if one is lost.
+//! * [`ids`] moves accounts as persons get and lose ids, and `confirm` is the command that lets a freed id be used again.
 //! * [`agenda`] knows whose calls are still to be made, and [`outbox`] sends what a committed transaction asks of the ledger.
 //! * [`changeover`] takes the accounts over and hands them back, and [`restore`] follows a restored ledger. Both use
 //!   [`listing`].
@@ -14,10 +15,12 @@ pub mod agenda;
 pub mod bridge;
 pub mod calls;
 pub mod changeover;
+mod confirm;
 pub mod cursor;
 pub mod database;
 mod durability;
 pub mod follow;
+pub mod ids;
 pub mod inbox;
 pub mod inspect;
 pub mod listing;
@@ -55,6 +58,7 @@ pub async fn execute(settings: Settings, server: DatabaseSettings, command: Comm
             Connection::open(&server).await?;
             let mut database =
                 Connection::open(&DatabaseSettings { timeout: Some(INIT_TIMEOUT), ..server }).await?;
+            upgrade::check_nodes(&settings, &mut database).await?;
             schema::create(&mut database, &settings.province.to_string(), example_book).await?;
             upgrade::fill_new_columns(&settings, &mut database).await?;
             print(tr!("the tables are there; next: gongji-bridge check"));
@@ -83,6 +87,7 @@ pub async fn execute(settings: Settings, server: DatabaseSettings, command: Comm
         Command::Balances { out, view } => {
             inspect::balances(&settings, &server, view.as_deref(), &out, print).await?
         }
+        Command::ConfirmId { person } => print(confirm::confirm_id(&settings, &server, &person).await?),
         Command::HandBack => print(changeover::hand_back(&Bridge::new(settings, server)?).await?),
         Command::Leave { .. } => print(changeover::leave(&Bridge::new(settings, server)?).await?),
     }

@@ -22,7 +22,7 @@ const MAX_PENDING_REQUESTS: usize = 2_000;
 /// The time after which a coverage is sent again if the feed does not show it. The ledger refuses it below rule level 6.
 const COVERAGE_RETRY: Duration = Duration::from_secs(30);
 
-/// An account that had nothing available when its debit was decided.
+/// An account that had nothing to give when its debit was decided.
 #[derive(Clone, Debug)]
 pub struct EmptyAccount {
     pub person: String,
@@ -187,5 +187,7 @@ pub async fn read_pending(database: &mut Connection, progress: &mut Progress) ->
     let sql = "SELECT COUNT(*) FROM (SELECT person FROM gongji_accounts WHERE coverage IN ('stopping', 'stopped') \
          LIMIT 100000) AS uncovered";
     progress.uncovered = database.row(sql, &[]).await?.number(0)?;
+    let sql = "SELECT COUNT(*) FROM gongji_accounts WHERE id_state = 'freed'";
+    progress.freed_ids = database.row(sql, &[]).await?.number(0)?;
     Ok(open)
 }

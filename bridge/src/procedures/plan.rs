@@ -29,6 +29,12 @@ words! {
     }
 }
 
+impl Stage {
+    pub fn has_ended(self) -> bool {
+        matches!(self, Stage::Funded | Stage::Declined | Stage::Lapsed | Stage::Lost)
+    }
+}
+
 words! {
     /// The state of the tables.
     Phase {
@@ -82,11 +88,21 @@ pub struct OpenApplication<'a> {
     pub lapses_at: Option<SystemTime>,
 }
 
+/// The figures of an account just before it was joined with another one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Share {
+    pub amount: i64,
+    pub spent: i64,
+    pub opening: i64,
+}
+
 /// The accounts and applications that one transaction works on.
 #[derive(Debug, Default)]
 pub struct Plan {
     pub accounts: BTreeMap<String, Account>,
     pub applications: BTreeMap<String, Application>,
+    /// The share of each id in a join. It is none once the join is undone.
+    pub shares: BTreeMap<String, Option<Share>>,
 }
 
 /// The facts that hold for all events of a transaction.
@@ -100,7 +116,7 @@ pub struct Context<'a> {
     pub now: SystemTime,
 }
 
-fn kind(event: &FeedEvent) -> Option<&Kind> {
+pub fn kind(event: &FeedEvent) -> Option<&Kind> {
     event.event.as_ref()?.kind.as_ref()
 }
 
@@ -111,6 +127,18 @@ pub fn ended_application(event: &FeedEvent) -> Option<&str> {
         Kind::ApplicationDeclined(declined) => Some(&declined.application),
         Kind::ApplicationLapsed(lapsed) => Some(&lapsed.application),
         _ => None,
+    }
+}
+
+/// The ids that an event frees or parts, with those of the person who loses them.
+pub fn changed_ids(event: &FeedEvent) -> Vec<&str> {
+    match kind(event) {
+        Some(Kind::IdFreed(freed)) => vec![&freed.id, &freed.person],
+        Some(Kind::JoinUndone(undone)) => {
+            let ids = [&undone.person, &undone.other].into_iter();
+            ids.chain(&undone.other_former_ids).map(String::as_str).collect()
+        }
+        _ => Vec::new(),
     }
 }
 
@@ -128,7 +156,7 @@ pub fn owners<'a>(event: &'a FeedEvent, province: &'a str) -> impl Iterator<Item
         _ => None,
     };
     let own = all.filter(move |(_, area)| area.starts_with(province)).map(|(person, _)| person);
-    own.chain(renamed.into_iter().flatten()).map(String::as_str)
+    own.chain(renamed.into_iter().flatten()).map(String::as_str).chain(changed_ids(event))
 }
 
 /// What happens to the frozen money of an application that ends.
@@ -167,7 +195,9 @@ impl Plan {
                 let account = self.account(&set.person);
                 account.coverage = account.coverage.with_ledger(set.covered);
             }
-            Some(Kind::IdReplaced(ids)) => self.rename(&ids.former, &ids.person),
+            Some(change @ (Kind::IdReplaced(_) | Kind::IdFreed(_) | Kind::JoinUndone(_))) => {
+                self.change_ids(change, index, context)?
+            }
             Some(Kind::ApplicationDeclined(declined)) => {
                 self.end_application(
                     &declined.application,
@@ -209,12 +239,7 @@ impl Plan {
         let &OpenApplication { id, donor, relation, amount, index, lapses_at } = open;
         let stage = if lapses_at.is_some_and(|at| at <= now) { Stage::Late } else { Stage::Waiting };
         if stage == Stage::Waiting {
-            self.account(donor).calls.push(Call {
-                action: Action::Freeze,
-                amount,
-                reference,
-                obstacle: None,
-            });
+            self.account(donor).calls.push(Call::new(Action::Freeze, amount, &reference));
         }
         let person = donor.into();
         let relation = relation.into();
@@ -228,13 +253,6 @@ impl Plan {
         if self.end_application(id, Stage::Lost, None, FrozenMoney::Keep) {
             let Application { person, amount, .. } = self.applications[id].clone();
             self.account(&person).amount += amount;
-        }
-    }
-
-    /// Moves the money and the waiting calls of a person to the new id, which later events have.
-    pub fn rename(&mut self, former: &str, person: &str) {
-        if let Some(moved) = self.accounts.get_mut(former).map(Account::take_all_but_applications) {
-            self.account(person).absorb(moved);
         }
     }
 
@@ -329,6 +347,7 @@ impl Plan {
                         "the ledger has debited more than was frozen: compare the books"
                     );
                 }
+                // The event names what can still be debited. A retained refund is no part of that.
                 if debit.is_some_and(|debit| fen(&debit.available) == Ok(0)) {
                     account.mark_emptied(&format!("{reference}:freeze"));
                 }

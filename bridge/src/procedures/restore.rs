@@ -7,13 +7,13 @@ use super::bridge::with_keep_alive;
 use super::cursor::{Cursor, outside_since};
 use super::database::{Connection, Parameter};
 use super::listing::{self, Purpose};
-use super::plan::Phase;
+use super::plan::{self, Phase};
 use super::store::{self, Batch};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::Error;
+use client::v1::event::Kind;
 use language::message;
-use serde_json::Value;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -151,17 +151,22 @@ async fn take_back_events(database: &mut Connection, lost_from: i64) -> Result<(
         let in_range = "WHERE log_index >= ? AND log_index < ?";
 
         let sql = format!(
-            "SELECT CONCAT(body) FROM gongji_events {in_range} AND kind = 'id_replaced' \
-             ORDER BY log_index DESC, place DESC, number DESC"
+            "SELECT CONCAT(body) FROM gongji_events {in_range} \
+             AND kind IN ('id_replaced', 'id_freed', 'join_undone') ORDER BY log_index DESC, place DESC, number DESC"
         );
         for row in database.query(&sql, &range).await? {
-            let body: Value = serde_json::from_str(&row.text(0)).unwrap_or_default();
-            let ids = &body["event"]["id_replaced"];
-            let (Some(person), Some(former)) = (ids["person"].as_str(), ids["former"].as_str()) else {
-                return Err(unreadable(message!("an event")));
+            let event = store::decode(&row.text(0))?;
+            let change = plan::kind(&event).ok_or_else(|| unreadable(message!("an event")))?;
+            let mut batch = match change {
+                Kind::IdReplaced(ids) if !ids.joined => {
+                    Batch::load(database, &[], &[&ids.former, &ids.person]).await?
+                }
+                Kind::IdReplaced(ids) => {
+                    Batch::load_with_ids(database, &[], &[], &[&ids.former, &ids.person]).await?
+                }
+                _ => Batch::load_with_ids(database, &[], &[], &plan::changed_ids(&event)).await?,
             };
-            let mut batch = Batch::load(database, &[], &[person, former]).await?;
-            batch.plan.rename(person, former);
+            batch.plan.take_back(change);
             batch.save(database).await?;
         }
         for table in ["events", "postings"] {

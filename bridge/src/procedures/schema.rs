@@ -28,9 +28,14 @@ pub async fn columns(database: &mut Connection, name: &str) -> Result<Vec<String
 
 /// Adds the columns that the tables of version 1 lack. Each statement is whole or not done, so this may run again.
 async fn add_columns(database: &mut Connection) -> Result<()> {
-    let (word, index) = match database.dialect() {
-        Dialect::Postgresql => ("text", ""),
-        Dialect::Mysql => ("VARCHAR(64)", ", ADD INDEX gongji_accounts_coverage (coverage)"),
+    let dialect = database.dialect();
+    let word = match dialect {
+        Dialect::Postgresql => "text",
+        Dialect::Mysql => "VARCHAR(64)",
+    };
+    let index = |column: &str| match dialect {
+        Dialect::Postgresql => String::new(),
+        Dialect::Mysql => format!(", ADD INDEX gongji_accounts_{column} ({column})"),
     };
     let number = "BIGINT NOT NULL DEFAULT 0";
     let additions = [
@@ -42,8 +47,17 @@ async fn add_columns(database: &mut Connection) -> Result<()> {
         (
             "gongji_accounts",
             "spent",
-            format!("{number}, ADD opening {number}, ADD coverage {word} NOT NULL DEFAULT 'covered'{index}"),
+            format!(
+                "{number}, ADD opening {number}, ADD coverage {word} NOT NULL DEFAULT 'covered'{}",
+                index("coverage")
+            ),
         ),
+        (
+            "gongji_accounts",
+            "id_state",
+            format!("{word} NOT NULL DEFAULT 'usual', ADD freed_index {number}{}", index("id_state")),
+        ),
+        ("gongji_waiting", "joined_id", format!("{word} NOT NULL DEFAULT ''")),
     ];
     for (table, first_column, rest) in additions {
         let columns = columns(database, table).await?;

@@ -1,9 +1,9 @@
 //! Reads and writes the rows of the bridge's tables.
 
-use super::account::{Account, Call, Coverage, Obstacle};
+use super::account::{Account, Call, Coverage, IdState, Obstacle};
 use super::database::Column::{Json, Number, Time, Word};
 use super::database::{Connection, Parameter, Table};
-use super::plan::{Application, Plan, Stage};
+use super::plan::{Application, Plan, Share, Stage};
 use crate::call::{Action, fen, reason_of, reason_word};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use client::v1::FeedEvent;
@@ -65,6 +65,8 @@ const ACCOUNTS: Table = Table {
         ("spent", Number),
         ("opening", Number),
         ("coverage", Word),
+        ("id_state", Word),
+        ("freed_index", Number),
     ],
 };
 const WAITING: Table = Table {
@@ -76,8 +78,19 @@ const WAITING: Table = Table {
         ("amount", Number),
         ("reference", Word),
         ("answer", Word),
+        ("joined_id", Word),
     ],
 };
+const JOINS: Table = Table {
+    name: "gongji_joins",
+    columns: &[("person", Word), ("amount", Number), ("spent", Number), ("opening", Number)],
+};
+
+static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
+    let pool = DescriptorPool::decode(proto::DESCRIPTORS)
+        .expect("the descriptors that were built into the program are valid");
+    pool.get_message_by_name("gongji.v1.FeedEvent").expect("the descriptors contain FeedEvent")
+});
 
 /// An event as `gongji_events` stores it.
 struct EncodedEvent {
@@ -87,11 +100,6 @@ struct EncodedEvent {
 }
 
 fn encode(event: &FeedEvent) -> Result<EncodedEvent> {
-    static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
-        let pool = DescriptorPool::decode(proto::DESCRIPTORS)
-            .expect("the descriptors that were built into the program are valid");
-        pool.get_message_by_name("gongji.v1.FeedEvent").expect("the descriptors contain FeedEvent")
-    });
     let mut message = DynamicMessage::new(EVENT.clone());
     message.transcode_from(event).map_err(|_| unreadable(message!("an event")))?;
     let mut kind = String::new();
@@ -105,6 +113,15 @@ fn encode(event: &FeedEvent) -> Result<EncodedEvent> {
     let options = SerializeOptions::new().use_proto_field_name(true);
     message.serialize_with_options(&mut json, &options).map_err(|_| unreadable(message!("an event")))?;
     Ok(EncodedEvent { kind, body: String::from_utf8(json.into_inner()).expect("JSON is UTF-8") })
+}
+
+/// Reads the `body` of a row of `gongji_events`.
+pub fn decode(body: &str) -> Result<FeedEvent> {
+    let message = DynamicMessage::deserialize(EVENT.clone(), &mut serde_json::Deserializer::from_str(body));
+    message
+        .ok()
+        .and_then(|message| message.transcode_to().ok())
+        .ok_or_else(|| unreadable(message!("an event")))
 }
 
 /// Adds events with their postings.
@@ -168,6 +185,18 @@ async fn read_applications(database: &mut Connection, ids: &[&str]) -> Result<BT
     Ok(applications)
 }
 
+/// The applications that have not ended in the tables, by donor.
+pub async fn unended_applications(database: &mut Connection) -> Result<BTreeMap<String, Vec<String>>> {
+    // Each half has an index in PostgreSQL.
+    let sql = "SELECT person, application FROM gongji_applications WHERE state IN ('frozen', 'declining') \
+         UNION ALL SELECT person, application FROM gongji_applications WHERE state IN ('waiting', 'late')";
+    let mut unended: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for row in database.query(sql, &[]).await? {
+        unended.entry(row.text(0)).or_default().push(row.text(1));
+    }
+    Ok(unended)
+}
+
 /// An account that a transaction has changed.
 pub struct AccountChange<'a> {
     pub person: &'a String,
@@ -201,6 +230,8 @@ impl Batch {
                 spent: row.number(7)?,
                 opening: row.number(8)?,
                 coverage: Coverage::of(&row.text(9))?,
+                id_state: IdState::of(&row.text(10))?,
+                freed_index: row.number(11)?,
                 calls: Vec::new(),
             };
             plan.accounts.insert(row.text(0), account);
@@ -213,13 +244,35 @@ impl Batch {
         for row in calls {
             let action = Action::of(&row.text(2))?;
             let obstacle = Obstacle::of(&row.text(5));
-            let call = Call { action, amount: row.number(3)?, reference: row.text(4), obstacle };
+            let call =
+                Call { obstacle, joined_id: row.text(6), ..Call::new(action, row.number(3)?, &row.text(4)) };
             plan.account(&row.text(0)).calls.push(call);
         }
         let calls = plan.accounts.values().flat_map(|account| &account.calls);
         let waiting_applications: Vec<&str> = calls.filter_map(Call::application).collect();
         plan.applications.extend(read_applications(database, &waiting_applications).await?);
         Ok(Batch { before: plan.accounts.clone(), plan })
+    }
+
+    /// Does the same, and reads all that the tables have under some ids that change hands.
+    pub async fn load_with_ids(
+        database: &mut Connection,
+        applications: &[&str],
+        persons: &[&str],
+        ids: &[&str],
+    ) -> Result<Batch> {
+        if ids.is_empty() {
+            return Batch::load(database, applications, persons).await;
+        }
+        let unended = unended_applications(database).await?;
+        let of_ids = ids.iter().filter_map(|id| unended.get(*id)).flatten().map(String::as_str);
+        let applications: Vec<&str> = of_ids.chain(applications.iter().copied()).collect();
+        let mut batch = Batch::load(database, &applications, &[persons, ids].concat()).await?;
+        for row in JOINS.get(database, ids).await? {
+            let share = Share { amount: row.number(1)?, spent: row.number(2)?, opening: row.number(3)? };
+            batch.plan.shares.insert(row.text(0), Some(share));
+        }
+        Ok(batch)
     }
 
     /// True if an account was in trouble when it was read.
@@ -238,7 +291,7 @@ impl Batch {
         all.filter(|change| change.current != change.previous)
     }
 
-    /// Writes the applications, and the accounts that have changed.
+    /// Writes the applications, the shares, and the accounts that have changed.
     pub async fn save(&self, database: &mut Connection) -> Result<()> {
         let applications = self.plan.applications.iter().map(|(id, item)| {
             json!([
@@ -253,6 +306,13 @@ impl Batch {
         });
         APPLICATIONS.upsert(database, applications.collect()).await?;
 
+        let shares = &self.plan.shares;
+        JOINS.delete(database, &Vec::from_iter(shares.keys().map(String::as_str))).await?;
+        let joined = shares.iter().filter_map(|(person, share)| {
+            share.map(|Share { amount, spent, opening }| json!([person, amount, spent, opening]))
+        });
+        JOINS.insert(database, joined.collect()).await?;
+
         let mut accounts = Vec::new();
         let mut waited = Vec::new();
         let mut waiting = Vec::new();
@@ -266,6 +326,8 @@ impl Batch {
                 spent,
                 opening,
                 coverage,
+                id_state,
+                freed_index,
                 calls,
             } = current;
             accounts.push(json!([
@@ -278,7 +340,9 @@ impl Batch {
                 calls.len(),
                 spent,
                 opening,
-                coverage.word()
+                coverage.word(),
+                id_state.word(),
+                freed_index
             ]));
             if !previous.calls.is_empty() {
                 waited.push(person.as_str());
@@ -290,7 +354,8 @@ impl Batch {
                     item.action.word(),
                     item.amount,
                     item.reference,
-                    item.obstacle.map_or("", Obstacle::word)
+                    item.obstacle.map_or("", Obstacle::word),
+                    item.joined_id
                 ])
             }));
         }
@@ -322,7 +387,7 @@ impl Waiting {
             *match Obstacle::of(&row.text(0)) {
                 None => &mut waiting.untried,
                 Some(Obstacle::Trouble(_)) => &mut waiting.troubled,
-                Some(Obstacle::Refused(_)) => &mut waiting.refused,
+                Some(Obstacle::Refused(_) | Obstacle::FreedId) => &mut waiting.refused,
             } += row.number(1)?;
         }
         Ok(waiting)

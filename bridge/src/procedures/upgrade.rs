@@ -6,6 +6,7 @@ use super::database::{Connection, Parameter};
 use super::listing;
 use super::plan::Phase;
 use super::restore::Gap;
+use super::schema;
 use super::store::{self, Batch};
 use crate::call::{fen, signed_fen};
 use crate::error::Result;
@@ -21,6 +22,20 @@ const SPENT: &str = "CASE WHEN kind IN ('SPENT', 'PAID_OUT', 'SENT') THEN amount
 const HANDED: &str = "CASE kind WHEN 'FUNDED' THEN amount WHEN 'DEBITED' THEN -amount ELSE 0 END";
 /// The number of accounts that are changed at once.
 const PAGE_ACCOUNTS: usize = 1_000;
+
+/// Fails if older tables are in use, and the nodes cannot list their accounts. The older bridge can then go on as before.
+pub async fn check_nodes(settings: &Settings, database: &mut Connection) -> Result<()> {
+    let sql = "SELECT id FROM gongji_cursor WHERE version < ? AND state <> 'new'";
+    if schema::columns(database, "gongji_cursor").await?.is_empty()
+        || database.query(sql, &[Parameter::Number(VERSION)]).await?.is_empty()
+    {
+        return Ok(());
+    }
+    let ledger = Ledger::open(settings)?;
+    Cursor::check_province(database, &ledger.province).await?;
+    ledger.status().await?;
+    ledger.client.book_accounts(&ledger.province).await.map(drop).map_err(ledger_error)
+}
 
 /// Fills the columns that `init` has added, in one transaction. Tables of this version stay as they are.
 pub async fn fill_new_columns(settings: &Settings, database: &mut Connection) -> Result<()> {

@@ -40,7 +40,12 @@ pub struct InLedger {
 
 impl InLedger {
     pub fn spent(&self) -> i64 {
-        self.credited - self.debited - self.available - self.quotas
+        self.credited - self.debited - self.held()
+    }
+
+    /// The quotas, and the refunds that are retained or not debited yet.
+    fn held(&self) -> i64 {
+        self.quotas + self.available
     }
 }
 
@@ -59,7 +64,7 @@ impl Account {
 
     /// The money that the donor lacks for the ledger's payments and quotas, if it is positive.
     fn shortfall(&self) -> i64 {
-        self.ledger.quotas - self.left()
+        self.ledger.held() - self.left()
     }
 
     /// True if both books agree. If the donor has too little for that, no quota may pay instead.
@@ -69,7 +74,7 @@ impl Account {
             return is_uncovered || ledger.quotas == 0;
         }
         let is_booked = book.balance == self.left() && book.spent == ledger.spent();
-        is_booked && book.frozen == ledger.quotas && ledger.available == 0 && !is_uncovered
+        is_booked && book.frozen == ledger.held() && !is_uncovered
     }
 }
 
@@ -192,6 +197,19 @@ async fn await_right(site: &mut Site, is_chosen: impl Fn(&str) -> bool) -> BTree
     }
 }
 
+/// Waits until the bridge has no debit left, and all accounts are right. Only retained refunds may then be available.
+async fn await_debited(site: &mut Site) -> BTreeMap<String, Account> {
+    let index = site.everybody.client.province(site.code).await.expect("the province").index;
+    let bridge = site.first.as_ref().expect("the first bridge runs");
+    until("the feed", async || bridge.metric("next_index").await > index as f64).await;
+    until("the debits", async || bridge.metric("open_debits").await == 0.0).await;
+    let accounts = await_right(site, |_| true).await;
+    for (person, _) in accounts.iter().filter(|(_, account)| account.ledger.available > 0) {
+        site.everybody.assert_all_retained(site.code, person).await;
+    }
+    accounts
+}
+
 /// Waits until the account of the witness is right.
 pub async fn await_witness(site: &mut Site) -> Account {
     let donor = site.witness.donor.clone();
@@ -258,7 +276,7 @@ async fn await_quiet(site: &Site) {
 /// Judges a province after its traffic has stopped. Donors who have too little get exactly what they lack.
 pub async fn settle(site: &mut Site) {
     await_quiet(site).await;
-    for (person, account) in await_right(site, |_| true).await {
+    for (person, account) in await_debited(site).await {
         if account.shortfall() > 0 {
             eprintln!("{}: a donor has too little: {account:?}", site.code);
             site.contribute(&person, account.shortfall().cast_unsigned()).await;
@@ -275,16 +293,18 @@ pub async fn settle(site: &mut Site) {
     }
 }
 
-/// Ends all relations. Then nothing may be frozen.
+/// Ends all relations. Then nothing may be frozen but retained refunds.
 pub async fn finish(site: &mut Site) {
     for family in site.families.iter().chain([&site.witness]) {
         if let Some(relation) = active_relation(&site.everybody, family).await {
             site.everybody.done(country::release(&family.donor, &relation)).await;
         }
     }
-    let accounts = await_right(site, |_| true).await;
+    let accounts = await_debited(site).await;
     assert!(
-        accounts.values().all(|account| account.book.frozen == 0 && !account.is_uncovered),
+        accounts
+            .values()
+            .all(|account| account.book.frozen == account.ledger.available && !account.is_uncovered),
         "{accounts:?}"
     );
     site.compare().await;
