@@ -31,10 +31,12 @@
 
 mod aliases;
 mod application;
+mod balances;
 mod booking;
 mod case;
 mod clearing;
 mod entry;
+mod id_history;
 mod indexes;
 mod keys;
 mod life;
@@ -54,7 +56,7 @@ mod suspension;
 use crate::level;
 use scheme::in_force;
 
-pub use aliases::{AliasRecord, IdHistory, LostId, Separation};
+pub use aliases::AliasRecord;
 pub use application::{ApplicationRecord, ApplicationState};
 pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
@@ -62,6 +64,7 @@ pub(crate) use clearing::min_of;
 pub use clearing::{
     ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Recall, Scope, TallyRecord, Use,
 };
+pub use id_history::{IdHistory, LostId, Separation};
 pub(crate) use indexes::IndexedRanges;
 pub use life::{Death, Life};
 pub use mergers::MergerRecord;
