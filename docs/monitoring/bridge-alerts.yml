@@ -44,6 +44,13 @@ groups:
         annotations:
           summary: "The book does not cover the quotas of {{ $value }} accounts, so they do not pay"
           next: "See Uncovered quotas in docs/bridge.md"
+      - alert: GongjiBridgeIdsFreed
+        expr: gongji_bridge_freed_ids > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} ids have changed hands, and the book is not called with them"
+          next: "See A wrong number in docs/bridge-procedures.md, then gongji-bridge confirm-id"
       - alert: GongjiBridgeAccountsWait
         expr: gongji_bridge_waiting_accounts - gongji_bridge_refused_accounts > 0
         for: 15m

@@ -12,6 +12,7 @@ tests:
       - { series: 'gongji_bridge_refused_accounts{instance="a"}', values: '2x30' }
       - { series: 'gongji_bridge_waiting_accounts{instance="a"}', values: '3x30' }
       - { series: 'gongji_bridge_uncovered_accounts{instance="a"}', values: '1x30' }
+      - { series: 'gongji_bridge_freed_ids{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_errors_total{instance="a",source="outbox"}', values: '0+5x30' }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -23,6 +24,7 @@ tests:
           - { labels: '{alertname="GongjiBridgeBehind"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeCallsRefused"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeQuotasUncovered"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeIdsFreed"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeAccountsWait"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeRequestsFail"}', value: 1 }
   - name: no alert fires while all is well
@@ -35,6 +37,7 @@ tests:
       - { series: 'gongji_bridge_refused_accounts{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_waiting_accounts{instance="a"}', values: '0 1 0x28' }
       - { series: 'gongji_bridge_uncovered_accounts{instance="a"}', values: '0x30' }
+      - { series: 'gongji_bridge_freed_ids{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_errors_total{instance="a",source="outbox"}', values: '3x30' }
     promql_expr_test:
       - expr: ALERTS

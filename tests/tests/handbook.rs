@@ -57,6 +57,31 @@ fn the_ledger_can_be_used_with_curl_alone() {
 }
 
 #[test]
+fn the_examples_of_corrections_can_be_followed() {
+    run(async |seed| {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
+        let trial_cluster = page_commands("zh/README");
+        let examples = page_commands("corrections");
+        let script =
+            format!("{PRELUDE}{trial_cluster}gongji scheme areas | gongji submit >/dev/null\n{examples}");
+        let folder = tempfile::tempdir().expect("a folder");
+        let mut command = server::command("timeout");
+        command.args(["100", "sh", "-eux", "-c", &script]).current_dir(root).env("TMPDIR", folder.path());
+        command.env("GONGJI", program::gongji()).env("DIR", folder.path().join("cluster"));
+        // The test of the handbook has the same seed, and may run at the same time.
+        command.env("PORT", port(seed.wrapping_add(200)).to_string());
+        let output = command.output().expect("sh runs");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success() && !stdout.contains("OUTCOME_REFUSED"), "{stdout}\n{stderr}");
+        assert!(
+            stdout.contains(r#""amount":"4500.00","unused":"500.00""#),
+            "no quota was recalled: {stdout}"
+        );
+    });
+}
+
+#[test]
 fn the_chinese_drill_pays_with_aid_closes_a_month_and_restores_everything() {
     let folder = tempfile::tempdir().expect("a folder");
     let program = program::gongji();
