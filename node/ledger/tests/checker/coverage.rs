@@ -159,7 +159,7 @@ impl Coverage {
                 );
                 cases.extend(match *caller {
                     Caller::Person(sender)
-                        if model.first_id(sender) != model.payments[payment].beneficiary =>
+                        if model.leads_to(sender) != model.payments[payment].beneficiary =>
                     {
                         Some("by a donor".to_owned())
                     }
