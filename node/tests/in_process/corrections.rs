@@ -1,9 +1,9 @@
 //! After a correction, queries show records to those who have taken them over, and to no stranger.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, yuan};
-use crate::feed::Fixture;
+use crate::feed::{Fixture, events, kind};
 use crate::single_node::SingleNode;
-use client::v1::{self as pb, transaction::Call};
+use client::v1::{self as pb, event::Kind, transaction::Call};
 use client::{Caller, InstitutionKind, Insurance, Prepared};
 
 const NEW_ID: &str = "6f9619ff-8b86-4011-b42d-00c04fc96477";
@@ -44,6 +44,30 @@ async fn a_person_is_read_by_both_ids() {
     }
     let again = cluster.acting_as(Caller::agency(SUZHOU)).enrol_person(NEW_ID, Insurance::Employee, SUZHOU);
     assert!(cluster.send(again).await.done().is_err());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_owner_of_a_freed_id_sees_nothing_of_its_earlier_holder() {
+    let scene = Fixture::new().await;
+    let cluster = &scene.cluster;
+    let payment = pay(&scene.cluster).await;
+    let free = pb::FreeId { id: FATHER.into(), new_id: Some(NEW_ID.into()), file: "K-1".into() };
+    correct(cluster, Caller::agency(ZHENGZHOU), Call::FreeId(free)).await;
+    let owner = scene.reader(&format!("platform:{FATHER}"));
+    assert_eq!(events(&owner, 1, cluster.index()).await, []);
+
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
+    cluster.done(suzhou.enrol_person(FATHER, Insurance::Resident, SUZHOU)).await;
+    let person = owner.person(FATHER).await.expect("his own record").value;
+    assert_eq!((person.person.as_str(), person.former_ids), (FATHER, vec![]));
+    assert!(owner.payment(&payment).await.is_err());
+    let seen = events(&owner, 1, cluster.index()).await;
+    assert!(matches!(&seen[..], [only] if matches!(kind(only), Kind::PersonEnrolled(_))), "{seen:?}");
+
+    let patient = scene.reader(&format!("platform:{NEW_ID}"));
+    let seen = events(&patient, 1, cluster.index()).await;
+    assert!(seen.iter().any(|event| matches!(kind(event), Kind::Settled(_))), "{seen:?}");
+    assert!(matches!(seen.last().map(kind), Some(Kind::IdFreed(_))), "{seen:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
