@@ -440,7 +440,8 @@ impl<'a> Resolver<'a> {
         let state = self.state;
         let position = self.context.position;
         let owner = state.person_before(person, position.next())?;
-        let records = state.records_before(owner, position.next()).into_iter();
+        // An undone join takes records away, whose books have the id, too.
+        let records = [position.next(), position].into_iter().flat_map(|at| state.records_before(owner, at));
         for area in records.flat_map(|record| state.account_areas_until(record, position)) {
             let mut versions = state.provinces.get(area.province())?.keeping.iter().flatten();
             let has_book = versions.any(|(_, keeping)| keeping.outside && keeping.set < position);
