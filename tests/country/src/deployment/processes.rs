@@ -5,16 +5,19 @@ use super::https;
 use super::ledger::{Ledger, Role};
 use super::programs::{Invocation, Service};
 use crate::calendar::Clock;
+use crate::parties::book::{self, Book};
 use crate::parties::hospital::{Balancer, Hospital};
 use crate::parties::people::PERSON_KEY;
+use crate::parties::platform;
 use crate::parties::province::{OwnSystems, Province};
-use crate::parties::{book, platform};
 use futures::future::join_all;
+use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::json;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use tests::program;
 
@@ -53,7 +56,7 @@ struct Daemon {
 
 enum Kind {
     Gateway(Balancer),
-    Bridge { store: PathBuf },
+    Bridge { store: PathBuf, book: Arc<Mutex<Book>> },
 }
 
 impl Daemon {
@@ -161,7 +164,7 @@ impl Processes {
         let bridge =
             |command: &str| Invocation::new(program::gongji_bridge(), &[&"--config", &config, &command]);
         self.take_overs.push(bridge("take-over"));
-        let kind = Kind::Bridge { store: folder.join("store") };
+        let kind = Kind::Bridge { store: folder.join("store"), book: systems.book.clone() };
         self.daemons.push(Daemon {
             invocation: bridge("run"),
             log: folder.join("bridge.log"),
@@ -205,7 +208,10 @@ impl Processes {
                     if matches!(daemon.kind, Kind::Gateway(_)) == (victim == Victim::Gateways) {
                         daemon.kill();
                     }
-                    if let (Kind::Bridge { store }, Victim::BridgesAndStores) = (&daemon.kind, victim) {
+                    // Without its store, a bridge takes a book that has frozen nothing for a new one, and asks for a take-over.
+                    if let (Kind::Bridge { store, book }, Victim::BridgesAndStores) = (&daemon.kind, victim)
+                        && book.lock().accounts.values().any(|account| account.frozen > 0)
+                    {
                         fs::remove_dir_all(store).expect("the store is removed");
                     }
                 }

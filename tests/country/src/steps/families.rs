@@ -1,6 +1,6 @@
 //! Relatives bind and part, and donors set their quotas, in the app or at a counter.
 
-use super::founding;
+use super::enrolment;
 use crate::calendar;
 use crate::country::Country;
 use crate::deployment::ledger::{Done, Role};
@@ -38,7 +38,7 @@ pub async fn bind(country: &mut Country) -> Option<()> {
 /// A donor binds a relative whom the ledger does not know yet.
 pub async fn bind_newcomer(country: &mut Country) -> Option<()> {
     let (donor, giver) = country.pick_person(|person| person.insurance == Insurance::Employee)?;
-    let newcomer = founding::new_person(country, giver.family, Insurance::Resident);
+    let newcomer = enrolment::new_person(country, giver.family, Insurance::Resident);
     let fields = json!({
         "donor": giver.id, "beneficiary": newcomer.id, "kinship": "KINSHIP_SIBLING",
         "beneficiary_enrolment": {"insurance": newcomer.insurance.name(), "area": newcomer.area},

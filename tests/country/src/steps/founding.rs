@@ -1,13 +1,14 @@
 //! The country's parties, and its first two days.
 
-use super::{accounts, families};
+use super::enrolment::{FAMILIES, enrol, new_person, pay_opening_balance};
+use super::families;
 use crate::calendar::{self, Clock};
 use crate::country::Country;
 use crate::deployment::ledger::{Ledger, Role};
 use crate::deployment::programs::Invocation;
 use crate::parties::book::Book;
 use crate::parties::hospital::{Balancer, Hospital};
-use crate::parties::people::{Insurance, Person, id_of};
+use crate::parties::people::Insurance;
 use crate::parties::platform::{INPATIENT, OUTPATIENT, PHARMACY, Platform};
 use crate::parties::province::{OwnSystems, Province};
 use gateway::signature::{Csb, Family, Tif, XCa};
@@ -30,7 +31,6 @@ const INSTITUTIONS: [(&str, &str); 4] = [
 ];
 const SIGNATURES: [(&str, &dyn Family); 3] = [("tif", &Tif), ("csb", &Csb), ("x-ca", &XCa)];
 const REFUND_FLAGS: [Option<&str>; 4] = [None, Some(""), Some("0"), Some("1")];
-pub const FAMILIES: usize = 3;
 const MEMBERS: [Insurance; 4] =
     [Insurance::Employee, Insurance::Employee, Insurance::Resident, Insurance::Resident];
 
@@ -132,30 +132,5 @@ pub async fn populate(country: &mut Country) {
     for _ in 0..FAMILIES * MEMBERS.len() {
         country.story.begin_step();
         families::bind(country).await;
-    }
-}
-
-/// Somebody with a new card, in any area.
-pub fn new_person(country: &mut Country, family: usize, insurance: Insurance) -> Person {
-    let areas: Vec<&str> = country.provinces.iter().flat_map(|province| province.areas).collect();
-    let area = *areas.choose(&mut country.rng).expect("an area");
-    let number = country.card_number();
-    let account_area = (insurance == Insurance::Employee).then_some(area);
-    Person { family, id: id_of(&number), number, insurance, area, account_area, is_alive: true }
-}
-
-/// Enrols a person. Returns the person's index.
-pub async fn enrol(country: &mut Country, person: Person) -> usize {
-    let index = country.people.len();
-    country.people.push(person.clone());
-    let fields = json!({"person": person.id, "insurance": person.insurance.name(), "area": person.area});
-    country.demand(&person.agency(), "enrol_person", fields).await;
-    country.demand(&person.app(), "activate_wallet", json!({"person": person.id})).await;
-    index
-}
-
-pub async fn pay_opening_balance(country: &mut Country, index: usize) {
-    if country.people[index].account_area.is_some() {
-        accounts::credit(country, index, 800_000).await;
     }
 }

@@ -1,6 +1,6 @@
 //! People get new ids, for good reasons and by mistake.
 
-use super::founding::{self, FAMILIES};
+use super::enrolment::{self, FAMILIES};
 use super::{accounts, till};
 use crate::country::Country;
 use crate::deployment::ledger::Role;
@@ -68,8 +68,8 @@ pub async fn enrol_true_owners(country: &mut Country) {
         }
         let owner = Person { number, id, ..stranger(country) };
         country.story.subject.family = Some(owner.family);
-        let index = founding::enrol(country, owner).await;
-        founding::pay_opening_balance(country, index).await;
+        let index = enrolment::enrol(country, owner).await;
+        enrolment::pay_opening_balance(country, index).await;
         country.story.counts.add(TRUE_OWNER_ENROLLED);
     }
 }
@@ -77,7 +77,7 @@ pub async fn enrol_true_owners(country: &mut Country) {
 fn stranger(country: &mut Country) -> Person {
     let family = country.rng.random_range(0..FAMILIES);
     let insurance = if country.chance(0.7) { Insurance::Employee } else { Insurance::Resident };
-    founding::new_person(country, family, insurance)
+    enrolment::new_person(country, family, insurance)
 }
 
 /// The nation joins a person with a stranger who has just been enrolled, and undoes that.
@@ -86,7 +86,7 @@ pub async fn join_strangers(country: &mut Country) -> Option<()> {
     let stranger = stranger(country);
     let mut ids = [person.id, stranger.id.clone()];
     let account_area = stranger.account_area;
-    let other = founding::enrol(country, stranger).await;
+    let other = enrolment::enrol(country, stranger).await;
     if let Some(area) = account_area {
         accounts::open_in_book(country, other, area);
     }
@@ -96,10 +96,10 @@ pub async fn join_strangers(country: &mut Country) -> Option<()> {
     let fields = json!({"person": ids[0], "new_id": ids[1], "file": country.case_number()});
     let joined = country.ask(&Role::Nation, "replace_id", fields).await;
     if joined.is_some() {
-        till::work_meanwhile(country, Some(index)).await;
+        till::settle_for(country, index).await;
         let fields = json!({"person": ids[1], "file": country.case_number()});
         country.demand(&Role::Nation, "undo_join", fields).await;
     }
-    founding::pay_opening_balance(country, other).await;
+    enrolment::pay_opening_balance(country, other).await;
     joined.map(drop)
 }

@@ -6,6 +6,7 @@
 mod accounts;
 pub mod clearing;
 mod direct;
+mod enrolment;
 mod families;
 pub mod founding;
 pub mod ids;

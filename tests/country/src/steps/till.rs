@@ -43,7 +43,7 @@ pub async fn work_meanwhile(country: &mut Country, patient: Option<usize>) {
     country.story.subject = subject;
 }
 
-async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
+pub async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
     let person = country.people[patient].clone();
     let behind_gateways =
         (0..country.hospitals.len()).filter(|index| country.hospitals[*index].gateways.is_some());
