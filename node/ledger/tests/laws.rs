@@ -129,7 +129,7 @@ fn every_verb_and_every_refusal_happens() {
 #[test]
 fn a_book_follows_from_one_list_and_the_feed() {
     let seed = seed(SEED);
-    let cases = env_number("LAWS_CASES", 12);
+    let cases = env_number("LAWS_CASES", 20);
     let mut coverage = Coverage::new();
     for world in (0..cases).map(|number| seed.wrapping_add(number)) {
         println!(

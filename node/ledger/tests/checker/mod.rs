@@ -242,6 +242,7 @@ pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> C
     use Verb::*;
     let frequency = |&(verb, usual): &(Verb, u16)| match verb {
         SetAccountKeeping | SetTimeBack => (verb, 1),
+        TerminateInsurance => (verb, 12 * usual),
         SetCoverage | FundQuota | EnrolPerson | ReplaceId | Settle | Refund | Reverse => (verb, 4 * usual),
         TrackCancellation | UndoJoin | FreeId | ReduceQuota => (verb, 2 * usual),
         ProposeRelation | ApplyTransfer | ReceiveTransfer | CompleteTransfer | MergeArea => (verb, 2 * usual),

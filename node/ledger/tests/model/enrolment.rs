@@ -123,6 +123,7 @@ impl Model {
             let stranded = account_follows && changes_book && self.has_money(person);
             let relations = self.open_relations(person);
             let mut reasons = Reasons::new();
+            reasons.check_insured(&insured);
             reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
             let money_stays_outside = self.is_outside(person) && relations.len() <= MAX_RELEASES_PER_STEP;
             let stays_behind = stranded && !money_stays_outside;
