@@ -1,48 +1,75 @@
 #!/usr/bin/env bash
 # Upgrades running clusters node by node, back, and forth again, under load: from each release to this version,
-# and from this version to a next one with other rules and new fields.
+# and from this version to a next one with other rules and new fields. A release that has a bridge is also upgraded
+# with its gateway and its bridge, which needs PostgreSQL.
 #   scripts/upgrade.sh [NODES]    32 nodes by default
 # tests/upgrade.patch turns this version into the next one. Where it adds to the end of a list, it names only the lines
 # on one side, so that it still applies when the list has grown.
+# The programs of the releases are built once, and stay in target/upgrade.
 set -eu
 cd "$(dirname "$0")/.."
 releases=(f664c61 aade7ea 7d261b66) nodes=${1:-32}
 GIT_CEILING_DIRECTORIES=$(dirname "$PWD")
-export GIT_CEILING_DIRECTORIES CARGO_TARGET_DIR=$PWD/target
-root=$PWD programs=$PWD/target/upgrade tree=$PWD/target/upgrade/tree
-# Uses the features of the tests, because with others all libraries are built again.
-cargo=(cargo test --quiet --no-run --workspace --test commands)
+CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+export GIT_CEILING_DIRECTORIES CARGO_TARGET_DIR
+root=$PWD programs=$CARGO_TARGET_DIR/upgrade tree=$CARGO_TARGET_DIR/upgrade/tree
 
-# Builds a program from a commit: build NAME COMMIT [PATCH]
+step() { echo "== $SECONDS s: $*"; }
+
+# Builds the programs of the current folder, and keeps them: build NAME
 build() {
+  local names=(gongji)
+  [ ! -d bridge ] || names+=(gongji-bridge)
+  # With the features of the whole workspace, programs and tests share their libraries.
+  cargo build --quiet --workspace "${names[@]/#/--bin=}"
+  # The folder gets its name when it is complete.
+  rm -rf "${programs:?}/$1" "$programs/unfinished"
+  mkdir "$programs/unfinished"
+  cp "${names[@]/#/$CARGO_TARGET_DIR/debug/}" "$programs/unfinished"
+  mv "$programs/unfinished" "$programs/$1"
+}
+
+# Builds the programs of another commit: build_commit NAME COMMIT [PATCH]
+build_commit() {
+  step "build $1"
   rm -rf "$tree" && git worktree prune
   git worktree add --quiet --detach "$tree" "$2"
-  if [ -n "${3:-}" ]; then
-    # The patch changes the API, so the code that follows from it is written again.
-    (cd "$tree" && git apply --unidiff-zero "$3" && UPDATE_GOLDENFILES=1 cargo test --quiet --workspace --test generator)
-  fi
-  (cd "$tree" && "${cargo[@]}")
-  mv target/debug/gongji "$programs/$1"
+  (
+    cd "$tree"
+    # With another wrapper, cargo keeps these crates apart from those of this checkout. Libraries are still shared.
+    export RUSTC_WORKSPACE_WRAPPER=env CARGO_PROFILE_DEV_INCREMENTAL=false
+    # With the profiles of this checkout, a library of the same version is not built again.
+    sed -i '/^\[profile\./,$d' Cargo.toml
+    sed -n '/^\[profile\./,$p' "$root/Cargo.toml" >>Cargo.toml
+    if [ -n "${3:-}" ]; then
+      git apply --unidiff-zero "$3"
+      # The patch changes the API, so the code that follows from it is written again.
+      UPDATE_GOLDENFILES=1 cargo test --quiet --profile dev --workspace --test generator
+    fi
+    build "$1"
+  )
   git worktree remove --force "$tree"
 }
 
-# Runs tests with an older and a newer program: check OLDER NEWER [TEST]
+# Runs the ignored tests with an older and a newer program: check OLDER NEWER SUITE [TEST]
 check() {
-  GONGJI_TEST_BIN=$programs/$1 GONGJI_TEST_NEXT=$programs/$2 GONGJI_TEST_NODES=$nodes \
-    cargo test --quiet --workspace --test system "upgrade::${3:-}" -- --ignored --nocapture
+  step "$1 to $2: $3 ${4:-}"
+  GONGJI_TEST_BIN=$programs/$1/gongji GONGJI_TEST_NEXT=$programs/$2/gongji GONGJI_TEST_NODES=$nodes \
+    cargo test --quiet --profile dev --workspace --test "$3" "upgrade::${4:-}" -- --ignored --nocapture
 }
 
 mkdir -p "$programs"
-for released in "${releases[@]}"; do [ -x "$programs/$released" ] || build "$released" "$released"; done
+for released in "${releases[@]}"; do [ -d "$programs/$released" ] || build_commit "$released" "$released"; done
 commit=$(git stash create)
-build next "${commit:-HEAD}" "$root/tests/upgrade.patch"
-# All programs share the folder of builds, in which cargo tells a changed file by its time.
-git ls-files -z '*.rs' | xargs -0 touch
-"${cargo[@]}"
-cp target/debug/gongji "$programs/now"
+build_commit next "${commit:-HEAD}" "$root/tests/upgrade.patch"
+step "build now"
+build now
 for released in "${releases[@]}"; do
-  check "$released" now a_cluster
+  check "$released" now system a_cluster
   # More families: GONGJI_TEST_COUPLES=500000
-  check "$released" now a_backup
+  check "$released" now system a_backup
+  if [ -x "$programs/$released/gongji-bridge" ]; then check "$released" now bridge; fi
 done
-check now next
+check now next system
+check now next bridge
+step "all upgrades have passed"
