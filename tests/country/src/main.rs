@@ -30,7 +30,6 @@ const SEEDS_FOR_COVERAGE: u64 = 20;
 
 /// Plays one seed, or as many as `GONGJI_TEST_COUNTRIES` says.
 #[test]
-#[ignore = "it finds faults that are not mended yet"]
 fn all_books_agree() {
     if !harness::has_program("faketime") {
         return;
