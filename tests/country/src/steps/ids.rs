@@ -8,7 +8,7 @@ use crate::parties::book::Book;
 use crate::parties::people::{Insurance, Person, id_of};
 use parking_lot::MutexGuard;
 use rand::RngExt;
-use serde_json::json;
+use serde_json::{Value, json};
 
 pub const TRUE_OWNER_ENROLLED: &str = "the true owner of a freed number is enrolled";
 
@@ -41,8 +41,7 @@ pub async fn correct_wrong_number(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_person(|_| true)?;
     let id = hand_out_card(country, index, country.card_number());
     let fields = json!({"id": person.id, "new_id": id, "file": country.case_number()});
-    country.demand(&person.agency(), "free_id", fields).await;
-    country.freed_numbers.push(person.number);
+    free_number(country, index, person.number, fields).await;
     Some(())
 }
 
@@ -54,9 +53,17 @@ pub async fn mistype_number(country: &mut Country) -> Option<()> {
     country.demand(&person.agency(), "replace_id", fields).await;
     till::work_meanwhile(country, Some(index)).await;
     let fields = json!({"id": id_of(&number), "new_id": person.id, "file": country.case_number()});
-    country.demand(&person.agency(), "free_id", fields).await;
-    country.freed_numbers.push(number);
+    free_number(country, index, number, fields).await;
     Some(())
+}
+
+/// Frees a number. Before that, every book finds an account of the person who loses it, if only an empty one.
+async fn free_number(country: &mut Country, index: usize, number: String, fields: Value) {
+    for mut book in books(country) {
+        book.open(index, &country.people[index].id);
+    }
+    country.demand(&country.people[index].agency(), "free_id", fields).await;
+    country.freed_numbers.push(number);
 }
 
 /// The books forget the numbers that were freed, and their true owners take part.
