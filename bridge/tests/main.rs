@@ -32,6 +32,7 @@ mod service;
 mod setups;
 mod slow;
 mod speed;
+mod upgrade;
 
 use std::time::Duration;
 use tests::harness;
