@@ -7,7 +7,7 @@ use crate::decision::ProvinceSpent;
 use crate::id::{ApplicationId, Area, Person, Position, Province};
 use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
-use crate::state::{LostId, PersonNo, RecordNo, State};
+use crate::state::{Account, LostId, PersonNo, RecordNo, State};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
@@ -18,7 +18,8 @@ pub struct BookAccount {
     pub person: Person,
     /// The other ids that lead to the owner.
     pub former_ids: BTreeSet<Person>,
-    /// The ids that the owner has lost, the oldest first. The book may still have the account under one of them.
+    /// The ids that the owner has lost, the oldest first, as far as the province's feed has told of it. The book may
+    /// still have the account under one of them.
     pub freed_ids: BTreeSet<LostId>,
     /// The money that the book must have frozen. It is zero unless the province keeps the account outside.
     pub total: Sum,
@@ -87,14 +88,20 @@ impl Reader<'_> {
         let state = self.state;
         let record = &state.persons[person];
         self.records_read += 1 + record.life().ids.len() + record.life().joined.len();
-        let account = record.account.filter(|_| record.life().joined_to.is_none())?;
+        if record.life().joined_to.is_some() {
+            return None;
+        }
+        let mut freed_ids = state.lost_ids(person);
+        freed_ids.retain(|lost| self.was_told(person, lost));
         let mut areas =
             state.records_of(person).flat_map(|record| state.account_areas_until(record, Position::MAX));
-        if !areas.any(|area| self.has(area)) {
+        let was_kept_here = record.account.is_some() && areas.any(|area| self.has(area));
+        if !was_kept_here && freed_ids.is_empty() {
             return None;
         }
 
-        let is_kept_here = self.has(account.area);
+        let account = record.account.unwrap_or(Account::empty(record.area));
+        let is_kept_here = was_kept_here && self.has(account.area);
         let is_frozen_here = is_kept_here && is_outside(state, self.province);
         let (available, total) = if is_frozen_here {
             (account.available, Sum::from(account.available).plus(account.reserved).plus(account.held))
@@ -103,7 +110,6 @@ impl Reader<'_> {
         };
         let spent = self.net_fundings(person) - total.get() as i128; // three amounts fit
         let applications = self.applications(person);
-        let freed_ids = state.lost_ids(person);
         let has_left_something = spent != 0 || !applications.is_empty() || !freed_ids.is_empty();
         (is_kept_here || has_left_something).then(|| BookAccount {
             person: state.current_id(person),
@@ -115,6 +121,22 @@ impl Reader<'_> {
             applications,
             uncovered: is_frozen_here && record.life().uncovered.is_some(),
         })
+    }
+
+    /// True if the loss of an id has concerned the province. A bridge tells the holders of an id apart by the losses
+    /// that it knows of, so the list and the feed must have the same ones.
+    fn was_told(&self, person: PersonNo, lost: &LostId) -> bool {
+        let state = self.state;
+        let position = lost.position;
+        let loser = state.records_of(person).find(|record| state.persons[*record].lost_ids().contains(lost));
+        let loser = loser.expect("one of the person's records has lost the id");
+        let records = [position.next(), position].into_iter().flat_map(|at| state.records_before(loser, at));
+        let books = records.flat_map(|record| state.account_areas_until(record, position));
+        // The event names the current id. Before, that may have led to a record which this transaction has joined.
+        let named = state.person_before(state.id_before(loser, position.next()), position);
+        let insurers =
+            named.into_iter().chain([loser]).map(|record| state.areas_before(record, position).insurance);
+        books.chain(insurers).any(|area| self.has(area))
     }
 
     fn has(&self, area: Area) -> bool {

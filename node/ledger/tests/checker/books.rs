@@ -6,7 +6,7 @@ use ledger::decision::Events;
 use ledger::query::book::{self, OpenApplication};
 use ledger::query::feed::{Concerned, EventContext, Posting, PostingKind, concerned};
 use ledger::{
-    Answer, ApplicationId, Area, At, Call, Caller, Event, Outcome, Person, Province, Stamp, State,
+    Answer, ApplicationId, Area, At, Call, Caller, Event, Outcome, Person, Position, Province, Stamp, State,
     Transaction,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +30,8 @@ type Book = BTreeMap<Person, Figures>;
 #[derive(Default)]
 pub struct Books {
     books: BTreeMap<Province, Book>,
+    /// The wrong ids of which each province knows, with the positions at which they were freed.
+    freed: BTreeMap<Province, BTreeSet<(Position, Person)>>,
     /// The decisions that the books lack. Their feed is read later, from a later state, as on a node.
     backlog: Vec<(EventContext, Events)>,
 }
@@ -48,7 +50,9 @@ impl Books {
     pub fn listed(state: &State) -> Books {
         let provinces = state.provinces.iter().map(|(province, _)| *province);
         let outside = provinces.filter(|province| book::is_outside(state, *province));
-        Books { books: outside.map(|province| (province, list(state, province))).collect(), backlog: vec![] }
+        let books: BTreeMap<_, _> = outside.map(|province| (province, list(state, province))).collect();
+        let freed = books.keys().map(|province| (*province, freed_ids(state, *province))).collect();
+        Books { books, freed, backlog: vec![] }
     }
 
     /// Notes the decisions of the entry that was just applied.
@@ -71,11 +75,20 @@ impl Books {
                     self.books.iter_mut().filter(|(province, _)| receives(**province, audience))
                 {
                     apply_event(book, *province, event, &audience.postings);
+                    if let Event::IdFreed { id, .. } = *event {
+                        self.freed.entry(*province).or_default().insert((context.position, id));
+                    }
                 }
             }
         }
         for (province, book) in &mut self.books {
             book.retain(|_, figures| *figures != Figures::default());
+            let [told, listed] = [&self.freed[province], &freed_ids(state, *province)];
+            if told != listed {
+                return Err(format!(
+                    "freed ids in {province}\n  by the feed: {told:?}\n  by the list: {listed:?}"
+                ));
+            }
             let listed = list(state, *province);
             if *book != listed {
                 return Err(format!(
@@ -106,6 +119,12 @@ fn list(state: &State, province: Province) -> Book {
     }
     book.retain(|_, figures| *figures != Figures::default());
     book
+}
+
+/// The wrong ids that the list for a book has.
+fn freed_ids(state: &State, province: Province) -> BTreeSet<(Position, Person)> {
+    let lost = book::page(state, province, 0, usize::MAX).rows.into_iter().flat_map(|row| row.freed_ids);
+    lost.filter(|lost| !lost.join_undone).map(|lost| (lost.position, lost.id)).collect()
 }
 
 /// True if the feed of a province has an event about persons.
