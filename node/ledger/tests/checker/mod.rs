@@ -266,6 +266,7 @@ pub fn play_world_of_refunds(seed: u64, length: usize, report: &mut Coverage) ->
     use Verb::*;
     let frequency = |&(verb, usual): &(Verb, u16)| match verb {
         TrackCancellation => (verb, 16 * usual),
+        RecallImport => (verb, 20 * usual),
         Refund | Reverse | ReduceQuota | DebitAccount | FundQuota => (verb, 6 * usual),
         Settle | SetQuota | ProposeRelation | AcceptRelation | ReleaseRelation | SendTransfer => {
             (verb, 3 * usual)

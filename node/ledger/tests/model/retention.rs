@@ -63,7 +63,7 @@ impl Model {
     }
 
     /// The retained money that is still in a quota.
-    pub(super) fn retained_in_quota(&self, id: RelationId) -> u64 {
+    pub fn retained_in_quota(&self, id: RelationId) -> u64 {
         let parts = self.retained(self.relations[&id].donor).filter(|retained| retained.relation == Some(id));
         parts.map(|retained| retained.in_quota).sum()
     }

@@ -167,6 +167,9 @@ impl Sender {
                 let imported: Vec<_> =
                     imported.filter(|id| variation < 200 && model.unused_imported_quota(*id) > 0).collect();
                 let relation = imported.get(usize::from(subject_pick) % imported.len().max(1)).copied();
+                // Without this preference, retained money would seldom leave a quota that goes on.
+                let retaining = model.relations.keys().copied().find(|id| model.retained_in_quota(*id) > 0);
+                let relation = retaining.filter(|_| partial_pick > 80).or(relation);
                 let relation = relation.unwrap_or_else(|| self.pick_relation(model, subject_pick));
                 let imported = model.unused_imported_quota(relation);
                 let total =
