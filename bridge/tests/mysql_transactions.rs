@@ -149,10 +149,15 @@ fn calls_that_a_procedure_has_committed_are_never_repeated() {
     });
 }
 
-/// The statements of the only block of SQL in a page that stands in a numbered list.
+/// The statements of the block of SQL in a page's numbered list that moves the cursor on.
 fn sql_of_the_steps(page: &str) -> Vec<&str> {
-    let (_, block) = page.split_once("   ```sql\n").expect("a block of SQL");
-    block.lines().map(str::trim).take_while(|line| *line != "```").collect()
+    let mut blocks = page
+        .split("   ```sql\n")
+        .skip(1)
+        .map(|block| block.lines().map(str::trim).take_while(|line| *line != "```").collect::<Vec<_>>());
+    blocks
+        .find(|block| block.iter().any(|line| line.starts_with("UPDATE gongji_cursor")))
+        .expect("a block of SQL")
 }
 
 #[test]

@@ -248,6 +248,8 @@ async fn a_month_of_a_province_with_its_own_book_adds_up() {
     cluster.done(hers.release_relation(relation)).await;
     cluster.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-2")).await;
     cluster.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("30.00"))).await;
+    // The refund is retained for as long as it can be reversed.
+    cluster.later(Duration::from_secs(25 * 3_600));
     cluster.done(jiangsu.debit_account(DAUGHTER, yuan("30.00"), DebitReason::Returned, "TH-3")).await;
     set(&cluster.clock, NOVEMBER);
     cluster.done(cluster.national().close_period("2026-10")).await;

@@ -109,7 +109,9 @@ fn person(model: &Model, call: &Call) -> Option<Person> {
         | Call::ReceiveTransfer(ReceiveTransfer { case })
         | Call::CompleteTransfer(CompleteTransfer { case })
         | Call::AbandonTransfer(AbandonTransfer { case })
-        | Call::FailTransfer(FailTransfer { case }) => model.cases.get(case).map(|case| case.person),
+        | Call::FailTransfer(FailTransfer { case }) => {
+            model.cases.get(case).map(|case| model.current_id(case.person))
+        }
         _ => None,
     }
 }
