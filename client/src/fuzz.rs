@@ -59,8 +59,8 @@ fn fuzz_watched() {
         index: 77,
         stamp: Some(SystemTime::UNIX_EPOCH.into()),
         decisions: vec![decision],
-        seals: Vec::new(),
-        more: false,
+        senders: vec![pb::SenderRun { place: 0, count: 1, sender: Some(pb::Sender::default()) }],
+        ..Default::default()
     };
     let samples = vec![entry.encode_to_vec(), pb::Entry::default().encode_to_vec()];
     let format = Format { memory_per_byte: PER_BYTE, ..format("watched", "--lib fuzz_watched", samples) };

@@ -24,6 +24,8 @@ pub struct Watch {
     seals: bool,
     /// True if the decisions of other callers come, too, as far as they concern this client.
     by_party: bool,
+    /// The senders of the last entry that was returned.
+    senders: Vec<pb::SenderRun>,
 }
 
 /// A log entry with its decisions.
@@ -73,6 +75,7 @@ impl Watch {
             transactions: false,
             seals: false,
             by_party: false,
+            senders: Vec::new(),
         }
     }
 
@@ -144,6 +147,14 @@ impl Watch {
         })
     }
 
+    /// The sender of the decision at a place in the entry that was returned last. Only agencies and auditors get
+    /// senders, in a watch [`with_transactions`](Watch::with_transactions).
+    pub fn sender(&self, place: u32) -> Option<&pb::Sender> {
+        let begun = self.senders.partition_point(|run| run.place <= place);
+        let run = self.senders[..begun].last()?;
+        run.sender.as_ref().filter(|_| place.checked_sub(run.place).is_some_and(|offset| offset < run.count))
+    }
+
     /// The index from which the watch continues, once it is known. All entries before it were
     /// returned or had no decisions for this client.
     pub fn next_index(&self) -> Option<u64> {
@@ -169,7 +180,8 @@ impl Watch {
         match self.subscription.message().await?.and_then(|message| message.kind) {
             // It was returned before.
             Some(Kind::Entry(entry)) if entry.index < self.subscription.next.unwrap_or_default() => Ok(None),
-            Some(Kind::Entry(entry)) => {
+            Some(Kind::Entry(mut entry)) => {
+                self.senders = std::mem::take(&mut entry.senders);
                 let Some(entry) = Entry::from_proto(entry) else {
                     self.subscription.close();
                     return Err(Error::of(&Status::unimplemented("an entry that this version cannot read")));

@@ -27,14 +27,16 @@ use crate::raft::{Consensus, Member, NodeId};
 use admission::AdmissionControl;
 use bytes::Bytes;
 use lanes::Lane;
-use ledger::{Answer, codec};
+use ledger::{Answer, Senders, Stamp, codec, level};
 use platform::fatal::FatalSignal;
 use proto::counted::SHORT_MAX;
 use proto::status;
 use proto::v1::Reason;
 use queue::{Group, Queue, answer_waiters};
+use state::State;
 use state::batch::{Answers, Batch, SealedTransactions};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
@@ -120,8 +122,15 @@ pub struct Proposer {
 
 impl Proposer {
     /// Starts the tasks that propose.
-    pub fn start(consensus: Consensus, pool: Arc<ConnectionPool>, fatal: &FatalSignal) -> Proposer {
-        let forwarder = Arc::new(Forwarder { consensus, pool, commit_times: CommitTimes::default() });
+    pub fn start(
+        consensus: Consensus,
+        pool: Arc<ConnectionPool>,
+        state: State,
+        fatal: &FatalSignal,
+    ) -> Proposer {
+        let commit_times = CommitTimes::default();
+        let logs_senders = AtomicBool::new(false);
+        let forwarder = Arc::new(Forwarder { consensus, pool, commit_times, state, logs_senders });
         let admission = AdmissionControl::new();
         let queues = Lane::ALL.map(|lane| {
             let (queue, batcher) = Queue::new(lane);
@@ -230,8 +239,10 @@ impl Proposer {
         let mut answers = Vec::with_capacity(content.transactions.len());
         let mut remaining = content.transactions.into_iter();
         while remaining.len() > 0 {
-            let part: Vec<_> = remaining.by_ref().take(self.admission.max_entry_len(lane)).collect();
-            match self.queues[lane as usize].decide(part.into(), submitter).await {
+            let transactions: Vec<_> = remaining.by_ref().take(self.admission.max_entry_len(lane)).collect();
+            let senders = content.senders.slice(answers.len(), transactions.len());
+            let part = SealedTransactions { transactions, seals: Vec::new(), senders };
+            match self.queues[lane as usize].decide(part, submitter).await {
                 Ok(more) => answers.extend_from_slice(&more),
                 Err(error) if answers.is_empty() => return Err(error),
                 // Earlier parts are decided, so an error that says "nothing was proposed" would be false.
@@ -248,9 +259,32 @@ struct Forwarder {
     pool: Arc<ConnectionPool>,
     /// The commit latencies of the entries that this node has proposed.
     commit_times: CommitTimes,
+    state: State,
+    /// True once this node has applied the rule level that brings senders.
+    logs_senders: AtomicBool,
+}
+
+/// Transactions as they are sent to the leader.
+struct Encoded {
+    transactions: Bytes,
+    senders: Bytes,
+    count: usize,
 }
 
 impl Forwarder {
+    /// Makes a log entry. It has no senders below their rule level, because an older member could not read it. Only the
+    /// leader decides this: a follower may lag, and would let transactions through without their senders.
+    fn batch(&self, stamp: Stamp, mut content: SealedTransactions) -> Batch {
+        if !self.logs_senders.load(Ordering::Relaxed) {
+            if self.state.reader().is_ok_and(|reader| reader.rule_level() >= level::SENDERS) {
+                self.logs_senders.store(true, Ordering::Relaxed);
+            } else {
+                content.senders = Senders::default();
+            }
+        }
+        Batch::new(stamp, content)
+    }
+
     /// Gets a group decided and answers its callers.
     ///
     /// Returns as soon as the group has its index in the log, so that groups keep their order. A
@@ -267,7 +301,7 @@ impl Forwarder {
             return;
         };
 
-        let batch = Batch::new(stamp, content);
+        let batch = self.batch(stamp, content);
         if batch.bytes().len() > MAX_ENTRY_BYTES {
             // The limits of the services keep submissions far below this size.
             tracing::error!(bytes = batch.bytes().len(), "an entry would be too large and was not proposed");
@@ -322,7 +356,11 @@ impl Forwarder {
         }
 
         let started = Instant::now();
-        let encoded = Bytes::from(codec::encode(content));
+        let encoded = Encoded {
+            transactions: codec::encode(content).into(),
+            senders: codec::encode(&content.senders).into(),
+            count: content.transactions.len(),
+        };
         let mut is_outcome_unknown = was_in_log;
         loop {
             let mut tried_leader = None;
@@ -331,7 +369,7 @@ impl Forwarder {
                 let attempt = if leader == self.pool.node() {
                     self.propose_locally(content).await
                 } else {
-                    self.send_to_leader(leader, &member, lane, &encoded, content.transactions.len()).await
+                    self.send_to_leader(leader, &member, lane, &encoded).await
                 };
                 match attempt {
                     Err(ProposeError::Unknown) => is_outcome_unknown = true,
@@ -361,7 +399,7 @@ impl Forwarder {
     /// Proposes transactions to this node's own log, and waits for the answers.
     async fn propose_locally(&self, content: &SealedTransactions) -> Decision {
         let Some(stamp) = self.consensus.stamp().await else { return Err(ProposeError::NoLeader) };
-        let batch = Batch::new(stamp, content.clone());
+        let batch = self.batch(stamp, content.clone());
         let proposal = self.consensus.propose(batch).await.map_err(|_| ProposeError::Unknown)?;
         match proposal.await {
             Ok(Ok(answers)) => Ok(answers),
@@ -375,8 +413,7 @@ impl Forwarder {
         leader: NodeId,
         member: &Member,
         lane: Lane,
-        encoded: &Bytes,
-        count: usize,
+        encoded: &Encoded,
     ) -> Decision {
         let class = if lane == Lane::Bulk { TrafficClass::Entries } else { TrafficClass::Control };
         let client = self.pool.client(leader, member, class);
@@ -384,7 +421,8 @@ impl Forwarder {
         let request = proto::v1::ProposeRequest {
             header: Some(self.pool.header(leader, member)),
             hops: 1,
-            transactions: encoded.clone(),
+            transactions: encoded.transactions.clone(),
+            senders: encoded.senders.clone(),
             were_short: lane != Lane::Bulk,
         };
 
@@ -404,7 +442,7 @@ impl Forwarder {
             return Err(ProposeError::NotLeader(Some(reply.leader).filter(|leader| *leader != 0)));
         }
         match codec::decode::<Vec<Answer>>(&reply.answers) {
-            Ok(answers) if answers.len() == count => Ok(answers.into()),
+            Ok(answers) if answers.len() == encoded.count => Ok(answers.into()),
             Ok(_) | Err(_) => Err(ProposeError::Unknown),
         }
     }

@@ -231,7 +231,7 @@ impl Node {
         let fatal = FatalSignal::default();
         let (promises_sender, promises_checked) = watch::channel(false);
         let shared = Arc::new(Shared {
-            proposer: Proposer::start(consensus.clone(), pool.clone(), &fatal),
+            proposer: Proposer::start(consensus.clone(), pool.clone(), state.clone(), &fatal),
             reads: Reads::start(consensus.clone(), pool.clone(), applied.clone(), &fatal),
             consensus,
             state,

@@ -65,8 +65,9 @@ pub mod ledger_server {
         ///
         /// With the metadata `gongji-filter: party`, the watch also has the decisions of other callers whose
         /// events `Feed` would send, with only these events. If the client may not know their cause, the
-        /// caller is `node`, and the transaction is absent. The node confirms the filter with the same
-        /// metadata in its response. Older nodes ignore it.
+        /// caller is `node`, and the transaction is absent. It is also absent if the client sees only the parts
+        /// of donors in a payment. The node confirms the filter with the same metadata in its response. Older
+        /// nodes ignore it.
         ///
         /// The first message is a heartbeat. Further ones are sent when there is nothing else for a few
         /// seconds. A node that has had no leader for five election timeouts sends what it has, and ends the
@@ -100,7 +101,8 @@ pub mod ledger_server {
             request: tonic::Request<super::FeedRequest>,
         ) -> std::result::Result<tonic::Response<Self::FeedStream>, tonic::Status>;
         /// Proves a decision to anybody, without trusting a node. The proof is a file that `gongji verify`
-        /// and the SDKs check offline.
+        /// and the SDKs check offline. It has the whole decision, so a client that sees only the parts of
+        /// donors in a payment gets CALLER_NOT_YOURS.
         ///
         /// The node collects signatures of the other nodes if there are none for this decision yet. If it
         /// cannot get enough within a few seconds, the call fails with NOT_PROVED_YET.
@@ -128,6 +130,9 @@ pub mod ledger_server {
     /// Each such status has google.rpc.ErrorInfo with the domain "gongji.v1" and the name of a Reason. A
     /// status without it comes from the client's own library, for example after a lost connection. Treat
     /// it as unknown, even CANCELLED: the payment may have been done.
+    ///
+    /// The ledger records the sender's certificate with each decision. An agency's program can also name its
+    /// clerk in the metadata `gongji-staff`, and the one who has approved in `gongji-approver`.
     #[derive(Debug)]
     pub struct LedgerServer<T> {
         inner: Arc<T>,

@@ -319,7 +319,7 @@ pub enum Reason {
     /// The log is no longer kept from this index on. The metadata "oldest" has the first index that
     /// is.
     IndexCompacted = 9009,
-    /// The record does not exist at the index of the answer.
+    /// The record does not exist at the index of the answer, or the caller may not see it.
     RecordUnknown = 9010,
     /// The page token belongs to another query, or is damaged.
     PageTokenInvalid = 9011,
@@ -7605,6 +7605,10 @@ pub struct Spendable {
     /// The own account, if there is one, and the active relations, in the order of deduction.
     #[prost(message, repeated, tag = "5")]
     pub sources: ::prost::alloc::vec::Vec<Source>,
+    /// The first 32 active relations in which the person is the donor. Each has what it would pay of a bill
+    /// in its beneficiary's area of insurance, or its obstacle. They are not part of `amount`.
+    #[prost(message, repeated, tag = "6")]
+    pub given: ::prost::alloc::vec::Vec<Source>,
 }
 impl ::prost::Name for Spendable {
     const NAME: &'static str = "Spendable";
@@ -8305,6 +8309,11 @@ pub struct Payment {
     /// Its shares in the clearing of each month, ordered by month.
     #[prost(message, repeated, tag = "38")]
     pub clearing: ::prost::alloc::vec::Vec<ClearingShare>,
+    /// True if the caller sees only the parts of the donors for whom it reads. Then the record has only their
+    /// legs, and `amount`, `aid`, `refunded`, `state`, `refunds` and `clearing` count only these. The rest of
+    /// the bill is left out, and `cash` is zero.
+    #[prost(bool, tag = "39")]
+    pub partial: bool,
 }
 impl ::prost::Name for Payment {
     const NAME: &'static str = "Payment";
@@ -9481,6 +9490,9 @@ pub struct Hold {
     /// or ACCOUNT_FROZEN. Absent if it was not.
     #[prost(enumeration = "Reason", optional, tag = "21")]
     pub own_skipped: ::core::option::Option<i32>,
+    /// True if the caller sees only the parts of the donors for whom it reads, as in `Payment`.
+    #[prost(bool, tag = "22")]
+    pub partial: bool,
 }
 impl ::prost::Name for Hold {
     const NAME: &'static str = "Hold";
@@ -9513,6 +9525,167 @@ impl ::prost::Name for HeldLeg {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.HeldLeg".into()
+    }
+}
+/// A request for the sender of a decision.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetDecisionRequest {
+    /// The decision: "INDEX-PLACE". A payment, a relation or another record has the id of the decision that made it.
+    #[prost(string, tag = "1")]
+    pub decision: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "2")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for GetDecisionRequest {
+    const NAME: &'static str = "GetDecisionRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetDecisionRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetDecisionRequest".into()
+    }
+}
+/// A decision with its sender.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetDecisionResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The decision.
+    #[prost(message, optional, tag = "2")]
+    pub decision: ::core::option::Option<DecisionRecord>,
+}
+impl ::prost::Name for GetDecisionResponse {
+    const NAME: &'static str = "GetDecisionResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetDecisionResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetDecisionResponse".into()
+    }
+}
+/// A request for the decisions of a sender. Exactly one of `name`, `serial` and `staff` is given.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListDecisionsRequest {
+    /// The name of the certificates, such as "gateway/41".
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The serial number of one certificate, in hexadecimal digits.
+    #[prost(string, tag = "2")]
+    pub serial: ::prost::alloc::string::String,
+    /// A member of staff, whom `Sender.staff` or `Sender.approver` names.
+    #[prost(string, tag = "3")]
+    pub staff: ::prost::alloc::string::String,
+    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "4")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "5")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "6")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListDecisionsRequest {
+    const NAME: &'static str = "ListDecisionsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListDecisionsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListDecisionsRequest".into()
+    }
+}
+/// A page of decisions.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListDecisionsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The decisions, the newest first. A page may be empty although more follow.
+    #[prost(message, repeated, tag = "2")]
+    pub decisions: ::prost::alloc::vec::Vec<DecisionRecord>,
+    /// The token for the next page. Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListDecisionsResponse {
+    const NAME: &'static str = "ListDecisionsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListDecisionsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListDecisionsResponse".into()
+    }
+}
+/// A decision with its sender. Only the first three fields are set if the node's journal lacks the log
+/// entry, as after a restore.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DecisionRecord {
+    /// Its id: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub decision: ::prost::alloc::string::String,
+    /// The time.
+    #[prost(message, optional, tag = "2")]
+    pub at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The sender.
+    #[prost(message, optional, tag = "3")]
+    pub sender: ::core::option::Option<Sender>,
+    /// The caller, in whose name the transaction was sent.
+    #[prost(message, optional, tag = "4")]
+    pub caller: ::core::option::Option<Caller>,
+    /// The verb, such as "settle".
+    #[prost(string, tag = "5")]
+    pub verb: ::prost::alloc::string::String,
+    /// DONE or REFUSED.
+    #[prost(enumeration = "Outcome", tag = "6")]
+    pub outcome: i32,
+    /// The reason of a refusal.
+    #[prost(enumeration = "Reason", tag = "7")]
+    pub reason: i32,
+    /// The transaction. Absent unless the client may watch this caller.
+    #[prost(message, optional, tag = "8")]
+    pub transaction: ::core::option::Option<Transaction>,
+}
+impl ::prost::Name for DecisionRecord {
+    const NAME: &'static str = "DecisionRecord";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.DecisionRecord".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.DecisionRecord".into()
+    }
+}
+/// The holder of the certificate with which a transaction was sent.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Sender {
+    /// The first name in the certificate, such as "gateway/41". It is "anyone" at a node without certificates.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The serial number of the certificate, in hexadecimal digits. Empty for a node's own transactions.
+    #[prost(string, tag = "2")]
+    pub serial: ::prost::alloc::string::String,
+    /// The member of staff for whom the holder has spoken. Empty if it has named none.
+    #[prost(string, tag = "3")]
+    pub staff: ::prost::alloc::string::String,
+    /// The member of staff who has approved the transaction. Empty if the holder has named none.
+    #[prost(string, tag = "4")]
+    pub approver: ::prost::alloc::string::String,
+}
+impl ::prost::Name for Sender {
+    const NAME: &'static str = "Sender";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Sender".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Sender".into()
     }
 }
 /// A request for a refund.
@@ -9592,6 +9765,9 @@ pub struct RefundRecord {
     /// The case number of that recovery.
     #[prost(string, optional, tag = "11")]
     pub file: ::core::option::Option<::prost::alloc::string::String>,
+    /// True if the caller sees only the parts of the donors for whom it reads, as in `Payment`.
+    #[prost(bool, tag = "12")]
+    pub partial: bool,
 }
 impl ::prost::Name for RefundRecord {
     const NAME: &'static str = "RefundRecord";
@@ -11354,9 +11530,10 @@ pub mod query_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// Reads the ledger. Any node answers from its own copy. A missing record fails with NOT_FOUND. If
-    /// the node does not reach an `at_least` index in time, the call fails with UNAVAILABLE and the
-    /// reason INDEX_NOT_REACHED. No answer has personal data except for opaque ids.
+    /// Reads the ledger. Any node answers from its own copy. A record that is missing, or that the caller
+    /// may not see, fails with NOT_FOUND. If the node does not reach an `at_least` index in time, the call
+    /// fails with UNAVAILABLE and the reason INDEX_NOT_REACHED. No answer has personal data except for
+    /// opaque ids.
     #[derive(Debug, Clone)]
     pub struct QueryClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -12282,6 +12459,57 @@ pub mod query_client {
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "Reconcile"));
             self.inner.server_streaming(req, path, codec).await
         }
+        /// The sender of a decision. For agencies and auditors.
+        pub async fn get_decision(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetDecisionRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetDecisionResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetDecision",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetDecision"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets
+        /// those of the certificates of its own province or area.
+        pub async fn list_decisions(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListDecisionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListDecisionsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListDecisions",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListDecisions"));
+            self.inner.unary(req, path, codec).await
+        }
         /// The payments and refusals of the last two minutes, as far as this node has applied them, and the
         /// latest payments that the caller may see.
         pub async fn get_activity(
@@ -12702,6 +12930,27 @@ pub mod query_server {
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
+        /// The sender of a decision. For agencies and auditors.
+        async fn get_decision(
+            &self,
+            request: tonic::Request<super::GetDecisionRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetDecisionResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets
+        /// those of the certificates of its own province or area.
+        async fn list_decisions(
+            &self,
+            request: tonic::Request<super::ListDecisionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListDecisionsResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
         /// The payments and refusals of the last two minutes, as far as this node has applied them, and the
         /// latest payments that the caller may see.
         async fn get_activity(
@@ -12725,9 +12974,10 @@ pub mod query_server {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
     }
-    /// Reads the ledger. Any node answers from its own copy. A missing record fails with NOT_FOUND. If
-    /// the node does not reach an `at_least` index in time, the call fails with UNAVAILABLE and the
-    /// reason INDEX_NOT_REACHED. No answer has personal data except for opaque ids.
+    /// Reads the ledger. Any node answers from its own copy. A record that is missing, or that the caller
+    /// may not see, fails with NOT_FOUND. If the node does not reach an `at_least` index in time, the call
+    /// fails with UNAVAILABLE and the reason INDEX_NOT_REACHED. No answer has personal data except for
+    /// opaque ids.
     #[derive(Debug)]
     pub struct QueryServer<T> {
         inner: Arc<T>,
@@ -14302,6 +14552,94 @@ pub mod query_server {
                     };
                     Box::pin(fut)
                 }
+                "/gongji.v1.Query/GetDecision" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetDecisionSvc<T: Query>(pub Arc<T>);
+                    impl<T: Query> tonic::server::UnaryService<super::GetDecisionRequest>
+                    for GetDecisionSvc<T> {
+                        type Response = super::GetDecisionResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetDecisionRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::get_decision(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetDecisionSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/ListDecisions" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListDecisionsSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListDecisionsRequest>
+                    for ListDecisionsSvc<T> {
+                        type Response = super::ListDecisionsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListDecisionsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::list_decisions(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListDecisionsSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
                 "/gongji.v1.Query/GetActivity" => {
                     #[allow(non_camel_case_types)]
                     struct GetActivitySvc<T: Query>(pub Arc<T>);
@@ -14689,6 +15027,9 @@ pub struct Entry {
     /// So no message is larger than gRPC libraries take by default. Rust programs always get whole entries.
     #[prost(bool, tag = "5")]
     pub more: bool,
+    /// The senders of the decisions. Empty unless the watch is `with_transactions`, and of an agency or an auditor.
+    #[prost(message, repeated, tag = "6")]
+    pub senders: ::prost::alloc::vec::Vec<SenderRun>,
 }
 impl ::prost::Name for Entry {
     const NAME: &'static str = "Entry";
@@ -14698,6 +15039,29 @@ impl ::prost::Name for Entry {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.Entry".into()
+    }
+}
+/// Consecutive decisions of a log entry that have the same sender.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SenderRun {
+    /// The place of the first one: Result.place.
+    #[prost(uint32, tag = "1")]
+    pub place: u32,
+    /// Their number.
+    #[prost(uint32, tag = "2")]
+    pub count: u32,
+    /// The sender.
+    #[prost(message, optional, tag = "3")]
+    pub sender: ::core::option::Option<Sender>,
+}
+impl ::prost::Name for SenderRun {
+    const NAME: &'static str = "SenderRun";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.SenderRun".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.SenderRun".into()
     }
 }
 /// The decision about one transaction.
@@ -14785,8 +15149,9 @@ pub struct FeedEvent {
     /// does not concern the client, such as the registration of a relative's death.
     #[prost(message, optional, tag = "4")]
     pub caller: ::core::option::Option<Caller>,
-    /// The event. A donor's `available` is empty unless the client may see the donor. A leg's `unused` is
-    /// empty unless the client may see the relation, or speaks for the institution.
+    /// The event. A donor's `available` is empty unless the client may see the donor. A client that reads
+    /// only for donors gets only their legs of a payment, a hold or a refund. Then `amount` is the sum of
+    /// these legs, and `own` and `cash` are zero.
     #[prost(message, optional, tag = "5")]
     pub event: ::core::option::Option<Event>,
     /// The persons whom it concerns.
@@ -15125,6 +15490,9 @@ pub mod ledger_client {
     /// Each such status has google.rpc.ErrorInfo with the domain "gongji.v1" and the name of a Reason. A
     /// status without it comes from the client's own library, for example after a lost connection. Treat
     /// it as unknown, even CANCELLED: the payment may have been done.
+    ///
+    /// The ledger records the sender's certificate with each decision. An agency's program can also name its
+    /// clerk in the metadata `gongji-staff`, and the one who has approved in `gongji-approver`.
     #[derive(Debug, Clone)]
     pub struct LedgerClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -15312,8 +15680,9 @@ pub mod ledger_client {
         ///
         /// With the metadata `gongji-filter: party`, the watch also has the decisions of other callers whose
         /// events `Feed` would send, with only these events. If the client may not know their cause, the
-        /// caller is `node`, and the transaction is absent. The node confirms the filter with the same
-        /// metadata in its response. Older nodes ignore it.
+        /// caller is `node`, and the transaction is absent. It is also absent if the client sees only the parts
+        /// of donors in a payment. The node confirms the filter with the same metadata in its response. Older
+        /// nodes ignore it.
         ///
         /// The first message is a heartbeat. Further ones are sent when there is nothing else for a few
         /// seconds. A node that has had no leader for five election timeouts sends what it has, and ends the
@@ -15375,7 +15744,8 @@ pub mod ledger_client {
             self.inner.server_streaming(req, path, codec).await
         }
         /// Proves a decision to anybody, without trusting a node. The proof is a file that `gongji verify`
-        /// and the SDKs check offline.
+        /// and the SDKs check offline. It has the whole decision, so a client that sees only the parts of
+        /// donors in a payment gets CALLER_NOT_YOURS.
         ///
         /// The node collects signatures of the other nodes if there are none for this decision yet. If it
         /// cannot get enough within a few seconds, the call fails with NOT_PROVED_YET.
@@ -15487,8 +15857,9 @@ pub mod ledger_server {
         ///
         /// With the metadata `gongji-filter: party`, the watch also has the decisions of other callers whose
         /// events `Feed` would send, with only these events. If the client may not know their cause, the
-        /// caller is `node`, and the transaction is absent. The node confirms the filter with the same
-        /// metadata in its response. Older nodes ignore it.
+        /// caller is `node`, and the transaction is absent. It is also absent if the client sees only the parts
+        /// of donors in a payment. The node confirms the filter with the same metadata in its response. Older
+        /// nodes ignore it.
         ///
         /// The first message is a heartbeat. Further ones are sent when there is nothing else for a few
         /// seconds. A node that has had no leader for five election timeouts sends what it has, and ends the
@@ -15522,7 +15893,8 @@ pub mod ledger_server {
             request: tonic::Request<super::FeedRequest>,
         ) -> std::result::Result<tonic::Response<Self::FeedStream>, tonic::Status>;
         /// Proves a decision to anybody, without trusting a node. The proof is a file that `gongji verify`
-        /// and the SDKs check offline.
+        /// and the SDKs check offline. It has the whole decision, so a client that sees only the parts of
+        /// donors in a payment gets CALLER_NOT_YOURS.
         ///
         /// The node collects signatures of the other nodes if there are none for this decision yet. If it
         /// cannot get enough within a few seconds, the call fails with NOT_PROVED_YET.
@@ -15550,6 +15922,9 @@ pub mod ledger_server {
     /// Each such status has google.rpc.ErrorInfo with the domain "gongji.v1" and the name of a Reason. A
     /// status without it comes from the client's own library, for example after a lost connection. Treat
     /// it as unknown, even CANCELLED: the payment may have been done.
+    ///
+    /// The ledger records the sender's certificate with each decision. An agency's program can also name its
+    /// clerk in the metadata `gongji-staff`, and the one who has approved in `gongji-approver`.
     #[derive(Debug)]
     pub struct LedgerServer<T> {
         inner: Arc<T>,
@@ -19159,6 +19534,9 @@ pub struct ProposeRequest {
     /// True if the sender has gathered them from short messages. Then they are not bulk work.
     #[prost(bool, tag = "4")]
     pub were_short: bool,
+    /// The senders of the transactions, encoded as in a log entry. Older nodes leave them out, and ignore them.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub senders: ::prost::bytes::Bytes,
 }
 impl ::prost::Name for ProposeRequest {
     const NAME: &'static str = "ProposeRequest";

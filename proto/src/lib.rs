@@ -18,6 +18,10 @@ use v1::hint;
 
 /// The metadata key for the person on whose behalf the platform asks.
 pub const PERSON: &str = "gongji-person";
+/// The metadata key for the member of staff for whom an agency's program sends transactions.
+pub const STAFF: &str = "gongji-staff";
+/// The metadata key for the member of staff who has approved them.
+pub const APPROVER: &str = "gongji-approver";
 /// The metadata key for the filter of a watch, in its request and in its response.
 pub const FILTER: &str = "gongji-filter";
 /// The filter that selects decisions by their parties, too. The default selects them by their callers only.

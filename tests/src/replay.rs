@@ -84,13 +84,18 @@ impl ReferenceLedger {
     /// Applies an entry, and compares the answers.
     fn apply(&mut self, record: &JournalRecord) -> Result<(), String> {
         let index = record.index;
-        let (stamp, transactions) =
-            record.batch.content().map_err(|error| format!("entry {index} does not decode: {error}"))?;
+        let (stamp, sealed) =
+            record.batch.sealed().map_err(|error| format!("entry {index} does not decode: {error}"))?;
         if record.stamp < self.stamp {
             self.violations.push(format!("ledger time goes back in entry {index}, from {}", self.stamp));
         }
         self.stamp = record.stamp;
-        let answers = ledger::apply(&mut self.state, At { index, stamp }, transactions);
+        let answers = ledger::apply_with_senders(
+            &mut self.state,
+            At { index, stamp: *stamp },
+            &sealed.transactions,
+            &sealed.senders,
+        );
         if answers[..] != record.answers[..] {
             let difference =
                 answers.iter().zip(&record.answers).find(|(answers, recorded)| answers != recorded);

@@ -115,4 +115,16 @@ impl Client {
         let question = pb::GetPeriodRequest { month: month.into(), consistency: self.consistency.into() };
         ask!(self.get_period(question) -> period).found("period")
     }
+
+    /// Who did this? A decision with the certificate that has sent it.
+    ///
+    /// * `decision`: The decision, or the record that it has made: INDEX-PLACE, such as 1311-0
+    pub async fn decision_record(
+        &self,
+        decision: impl Into<String>,
+    ) -> Result<Read<pb::DecisionRecord>, Error> {
+        let question =
+            pb::GetDecisionRequest { decision: decision.into(), consistency: self.consistency.into() };
+        ask!(self.get_decision(question) -> decision).found("decision")
+    }
 }

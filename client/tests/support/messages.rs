@@ -35,8 +35,7 @@ pub fn entry(index: u64) -> pb::Entry {
         index,
         stamp: None,
         decisions: vec![pb::Decision { caller, result: Some(result), transaction: None }],
-        seals: Vec::new(),
-        more: false,
+        ..Default::default()
     }
 }
 

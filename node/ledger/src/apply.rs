@@ -8,6 +8,7 @@ use crate::decision::{Answer, Outcome, Refusal};
 use crate::level;
 use crate::limits::MAX_ENTRY_TRANSACTIONS;
 use crate::rules::{Call, RuleResult, TOMBSTONE_FINGERPRINT, Transaction, ensure, hint};
+use crate::sender::Senders;
 use crate::stamp::At;
 use crate::state::{PREFETCH_WIDTH, RequestRecord, State};
 use alloc::boxed::Box;
@@ -19,6 +20,19 @@ use alloc::vec::Vec;
 /// # Panics
 /// If the entry holds more than [`MAX_ENTRY_TRANSACTIONS`] transactions.
 pub fn apply(state: &mut State, at: At, transactions: &[Transaction]) -> Vec<Answer> {
+    apply_with_senders(state, at, transactions, &Senders::default())
+}
+
+/// Applies an entry like [`apply`], and records the senders of its decisions (rule `request-sender`).
+///
+/// # Panics
+/// Like [`apply`].
+pub fn apply_with_senders(
+    state: &mut State,
+    at: At,
+    transactions: &[Transaction],
+    senders: &Senders,
+) -> Vec<Answer> {
     assert!(transactions.len() <= MAX_ENTRY_TRANSACTIONS, "an entry of {} transactions", transactions.len());
     prefetch::prefetch_from_disk(state, transactions);
     state.begin_entry(at);
@@ -29,6 +43,9 @@ pub fn apply(state: &mut State, at: At, transactions: &[Transaction]) -> Vec<Ans
             state.position.offset = answers.len() as u16; // within the bound above
             answers.push(decide(state, transaction));
         }
+    }
+    if state.rule_level() >= level::SENDERS {
+        state.record_senders(senders, &answers);
     }
     state.end_entry();
     answers

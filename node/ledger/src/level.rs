@@ -211,3 +211,6 @@ pub const REQUESTS_FOLLOW_IDS: u16 = 6;
 
 /// A frozen status outlasts a change of the kind of insurance (rule `person-change-of-insurance`).
 pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;
+
+/// Log entries have the senders of their transactions, and the ledger records them (rule `request-sender`).
+pub const SENDERS: u16 = 6;

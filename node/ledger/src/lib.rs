@@ -57,7 +57,7 @@ pub mod rules;
 pub mod state;
 mod types;
 
-pub use apply::{apply, forecast, needs_signature, preview};
+pub use apply::{apply, apply_with_senders, forecast, needs_signature, preview};
 pub use audit::{Audit, audit};
 pub use command::{Caller, FundLevel, Policy};
 pub use decision::{Answer, Event, Hint, Outcome, Refusal};
@@ -67,7 +67,8 @@ pub use id::{
 };
 pub use money::{Fen, Sum};
 pub use rules::{Call, Transaction, changeover_due, tick_due};
+pub use sender::{Sender, SenderKey, Senders};
 pub use stamp::{At, Day, Month, Stamp};
 pub use state::State;
 pub use tables::codec;
-pub use types::{command, decision, digest, id, limits, money, stamp};
+pub use types::{command, decision, digest, id, limits, money, sender, stamp};

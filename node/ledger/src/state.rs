@@ -51,6 +51,7 @@ mod requests;
 mod retention;
 mod schema;
 mod scheme;
+mod submission;
 mod suspension;
 
 use crate::level;
@@ -85,6 +86,7 @@ pub use scheme::{
     AreaRecord, CalendarRecord, DirectSweep, InstitutionRecord, LedgerRecord, Lineage, PastRecord,
     ProvinceRecord, TariffRecord,
 };
+pub use submission::{SenderKeyRecord, SenderLink, SubmissionRecord};
 pub use suspension::Suspension;
 pub use tables::{
     EVICTION_STEPS, EvictableMap, HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Map, Part, PartName, RecordNo,
@@ -99,6 +101,7 @@ use crate::id::{
     Reference, RefundId, RelationId, RequestId,
 };
 use crate::money::{Fen, Sum};
+use crate::sender::SenderKey;
 use crate::stamp::{Day, Month, Stamp};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
@@ -128,6 +131,10 @@ pub type RefundNo = RecordNo<RefundRecord>;
 pub type ObligationNo = RecordNo<[ObligationRecord; Use::ALL.len()]>;
 /// The number of a transfer to another province.
 pub type CaseNo = RecordNo<CaseRecord>;
+/// The number of consecutive decisions with the same sender.
+pub type SubmissionNo = RecordNo<SubmissionRecord>;
+/// The number of a name, a serial number or a member of staff.
+pub type SenderKeyNo = RecordNo<SenderKeyRecord>;
 
 /// An index of the records of each person, the newest first.
 pub(crate) type ByPerson<R> = KeySet<(PersonNo, Reverse<RecordNo<R>>)>;
@@ -230,6 +237,10 @@ pub struct State {
     pub aliases: Table<Person, AliasRecord>,
     /// Areas that count as another one from a month on.
     pub mergers: Map<Area, MergerRecord>,
+    /// The senders of decisions.
+    pub submissions: Table<Position, SubmissionRecord>,
+    /// The names, serial numbers and members of staff in them.
+    pub sender_keys: Table<SenderKey, SenderKeyRecord>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

@@ -24,6 +24,7 @@
 //! * [`money`] and [`stamp`]: amounts, moments, days and months.
 //! * [`command`]: callers, and the values in requests.
 //! * [`decision`]: answers, events and refusals.
+//! * [`sender`]: the holders of the certificates that have sent transactions.
 //! * [`limits`]: all limits of the ledger.
 
 pub mod command;
@@ -36,4 +37,5 @@ pub mod limits;
 pub mod money;
 mod parameters;
 mod refusal;
+pub mod sender;
 pub mod stamp;

@@ -15,6 +15,7 @@ mod reconcile;
 mod report;
 mod rules;
 mod scripts;
+mod senders;
 mod signatures;
 mod stamp;
 mod statistics;

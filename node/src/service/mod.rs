@@ -74,6 +74,7 @@ mod prove;
 pub mod query;
 pub(crate) mod rest;
 mod revocations;
+mod sender;
 pub(crate) mod serve;
 mod submit;
 mod subscription;

@@ -27,7 +27,7 @@ use crate::trust::identity::Identity;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use ledger::codec;
+use ledger::{Senders, codec};
 use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
@@ -305,8 +305,13 @@ impl pb::peer_server::Peer for PeerService {
     async fn propose(&self, request: Request<pb::ProposeRequest>) -> Reply<pb::ProposeResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_member(&identity, request.header.as_ref())?;
-        let content: SealedTransactions = codec::decode(&request.transactions)
-            .map_err(|error| Status::invalid_argument(error.to_string()))?;
+        let undecodable = |error: codec::DecodeError| Status::invalid_argument(error.to_string());
+        let mut content: SealedTransactions = codec::decode(&request.transactions).map_err(undecodable)?;
+        if !request.senders.is_empty() {
+            // No run may reach into the transactions of other messages.
+            let senders: Senders = codec::decode(&request.senders).map_err(undecodable)?;
+            content.senders = senders.slice(0, content.transactions.len());
+        }
         if let Some(seals) = self.shared.required_seal_check() {
             // A stolen node must not bring invented transactions into the log.
             let checked = seals.check_entry(self.shared.clock.now(), &content);

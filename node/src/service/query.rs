@@ -7,6 +7,7 @@
 mod accounts;
 mod activity;
 mod clearing;
+mod decisions;
 mod history;
 mod methods;
 mod movements;

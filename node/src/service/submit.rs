@@ -7,12 +7,13 @@
 use super::activation::ActivationRefusal;
 use super::authorization::{authorize_callers, unauthorized_caller};
 use super::parse_client_transaction;
+use super::sender::sender_of;
 use crate::listener::{Origin, Permit};
 use crate::propose::{Admission, RETRY_AFTER};
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
 use crate::trust::seal::{MessageSeal, check_canonical_form};
-use ::ledger::{Answer, RequestId, Transaction};
+use ::ledger::{Answer, RequestId, Sender, Transaction};
 use bytes::{Bytes, BytesMut};
 use prost::Message;
 use proto::status;
@@ -33,6 +34,7 @@ pub(super) struct Submitter {
     shared: Arc<Shared>,
     origin: Origin,
     identity: Identity,
+    sender: Sender,
 }
 
 /// The reason why a transaction has no answer from the ledger.
@@ -211,7 +213,8 @@ impl Submitter {
     pub(super) fn of<T>(shared: &Arc<Shared>, request: &Request<T>) -> Result<Submitter, Status> {
         let origin = Origin::of(request.extensions());
         let identity = Identity::of(request.extensions())?;
-        Ok(Submitter { shared: shared.clone(), origin, identity })
+        let sender = sender_of(&identity, request.metadata())?;
+        Ok(Submitter { shared: shared.clone(), origin, identity, sender })
     }
 
     /// Returns the encoded result of a message with one transaction.
@@ -283,6 +286,7 @@ impl Submitter {
                     Some(seal) => seal.attach_to(transactions, &malformed.collect::<Vec<_>>()),
                     None => self.shared.strip_signatures(transactions),
                 };
+                let content = content.sent_by(self.sender);
                 self.shared.proposer.submit_admitted(content, admission).await.map_err(|error| error.reason())
             }
             Err(reason) => Err(reason),
@@ -293,7 +297,7 @@ impl Submitter {
     /// Admits a message, and removes the transactions that must not be proposed. Fails if none of them can be
     /// proposed now. The permit must be held until they are decided.
     async fn admit(&self, submission: &mut Submission) -> Result<(Permit, Option<MessageSeal>), Reason> {
-        let Submitter { shared, origin, identity } = self;
+        let Submitter { shared, origin, identity, .. } = self;
 
         // Admission control: the rate limit of institutions, then the client's budget of undecided
         // transactions.

@@ -2,6 +2,7 @@
 
 use super::authorization::Viewer;
 use super::feed::{Decision, for_each_decision};
+use super::sender::sender_runs;
 use super::subscription::{self, StreamEncoder, transactions_of};
 use super::{Reply, fault_status};
 use crate::listener::Origin;
@@ -87,9 +88,14 @@ impl WatchEncoder {
             decisions.extend(self.decision(ledger, &decision)?);
             Ok(())
         })?;
+        let senders = if self.request.with_transactions && self.viewer.identity().sees_senders() {
+            sender_runs(&transactions_of(record)?.senders, &decisions)
+        } else {
+            Vec::new()
+        };
         let mut visible_seals = Vec::new();
         if self.request.with_seals {
-            let SealedTransactions { transactions, seals } = transactions_of(record)?;
+            let SealedTransactions { transactions, seals, .. } = transactions_of(record)?;
             let reader = state.reader().map_err(fault_status)?;
             let position = Position::first_of(record.index);
             let may_watch = |caller: &Caller| self.viewer.may_watch(&reader, caller, position);
@@ -97,7 +103,7 @@ impl WatchEncoder {
                 .extend(seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, may_watch)));
         }
         let stamp = Some(wire::stamp_to_proto(Stamp(record.stamp)));
-        Ok(pb::Entry { index: record.index, stamp, decisions, seals: visible_seals, more: false })
+        Ok(pb::Entry { index: record.index, stamp, decisions, seals: visible_seals, more: false, senders })
     }
 
     /// The part of a decision that the client gets.
@@ -152,6 +158,7 @@ fn split_entry(mut entry: pb::Entry, max_bytes: usize) -> Vec<pb::Entry> {
     }
     let decisions = std::mem::take(&mut entry.decisions);
     let seals = std::mem::take(&mut entry.seals);
+    let senders = std::mem::take(&mut entry.senders);
     // Each part repeats the index and the time of the entry.
     let part_overhead = entry.encoded_len() + ENVELOPE_BYTES;
     let mut parts = vec![pb::Entry { more: true, ..entry.clone() }];
@@ -167,12 +174,16 @@ fn split_entry(mut entry: pb::Entry, max_bytes: usize) -> Vec<pb::Entry> {
     let decisions: Vec<_> =
         decisions.into_iter().map(|decision| (part_for(decision.encoded_len()), decision)).collect();
     let seals: Vec<_> = seals.into_iter().map(|seal| (part_for(seal.encoded_len()), seal)).collect();
+    let senders: Vec<_> = senders.into_iter().map(|run| (part_for(run.encoded_len()), run)).collect();
 
     for (part, decision) in decisions {
         parts[part].decisions.push(decision);
     }
     for (part, seal) in seals {
         parts[part].seals.push(seal);
+    }
+    for (part, run) in senders {
+        parts[part].senders.push(run);
     }
     if let Some(last) = parts.last_mut() {
         last.more = false;
@@ -192,13 +203,16 @@ mod tests {
         };
         let seals = vec![pb::Seal { hashes: vec![7; 300].into(), ..Default::default() }; 20];
         let decisions = (0..1_000).map(decision).collect();
-        let entry = pb::Entry { index: 8, stamp: Some(Default::default()), decisions, seals, more: false };
+        let senders = vec![pb::SenderRun { place: 7, count: 9, sender: Some(Default::default()) }; 90];
+        let entry =
+            pb::Entry { index: 8, stamp: Some(Default::default()), decisions, seals, more: false, senders };
         assert_eq!(split_entry(entry.clone(), usize::MAX), std::slice::from_ref(&entry));
         for max_bytes in [1, 400, 1_000, 20_000] {
             let parts = split_entry(entry.clone(), max_bytes);
             let (last, others) = parts.split_last().expect("at least one");
             assert!(!last.more && others.iter().all(|part| part.more));
-            let is_single = |part: &pb::Entry| part.decisions.len() + part.seals.len() == 1;
+            let is_single =
+                |part: &pb::Entry| part.decisions.len() + part.seals.len() + part.senders.len() == 1;
             assert!(
                 parts.iter().all(|part| is_single(part) || part.encoded_len() <= max_bytes),
                 "{max_bytes}"
@@ -206,6 +220,7 @@ mod tests {
             let whole = parts.into_iter().reduce(|mut whole, part| {
                 whole.decisions.extend(part.decisions);
                 whole.seals.extend(part.seals);
+                whole.senders.extend(part.senders);
                 pb::Entry { more: part.more, ..whole }
             });
             assert_eq!(whole.as_ref(), Some(&entry));

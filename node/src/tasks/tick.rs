@@ -5,8 +5,9 @@
 
 use crate::shared::Shared;
 use ledger::rules::Tick;
-use ledger::{Call, Caller, Outcome, Stamp, State};
+use ledger::{Call, Caller, Outcome, Reference, Sender, Stamp, State};
 use platform::clock::unsigned_transaction;
+use state::batch::SealedTransactions;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ async fn tick_if(shared: &Shared, is_due: fn(&State, Stamp) -> bool) -> bool {
         return false;
     }
     let tick = unsigned_transaction(now, Caller::Node, Call::Tick(Tick));
-    let answers = shared.proposer.submit(vec![tick]).await;
+    let name = Reference::new(&format!("node/{}", shared.pool.node())).expect("the name of a node is short");
+    let answers =
+        shared.proposer.submit(SealedTransactions::from(vec![tick]).sent_by(Sender::named(name))).await;
     answers.is_ok_and(|answers| answers.iter().any(|answer| matches!(answer.outcome, Outcome::Done(_))))
 }

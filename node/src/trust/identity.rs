@@ -191,6 +191,16 @@ impl Identity {
         self.has_name(|name| matches!(name, Name::Province(_)))
     }
 
+    /// True if the senders of decisions may be seen. Hospitals and the app do not learn who works at an agency.
+    pub(crate) fn sees_senders(&self) -> bool {
+        self.has_name(|name| matches!(name, National | Auditor | Province(_) | Agency(_)))
+    }
+
+    /// True if a message may name the members of staff for whom it is sent.
+    pub(crate) fn may_name_staff(&self) -> bool {
+        self.has_name(|name| matches!(name, National | Province(_) | Agency(_)))
+    }
+
     /// True if all records may be read.
     pub(crate) fn reads_everything(&self) -> bool {
         self.has_name(|name| matches!(name, Name::National | Name::Auditor))

@@ -63,7 +63,8 @@ impl MessageSeal {
     pub(crate) fn attach_to(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SealedTransactions {
         let malformed = malformed.iter().map(|position| (*position as u32, self.hashes[*position])).collect();
         let count = transactions.len() as u32;
-        SealedTransactions { transactions, seals: vec![Seal { first: 0, count, malformed, seal: self.seal }] }
+        let seals = vec![Seal { first: 0, count, malformed, seal: self.seal }];
+        SealedTransactions { seals, ..transactions.into() }
     }
 }
 

@@ -51,7 +51,7 @@ impl Inner {
     /// Applies an entry. The caller holds `applying`.
     fn apply_one(&self, entry: Entry) -> Result<Answers, Fault> {
         let index = entry.log.index;
-        let content = entry.batch.as_ref().map(Batch::content).transpose();
+        let content = entry.batch.as_ref().map(Batch::sealed).transpose();
         let content = content.map_err(|error| Fault::undecodable(format!("log entry {index}"), error))?;
 
         let mut memory = self.memory.write();
@@ -60,15 +60,16 @@ impl Inner {
             let hint = "report this: entries must be applied in order";
             return Err(Fault::corrupt(format!("log entry {index}"), what, hint));
         }
-        if let Some((_, transactions)) = content {
-            check_rule_levels(transactions)?;
+        if let Some((_, sealed)) = content {
+            check_rule_levels(&sealed.transactions)?;
         }
 
         // Nobody sees half an entry: after a panic, the state is poisoned before the lock is released, and readers check
         // for that.
         let answers = self.poison.run("apply entry", &self.dir, || {
-            let Some((stamp, transactions)) = content else { return Ok(Vec::new()) };
-            Ok(ledger::apply(&mut memory.ledger, At { index, stamp }, transactions))
+            let Some((stamp, sealed)) = content else { return Ok(Vec::new()) };
+            let at = At { index, stamp: *stamp };
+            Ok(ledger::apply_with_senders(&mut memory.ledger, at, &sealed.transactions, &sealed.senders))
         })?;
         *self.memory_pressure.lock() = self.settings.evict(&mut memory.ledger);
 

@@ -7,13 +7,16 @@ mod sealed;
 pub use sealed::{Seal, SealedTransactions};
 
 use bytes::Bytes;
-use ledger::{Answer, Stamp, Transaction, codec};
+use ledger::{Answer, Senders, Stamp, Transaction, codec};
 use std::fmt;
 use std::ops::{Deref, Range};
 use std::sync::{Arc, OnceLock, Weak};
 
 /// The size of an encoded payment without an invoice, roughly.
 const TRANSACTION_BYTES: usize = 120;
+/// The byte before the encoding of a batch that has senders. No version of the codec has this number. As a later field, the
+/// senders would give all transactions the slower, extended encoding.
+const WITH_SENDERS: u8 = 0x80;
 
 /// The transactions of one log entry. They are encoded once, and decoded at most once per node.
 #[derive(Clone)]
@@ -31,11 +34,15 @@ impl Batch {
     pub fn new(stamp: Stamp, transactions: impl Into<SealedTransactions>) -> Batch {
         let sealed = transactions.into();
         let mut bytes = Vec::with_capacity((1 + sealed.transactions.len()) * TRANSACTION_BYTES);
-        let content = (stamp, sealed);
-        codec::encode_into(&content, &mut bytes);
+        if sealed.senders.is_empty() {
+            codec::encode_into(&(stamp, &sealed), &mut bytes);
+        } else {
+            bytes.push(WITH_SENDERS);
+            codec::encode_into(&(stamp, &sealed, &sealed.senders), &mut bytes);
+        }
         Batch(Arc::new(BatchInner {
             bytes: bytes.into(),
-            decoded: OnceLock::from(content),
+            decoded: OnceLock::from((stamp, sealed)),
             original: Weak::new(),
         }))
     }
@@ -69,7 +76,8 @@ impl Batch {
     /// The leader's timestamp, read without decoding the batch. None if the batch is too short.
     pub fn stamp(&self) -> Option<Stamp> {
         // The timestamp follows the version byte.
-        let bytes = self.0.bytes.get(1..)?.first_chunk()?;
+        let encoded = self.0.bytes.strip_prefix(&[WITH_SENDERS]).unwrap_or(&self.0.bytes);
+        let bytes = encoded.get(1..)?.first_chunk()?;
         Some(Stamp(u64::from_le_bytes(*bytes)))
     }
 
@@ -78,14 +86,24 @@ impl Batch {
         self.sealed().map(|(stamp, sealed)| (*stamp, &sealed.transactions[..]))
     }
 
-    /// The timestamp, and the transactions with the seals of their senders.
+    /// The timestamp, and the transactions with their senders and seals.
     pub fn sealed(&self) -> Result<&(Stamp, SealedTransactions), codec::DecodeError> {
         if let Some(content) = self.0.decoded.get() {
             return Ok(content);
         }
-        let content = codec::decode(&self.0.bytes)?;
+        let content = decode(&self.0.bytes)?;
         Ok(self.0.decoded.get_or_init(|| content))
     }
+}
+
+fn decode(bytes: &[u8]) -> Result<(Stamp, SealedTransactions), codec::DecodeError> {
+    let Some(bytes) = bytes.strip_prefix(&[WITH_SENDERS]) else { return codec::decode(bytes) };
+    let (stamp, sealed, senders): (Stamp, SealedTransactions, Senders) = codec::decode(bytes)?;
+    // Every batch has only one encoding.
+    if senders.is_empty() {
+        return Err(codec::DecodeError::Layout);
+    }
+    Ok((stamp, SealedTransactions { senders, ..sealed }))
 }
 
 impl fmt::Debug for Batch {
@@ -165,13 +183,36 @@ impl Eq for Answers {}
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ledger::{Outcome, Position};
+    use ledger::rules::Tick;
+    use ledger::{Call, Caller, Outcome, Position, Reference, Sender};
 
     #[test]
     fn a_batch_tells_its_stamp_without_being_decoded() {
         let batch = Batch::new(Stamp(1_796_090_400_000), Vec::new());
         assert_eq!(Batch::from_bytes(batch.bytes().clone()).stamp(), Some(Stamp(1_796_090_400_000)));
         assert_eq!(Batch::from_bytes(batch.bytes().slice(..8)).stamp(), None);
+    }
+
+    #[test]
+    fn senders_stay_with_their_transactions_and_take_few_bytes() {
+        let sender = |name| Sender::named(Reference::new(name).expect("a name"));
+        let tick = platform::clock::unsigned_transaction(Stamp(1), Caller::Node, Call::Tick(Tick));
+        let ticks = |count| SealedTransactions::from(vec![tick.clone(); count]);
+        let mut content = ticks(1);
+        content.append(ticks(2).sent_by(sender("gateway/41")));
+        content.append(ticks(96).sent_by(sender("gateway/41")));
+        content.append(ticks(1));
+        content.append(ticks(1).sent_by(sender("platform")));
+        let runs = content.senders.runs().map(|(count, sender)| (count, sender.copied()));
+        let wanted = [(1, None), (98, Some(sender("gateway/41"))), (1, None), (1, Some(sender("platform")))];
+        assert!(runs.eq(wanted));
+
+        let stored = Batch::from_bytes(Batch::new(Stamp(7), content.clone()).bytes().clone());
+        assert_eq!(stored.stamp(), Some(Stamp(7)));
+        assert_eq!(stored.sealed(), Ok(&(Stamp(7), content)));
+        let nameless = Batch::new(Stamp(7), ticks(101));
+        assert_eq!(nameless.bytes()[0], codec::VERSION, "programs without senders read it");
+        assert!(stored.bytes().len() - nameless.bytes().len() < 101);
     }
 
     #[test]

@@ -44,7 +44,7 @@ async fn more_transactions_than_an_entry_holds_are_not_proposed_for_a_peer() {
     let header = Some(peer_header(&cluster.client, cluster.node.id()).await);
     let stub = pb::peer_client::PeerClient::connect(format!("http://{}", cluster.node.peer_address())).await;
     let mut stub = stub.expect("it listens").max_encoding_message_size(64 << 20);
-    let request = pb::ProposeRequest { header, hops: 1, transactions, were_short: false };
+    let request = pb::ProposeRequest { header, hops: 1, transactions, ..Default::default() };
     let status = stub.propose(request).await.expect_err("too many for one entry");
     assert_eq!(proto::status::reason_of(&status), Some(Reason::Overloaded), "{status}");
     cluster.done(cluster.national().register_area("320900")).await;

@@ -106,7 +106,7 @@ async fn a_stolen_node_cannot_forward_what_it_has_invented() {
     let channel = channel.connect_with_connector(connector).await.expect("a member may connect");
     let transactions = codec::encode(&SealedTransactions::from(vec![invented])).into();
     let header = Some(peer_header(&client, thief.id()).await);
-    let request = pb::ProposeRequest { header, hops: 1, transactions, were_short: false };
+    let request = pb::ProposeRequest { header, hops: 1, transactions, ..Default::default() };
     let refused =
         pb::peer_client::PeerClient::new(channel).propose(request).await.expect_err("nobody has signed it");
     assert_eq!(proto::status::reason_of(&refused), Some(pb::Reason::SealMissing), "{refused:?}");

@@ -68,7 +68,7 @@ use calls::{call_from_proto, call_to_proto};
 use ledger::command::Premium;
 use ledger::{
     ApplicationId, Area, Caller, CaseId, Day, Fen, HoldId, Institution, Month, OfferId, PaymentId, Person,
-    Province, Reference, RefundId, RelationId, RequestId, Stamp, Transaction,
+    Position, Province, Reference, RefundId, RelationId, RequestId, Sender, Stamp, Transaction,
 };
 use prost_types::Timestamp;
 use proto::v1::{self as pb, caller::Who};
@@ -156,6 +156,7 @@ field_readers! {
     hold_from_proto, parse_hold: HoldId;
     refund_from_proto, parse_refund: RefundId;
     case_from_proto, parse_case: CaseId;
+    position_from_proto, parse_position: Position;
     amount_from_proto, parse_yuan: Fen;
     institution_from_proto, parse_institution: Institution;
     province_from_proto, parse_province: Province;
@@ -182,6 +183,16 @@ pub fn province_if_given(field: &str, province: &str) -> Result<Option<Province>
 /// Reads an institution's own reference for a payment.
 pub fn reference_from_proto(field: &str, reference: &str) -> Result<Reference, BadField> {
     in_field(field, text::parse_reference(reference))?.ok_or_else(|| BadField::new(field, "is empty"))
+}
+
+/// Reads a sender, as an export has it.
+pub fn sender_from_proto(sender: &pb::Sender) -> Result<Sender, BadField> {
+    Ok(Sender {
+        name: reference_from_proto("name", &sender.name)?,
+        serial: in_field("serial", text::parse_reference(&sender.serial))?,
+        staff: in_field("staff", text::parse_reference(&sender.staff))?,
+        approver: in_field("approver", text::parse_reference(&sender.approver))?,
+    })
 }
 
 /// Reads a cluster's id.
@@ -239,6 +250,16 @@ pub fn caller_to_proto(caller: Caller) -> pb::Caller {
         Caller::Node => Who::Node(pb::Node {}),
     };
     pb::Caller { who: Some(who) }
+}
+
+/// Writes a sender.
+pub fn sender_to_proto(sender: &Sender) -> pb::Sender {
+    pb::Sender {
+        name: sender.name.as_str().to_owned(),
+        serial: text::format_reference(sender.serial),
+        staff: text::format_reference(sender.staff),
+        approver: text::format_reference(sender.approver),
+    }
 }
 
 /// Writes a request id.

@@ -63,7 +63,13 @@ fn fuzz_between_nodes() {
         ),
         sealed(
             5,
-            &pb::ProposeRequest { header: header(), hops: 1, transactions: body.clone(), were_short: true },
+            &pb::ProposeRequest {
+                header: header(),
+                hops: 1,
+                transactions: body.clone(),
+                were_short: true,
+                senders: body.clone(),
+            },
         ),
         sealed(
             6,

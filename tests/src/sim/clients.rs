@@ -16,7 +16,7 @@ use ledger::{Stamp, Transaction};
 use node::propose::ProposeError;
 use node::raft::NodeId;
 use node::read::Freshness;
-use node::state::batch::Answers;
+use node::state::batch::{Answers, SealedTransactions};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::SmallRng;
@@ -103,7 +103,10 @@ impl SimClients {
         let Some((node, machine)) = self.nodes.node(id) else { return Err(ProposeError::NoLeader) };
         let proposer = node.proposer().clone();
         drop(node);
-        let decided = machine.run(async move { proposer.submit(transactions).await }).await;
+        // A request that is repeated at another node has another sender, which must change nothing.
+        let name = ledger::Reference::new(&format!("client/{id}")).expect("a short name");
+        let message = SealedTransactions::from(transactions).sent_by(ledger::Sender::named(name));
+        let decided = machine.run(async move { proposer.submit(message).await }).await;
         self.delay().await;
         decided.unwrap_or(Err(ProposeError::Unknown))
     }

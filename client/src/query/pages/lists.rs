@@ -84,6 +84,16 @@ impl Client {
         };
         Pages { client: self.clone(), question, ended: false }
     }
+
+    /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets those of the certificates of its own province or area.
+    pub fn decisions(&self, name: impl Into<String>) -> Pages<pb::ListDecisionsRequest> {
+        let question = pb::ListDecisionsRequest {
+            name: name.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
 }
 
 impl PagedQuestion for pb::ListBookingsRequest {
@@ -259,5 +269,27 @@ impl PagedQuestion for pb::ListClearingRequest {
     ) -> Result<Page<Self::Row>, tonic::Status> {
         let answer = querying(channel).list_clearing(client.request(self, limit)).await?.into_inner();
         Ok((answer.header, answer.lines, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListDecisionsRequest {
+    type Row = pb::DecisionRecord;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_decisions(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.decisions, answer.next_page_token))
     }
 }

@@ -273,7 +273,8 @@ async fn copy(
             Err(_) => return Err(ExportError::Interrupted(journal_timeout_error(next))),
         };
         let Some(entry) = entry else { return Ok(()) };
-        let written = line::lines(&entry, by).map_err(ExportError::Interrupted)?;
+        let written =
+            line::lines(&entry, by, |place| watch.sender(place)).map_err(ExportError::Interrupted)?;
         export.write(entry.index, &written).map_err(ExportError::NotWritten)?;
         // The journal may come faster than it is written. Yielding lets Ctrl-C through.
         tokio::task::yield_now().await;

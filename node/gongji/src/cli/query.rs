@@ -178,6 +178,22 @@ enum What {
         #[arg(long, value_parser = month)]
         month: Option<String>,
     },
+    /// What has this certificate or clerk done? Its decisions, the newest first
+    #[command(group = clap::ArgGroup::new("sender").required(true))]
+    Decisions {
+        /// The name of the certificates: staff/320500/li.na
+        #[arg(long, group = "sender")]
+        name: Option<String>,
+        /// The serial number of one certificate
+        #[arg(long, group = "sender")]
+        serial: Option<String>,
+        /// A member of staff whom an agency's program has named as sender or approver
+        #[arg(long, group = "sender")]
+        staff: Option<String>,
+        /// The most rows
+        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
+        rows: u32,
+    },
     /// The outcome of a request
     Receipt {
         /// The request id: a UUIDv7
@@ -332,6 +348,16 @@ impl QueryRunner {
             }
             What::Overview(args) => overview::ask(self, args).await?,
             What::Relations { person, side } => overview::relations(self, &person, side).await?,
+            What::Decisions { name, serial, staff, rows } => {
+                let request = v1::ListDecisionsRequest {
+                    name: name.unwrap_or_default(),
+                    serial: serial.unwrap_or_default(),
+                    staff: staff.unwrap_or_default(),
+                    consistency,
+                    ..Default::default()
+                };
+                self.decisions(request, rows).await?
+            }
             What::Policy => self.policy().await?,
             What::Tariff { area, premium, year } => self.tariff(area, premium, year).await?,
             What::Receipt { request_id, caller } => self.receipt(request_id, caller).await?,
@@ -437,6 +463,36 @@ impl QueryRunner {
             payments => payments.iter().map(show::record).collect::<Vec<_>>().join("\n\n"),
         };
         Ok(QueryResult { response, text: text + "\n" })
+    }
+
+    /// The newest decisions of a sender. A gateway has millions, so not all pages are read.
+    async fn decisions(
+        &mut self,
+        mut request: v1::ListDecisionsRequest,
+        limit: u32,
+    ) -> Result<QueryResult, CliError> {
+        let mut listing = Listing { header: Value::Null, records: Vec::new() };
+        loop {
+            request.page_size = limit - listing.records.len() as u32;
+            let mut page = ask!(self.list_decisions(request.clone()));
+            listing.header = page["header"].take();
+            listing.records.extend_from_slice(rows(&page["decisions"]));
+            request.page_token = page["next_page_token"].as_str().unwrap_or_default().to_owned();
+            if request.page_token.is_empty() || listing.records.len() >= limit as usize {
+                break;
+            }
+        }
+        if !request.page_token.is_empty() {
+            show::warning(tr!("there are older rows: raise --rows"));
+        }
+        let with_sender = |decision: &Value| {
+            let fields = [decision, &decision["sender"]].into_iter().filter_map(Value::as_object).flatten();
+            Value::Object(fields.map(|(name, value)| (name.clone(), value.clone())).collect())
+        };
+        let flat: Vec<Value> = listing.records.iter().map(with_sender).collect();
+        let text =
+            table(&flat, &["decision", "at", "name", "serial", "staff", "approver", "verb", "outcome"]);
+        Ok(listing.with_text("decisions", text))
     }
 
     async fn positions(&mut self, month: String) -> Result<QueryResult, CliError> {

@@ -7,6 +7,7 @@ use crate::id::{
     ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Province,
     Reference, RefundId, RelationId,
 };
+use crate::sender::SenderKey;
 use crate::stamp::{Month, Stamp};
 use tables::{Key, KeyBuffer, SortableKey};
 
@@ -18,6 +19,7 @@ impl Key for Province {}
 impl Key for Scope {}
 impl Key for Use {}
 impl Key for BookingName {}
+impl Key for SenderKey {}
 
 impl Key for Reference {
     const HEAP_BYTES: usize = 64;

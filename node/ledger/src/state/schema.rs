@@ -58,6 +58,8 @@ pub(super) const TABLE_SPECS: &[TableSpec] = &[
     table(40, level::MOVE_HISTORY, &Field(|s| &s.moves, |s| &mut s.moves)),
     table(41, level::ID_REPLACEMENT, &Field(|s| &s.aliases, |s| &mut s.aliases)),
     table(42, level::REORGANISATIONS, &Field(|s| &s.mergers, |s| &mut s.mergers)),
+    table(43, level::SENDERS, &Field(|s| &s.submissions, |s| &mut s.submissions)),
+    table(44, level::SENDERS, &Field(|s| &s.sender_keys, |s| &mut s.sender_keys)),
 ];
 
 // The numbers of the tables whose records are in indexes.

@@ -10,7 +10,7 @@ use ledger::decision::{LegPaid, Outcome, Refusal, ReleaseCause, Skipped};
 use ledger::digest::Digest;
 use ledger::stamp::{Day, Month};
 use ledger::state::*;
-use ledger::{ApplicationId, Caller, Event, MedType, Person, Position, Reference, Stamp};
+use ledger::{ApplicationId, Caller, Event, MedType, Person, Position, Reference, SenderKey, Stamp};
 
 const MONTH: Month = Month { year: 2026, month: 3 };
 
@@ -28,6 +28,7 @@ pub fn state() -> State {
     spending(&mut state, beneficiary, relation, case);
     clearing(&mut state);
     books(&mut state, donor, relation);
+    senders(&mut state);
     state.requests.set((REQUEST, Caller::Institution(hospital())), request());
     state
 }
@@ -293,6 +294,14 @@ fn books(state: &mut State, person: PersonNo, relation: RelationNo) {
     state.moves.add(REFUND.0, MoveRecord { person, left, previous: None });
     state.aliases.add(Person([0xa1; 16]), AliasRecord { person, holders: None });
     state.mergers.set(area(320_700), MergerRecord { pool: area(320_500), month: MONTH });
+}
+
+fn senders(state: &mut State) {
+    let latest = Some(state.submissions.next_number());
+    let name = SenderKey::Name(Reference::new("gateway/41").expect("a name"));
+    let key = state.sender_keys.add(name, SenderKeyRecord { latest });
+    let links = [Some(SenderLink { key, previous: None }), None, None, None];
+    state.submissions.add(PAYMENT.0, SubmissionRecord { last: 9, at: AT, links });
 }
 
 /// A remembered answer. It is decoded from bytes, because only the ledger can create one.

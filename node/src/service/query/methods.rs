@@ -266,6 +266,22 @@ impl pb::query_server::Query for QueryService {
         call.reconcile(asked.into_inner()).await.map(Response::new)
     }
 
+    async fn get_decision(
+        &self,
+        asked: Request<pb::GetDecisionRequest>,
+    ) -> Answered<Response<pb::GetDecisionResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.get_decision(asked.into_inner()).await.map(Response::new)
+    }
+
+    async fn list_decisions(
+        &self,
+        asked: Request<pb::ListDecisionsRequest>,
+    ) -> Answered<Response<pb::ListDecisionsResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.list_decisions(asked.into_inner()).await.map(Response::new)
+    }
+
     async fn get_activity(
         &self,
         asked: Request<pb::GetActivityRequest>,

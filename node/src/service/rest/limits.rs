@@ -74,7 +74,7 @@ impl Limits {
     pub(super) fn of_parameter(&self, name: &str) -> Map<String, Value> {
         let last = name.rsplit(['.', '_']).next().unwrap_or(name);
         let same = match last {
-            "refund" | "before" => "payment",
+            "refund" | "before" | "decision" => "payment",
             "until" => "month",
             "id" => "request_id",
             "day" => "holidays",

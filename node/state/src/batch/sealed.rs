@@ -1,6 +1,6 @@
-//! Transactions with the signatures of their senders, as the log keeps them.
+//! Transactions with their senders and seals, as the log keeps them.
 
-use ledger::Transaction;
+use ledger::{Sender, Senders, Transaction};
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use std::fmt;
@@ -26,6 +26,9 @@ pub struct SealedTransactions {
     pub transactions: Vec<Transaction>,
     /// The seals. Messages without a seal have none.
     pub seals: Vec<Seal>,
+    /// The senders. They are encoded apart, because programs before rule level 6 do not know them.
+    #[serde(skip)]
+    pub senders: Senders,
 }
 
 /// The number of transactions for which memory may be allocated before they are decoded: a full batch of the API.
@@ -60,16 +63,28 @@ fn deserialize_transactions<'de, D: Deserializer<'de>>(
 
 impl From<Vec<Transaction>> for SealedTransactions {
     fn from(transactions: Vec<Transaction>) -> SealedTransactions {
-        SealedTransactions { transactions, seals: Vec::new() }
+        SealedTransactions { transactions, ..SealedTransactions::default() }
     }
 }
 
 impl SealedTransactions {
+    /// Names the sender of all transactions.
+    pub fn sent_by(mut self, sender: Sender) -> SealedTransactions {
+        self.senders = Senders::default();
+        self.senders.push(self.transactions.len(), Some(sender));
+        self
+    }
+
     /// Adds the transactions of further messages.
     pub fn append(&mut self, mut more: SealedTransactions) {
         let first = self.transactions.len() as u32;
         for seal in &mut more.seals {
             seal.first += first;
+        }
+        if !more.senders.is_empty() {
+            let covered: usize = self.senders.runs().map(|(count, _)| count).sum();
+            self.senders.push(self.transactions.len().saturating_sub(covered), None);
+            more.senders.runs().for_each(|(count, sender)| self.senders.push(count, sender.copied()));
         }
         self.transactions.append(&mut more.transactions);
         self.seals.append(&mut more.seals);

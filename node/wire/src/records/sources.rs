@@ -10,17 +10,22 @@ use proto::v1::{self as pb, ClearingStage, ObstacleKind};
 
 /// The money that would pay a person's bill.
 pub fn spendable_to_proto(state: &State, person: PersonNo, spendable: &Spendable) -> pb::Spendable {
-    let source = |&Source { relation, amount, obstacle }: &Source| pb::Source {
-        relation: relation.map(|relation| relation_to_proto(state, relation)),
-        amount: format_yuan(amount),
-        obstacle: obstacle.map(|obstacle| obstacle_to_proto(state, relation, obstacle)),
-    };
     pb::Spendable {
         person: format_person(state.current_id(person)),
         area: format_area(spendable.area),
         amount: format_yuan(spendable.amount),
         refusal: spendable.refusal.write(),
-        sources: spendable.sources.iter().map(source).collect(),
+        sources: spendable.sources.iter().map(|source| source_to_proto(state, *source)).collect(),
+        given: Vec::new(),
+    }
+}
+
+/// The own account or a relation, with its part of a bill.
+pub fn source_to_proto(state: &State, Source { relation, amount, obstacle }: Source) -> pb::Source {
+    pb::Source {
+        relation: relation.map(|relation| relation_to_proto(state, relation)),
+        amount: format_yuan(amount),
+        obstacle: obstacle.map(|obstacle| obstacle_to_proto(state, relation, obstacle)),
     }
 }
 

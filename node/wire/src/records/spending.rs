@@ -140,6 +140,7 @@ pub fn refund_to_proto(state: &State, refund: RefundNo) -> pb::RefundRecord {
         undone: record.undone,
         recovered_by: record.recovery.as_ref().map(|recovery| caller_to_proto(recovery.by)),
         file: record.recovery.as_ref().map(|recovery| recovery.file).write(),
+        partial: false,
     }
 }
 

@@ -28,7 +28,7 @@ pub fn entries(log: &Log) -> Vec<Entry> {
         let decisions: Vec<v1::Decision> =
             decided.map(|(transaction, answer)| decision(transaction, answer)).collect();
         let stamp = Some(wire::stamp_to_proto(ledger::Stamp(record.stamp)));
-        let entry = v1::Entry { index: record.index, stamp, decisions, seals: Vec::new(), more: false };
+        let entry = v1::Entry { index: record.index, stamp, decisions, ..Default::default() };
         Some(Entry::from_proto(entry).expect("a well-formed entry"))
     });
     entries.filter(|entry| !entry.decisions.is_empty()).collect()

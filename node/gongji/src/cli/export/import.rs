@@ -9,9 +9,9 @@ use crate::cli::restore::{FirstNode, check_owner};
 use crate::cli_error::{CliError, Exit, OfflineError, from_fault};
 use crate::json;
 use crate::show;
-use ledger::{Answer, Outcome, RequestId, Stamp, Transaction};
+use ledger::{Answer, Outcome, RequestId, Sender, Senders, Stamp, Transaction};
 use node::offline::backup::{Restore, create};
-use node::state::batch::Batch;
+use node::state::batch::{Batch, SealedTransactions};
 use node::state::{Entry, LogId, State};
 use node::wire;
 use node::wire::json::Malformed;
@@ -63,6 +63,7 @@ struct Import<'a> {
     stamp: Stamp,
     /// The transactions of that entry.
     transactions: Vec<Transaction>,
+    senders: Senders,
     /// Their lines, without the transactions.
     lines: Vec<ExportLine>,
     /// The last transaction that was done.
@@ -73,7 +74,15 @@ impl Import<'_> {
     fn new(state: &State) -> Import<'_> {
         let transactions = Vec::new();
         let lines = Vec::new();
-        Import { state, index: 0, stamp: Stamp(0), transactions, lines, last_done: None }
+        Import {
+            state,
+            index: 0,
+            stamp: Stamp(0),
+            transactions,
+            senders: Senders::default(),
+            lines,
+            last_done: None,
+        }
     }
 
     /// The position of the entry. The first node of the new cluster has a higher term.
@@ -103,7 +112,9 @@ impl Import<'_> {
         // fill these places, and change nothing either.
         while self.transactions.len() < line.place as usize {
             self.transactions.push(self.last_done.clone().ok_or_else(|| malformed("place"))?);
+            self.senders.push(1, None);
         }
+        self.senders.push(1, sender(&line.sender)?);
         if line.outcome == "OUTCOME_DONE" {
             self.last_done = Some(transaction.clone());
         }
@@ -117,7 +128,13 @@ impl Import<'_> {
         if self.lines.is_empty() {
             return Ok(());
         }
-        let batch = Some(Batch::new(self.stamp, std::mem::take(&mut self.transactions)));
+        let mut content = SealedTransactions::from(std::mem::take(&mut self.transactions));
+        let senders = std::mem::take(&mut self.senders);
+        // Entries from before there were senders keep their encoding.
+        if senders.runs().any(|(_, sender)| sender.is_some()) {
+            content.senders = senders;
+        }
+        let batch = Some(Batch::new(self.stamp, content));
         let answers =
             self.state.apply(Entry { log: self.log(), membership: None, batch }).map_err(from_fault)?;
         for line in std::mem::take(&mut self.lines) {
@@ -133,6 +150,15 @@ impl Import<'_> {
         }
         Ok(())
     }
+}
+
+/// Reads the field `sender` of a line.
+fn sender(field: &Value) -> Result<Option<Sender>, Malformed> {
+    if field.is_null() {
+        return Ok(None);
+    }
+    let sender = json::read(&field.to_string()).ok().and_then(|sender| wire::sender_from_proto(&sender).ok());
+    sender.map(Some).ok_or_else(|| malformed("sender"))
 }
 
 /// An outcome in the form of the export. A refusal changes nothing, so its reason does not matter.

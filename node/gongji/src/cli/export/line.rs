@@ -2,7 +2,7 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::json;
-use client::{Caller, Decision, Entry, Outcome, Refused};
+use client::{Caller, Decision, Entry, Outcome, Refused, v1};
 use language::relayed::FIELD;
 use ledger::Stamp;
 use node::wire::json::Malformed;
@@ -35,6 +35,9 @@ pub struct ExportLine {
     /// The name of the reason for a refusal, or its number if this version does not know it.
     #[serde(skip_serializing_if = "Value::is_null")]
     pub reason: Value,
+    /// Absent below rule level 6, and if the reader may not know it.
+    #[serde(skip_serializing_if = "Value::is_null")]
+    pub sender: Value,
     /// The signatures of the senders. The first line of a log entry has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub seals: Vec<Value>,
@@ -75,8 +78,12 @@ impl fmt::Display for CheckLine {
     }
 }
 
-/// Formats the decisions of an entry, one per line.
-pub fn lines(entry: &Entry, by: Selection) -> Result<String, CliError> {
+/// Formats the decisions of an entry, one per line. `sender` returns the sender of a place.
+pub fn lines<'a>(
+    entry: &Entry,
+    by: Selection,
+    sender: impl Fn(u32) -> Option<&'a v1::Sender>,
+) -> Result<String, CliError> {
     let ms = entry.time.duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis());
     let stamp = format_stamp(Stamp(u64::try_from(ms).unwrap_or(u64::MAX)));
     let mut text = String::new();
@@ -84,7 +91,8 @@ pub fn lines(entry: &Entry, by: Selection) -> Result<String, CliError> {
         let line = line(decision, by).ok_or_else(|| incomplete(entry.index, place))?;
         let seals =
             if place == 0 { entry.seals.iter().map(json::without_defaults).collect() } else { Vec::new() };
-        text += &format!("{}\n", json!(ExportLine { stamp: stamp.clone(), seals, ..line }));
+        let sender = sender(line.place).map(json::without_defaults).unwrap_or_default();
+        text += &format!("{}\n", json!(ExportLine { stamp: stamp.clone(), sender, seals, ..line }));
     }
     Ok(text)
 }
@@ -236,7 +244,7 @@ pub fn read<E: Into<LineError>>(
 mod tests {
     use super::*;
     use crate::cli::submit::refusal;
-    use client::{Reason, Receipt, RequestId, v1};
+    use client::{Reason, Receipt, RequestId};
     use std::time::Duration;
 
     #[test]
@@ -260,7 +268,7 @@ mod tests {
             decisions: vec![decision(done, Some(transaction.clone())), decision(refused, Some(transaction))],
             seals: Vec::new(),
         };
-        let text = lines(&entry, Selection::Caller).expect("whole");
+        let text = lines(&entry, Selection::Caller, |_| None).expect("whole");
         let read: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
         let [first, second] = &read[..] else { panic!("{text}") };
         assert_eq!(first["index"], "7");
@@ -275,12 +283,18 @@ mod tests {
 
         entry.seals.push(v1::Seal::default());
         let check = CheckLine { digest: "d1".into(), ..CheckLine::default() };
-        let text = lines(&entry, Selection::Caller).expect("whole") + &check.to_string();
+        let sender = v1::Sender {
+            name: "national".into(),
+            serial: "1f".into(),
+            staff: "a".into(),
+            approver: "b".into(),
+        };
+        let text = lines(&entry, Selection::Caller, |_| Some(&sender)).expect("whole") + &check.to_string();
         let read = text.lines().map(|line| serde_json::from_str(line).expect("JSON"));
         published::check("export", crate::published_names::fields(read));
 
         entry.decisions[1].transaction = None;
-        assert!(lines(&entry, Selection::Caller).expect_err("not whole").what.contains("7-1"));
+        assert!(lines(&entry, Selection::Caller, |_| None).expect_err("not whole").what.contains("7-1"));
     }
 
     #[test]

@@ -70,6 +70,11 @@ pub(super) enum Record {
         #[arg(help = "The month, such as 2026-10")]
         month: String,
     },
+    #[command(about = "Who did this? A decision with the certificate that has sent it")]
+    Decision {
+        #[arg(help = "The decision, or the record that it has made: INDEX-PLACE, such as 1311-0")]
+        decision: String,
+    },
 }
 
 impl Record {
@@ -136,6 +141,11 @@ impl Record {
             Record::Period { month } => {
                 let answer = runner.client.get_period(v1::GetPeriodRequest { month, consistency }).await;
                 Ok((runner.read(answer)?, "period"))
+            }
+            Record::Decision { decision } => {
+                let answer =
+                    runner.client.get_decision(v1::GetDecisionRequest { decision, consistency }).await;
+                Ok((runner.read(answer)?, "decision"))
             }
         }
     }

@@ -1,0 +1,207 @@
+//! The queries "who did this?" and "what has this certificate or clerk done?".
+//!
+//! The state has the senders, so they are known on every node and after a restore. The journal adds what was asked and
+//! answered, as far as this node has it.
+
+use super::pagination::{make_token, page_rows, read_token};
+use super::{Answered, QueryCall, invalid_field, not_found};
+use crate::service::authorization::{Viewer, Visible};
+use crate::service::feed::{Decision, for_each_decision};
+use crate::service::{fault_status, task_status};
+use ::ledger::state::SubmissionNo;
+use ::ledger::{
+    ApplicationId, Caller, CaseId, HoldId, OfferId, PaymentId, Position, Reference, RefundId, RelationId,
+    SenderKey, State,
+};
+use proto::status;
+use proto::v1::{self as pb, Reason};
+use std::collections::BTreeMap;
+
+/// The maximum number of submissions that one call scans. The state is locked meanwhile.
+const MAX_SCANNED_SUBMISSIONS: usize = 1_000;
+const NOT_SHOWN: &str = "no sender of this decision is recorded, or you may not see it";
+
+/// A decision whose sender the state has.
+struct Found {
+    record: pb::DecisionRecord,
+    /// True if the viewer is the agency of the sender or of a party, or reads everything.
+    is_visible: bool,
+}
+
+impl Found {
+    fn new(state: &State, submission: SubmissionNo, position: Position, is_visible: bool) -> Found {
+        let record = pb::DecisionRecord {
+            decision: position.to_string(),
+            at: Some(wire::stamp_to_proto(state.submissions[submission].at)),
+            sender: Some(wire::sender_to_proto(&state.sender(submission))),
+            ..Default::default()
+        };
+        Found { record, is_visible }
+    }
+
+    /// Adds what the journal has. Only those who may watch the caller get the whole transaction.
+    fn complete(&mut self, state: &State, viewer: &Viewer, decision: &Decision<'_>) -> Answered<()> {
+        let Decision { transaction, answer, .. } = *decision;
+        let may_watch = viewer.may_watch(state, &transaction.caller, answer.position);
+        let shows_cause = may_watch || decision.visible_events(state, viewer)?.shows_cause;
+        self.is_visible |= shows_cause;
+        let result = wire::answer_to_proto(transaction.request, answer);
+        self.record.caller = Some(wire::caller_to_proto(transaction.caller));
+        self.record.verb = snake_case(transaction.call.name());
+        self.record.outcome = result.outcome;
+        self.record.reason = result.reason;
+        self.record.transaction = may_watch.then(|| wire::transaction_to_proto(transaction));
+        Ok(())
+    }
+}
+
+impl QueryCall<'_> {
+    pub async fn get_decision(&self, request: pb::GetDecisionRequest) -> Answered<pb::GetDecisionResponse> {
+        let position = wire::position_from_proto("decision", &request.decision).map_err(invalid_field)?;
+        self.authorize_senders()?;
+        let (found, header) = {
+            let (state, header) = self.read_state(request.consistency).await?;
+            let submission = state.find_submission(position).ok_or_else(|| not_found(NOT_SHOWN))?;
+            let is_visible = self.answers_for(&state, submission) || self.sees_record_at(&state, position);
+            (Found::new(&state, submission, position, is_visible), header)
+        };
+        let decision = self.complete(BTreeMap::from([(position, found)])).await?.pop();
+        let decision = decision.ok_or_else(|| not_found(NOT_SHOWN))?;
+        self.note_access(&format!("the sender of {position}"));
+        Ok(pb::GetDecisionResponse { header, decision: Some(decision) })
+    }
+
+    pub async fn list_decisions(
+        &self,
+        request: pb::ListDecisionsRequest,
+    ) -> Answered<pb::ListDecisionsResponse> {
+        let key = sender_key(&request)?;
+        let filter = format!("decisions {key:?}");
+        let from = read_token(&filter, &request.page_token)?;
+        self.authorize_senders()?;
+        let (found, next, header) = {
+            let (state, header) = self.read_state(request.consistency).await?;
+            let (found, next) = self.scan_decisions(&state, key, from, page_rows(request.page_size))?;
+            (found, next, header)
+        };
+        self.note_access(&format!("the decisions of {}", key.value().as_str()));
+        let next_page_token = next.map(|next| make_token(&filter, &next)).unwrap_or_default();
+        Ok(pb::ListDecisionsResponse { header, decisions: self.complete(found).await?, next_page_token })
+    }
+
+    fn authorize_senders(&self) -> Answered<()> {
+        if self.viewer.identity().sees_senders() {
+            return Ok(());
+        }
+        Err(status::status(Reason::CallerNotYours, "senders are shown to agencies and auditors"))
+    }
+
+    /// Finds a page of decisions from a position backwards, and the position at which the next page begins.
+    fn scan_decisions(
+        &self,
+        state: &State,
+        key: SenderKey,
+        from: Option<Position>,
+        limit: usize,
+    ) -> Answered<(BTreeMap<Position, Found>, Option<Position>)> {
+        let invalid_token = || status::status(Reason::PageTokenInvalid, "");
+        let first = from.map(|from| state.find_submission(from).ok_or_else(invalid_token)).transpose()?;
+        let mut found = BTreeMap::new();
+        for (scanned, submission) in state.submissions_with(key, first).enumerate() {
+            let Position { index, offset: first } = state.submissions.key(submission);
+            let last = Position { index, offset: state.submissions[submission].last };
+            let last = from.map_or(last, |from| from.min(last));
+            if scanned == MAX_SCANNED_SUBMISSIONS {
+                return Ok((found, Some(last)));
+            }
+            if !self.answers_for(state, submission) {
+                continue;
+            }
+            for position in (first..=last.offset).rev().map(|offset| Position { index, offset }) {
+                if found.len() == limit {
+                    return Ok((found, Some(position)));
+                }
+                found.insert(position, Found::new(state, submission, position, true));
+            }
+        }
+        Ok((found, None))
+    }
+
+    /// True if the sender belongs to the viewer's province or area, or the viewer reads everything.
+    fn answers_for(&self, state: &State, submission: SubmissionNo) -> bool {
+        self.viewer.identity().reads_everything()
+            || employer(state.sender(submission).name)
+                .is_some_and(|owner| self.viewer.reads_for(state, &owner))
+    }
+
+    /// True if a decision has created a record that the viewer may see. This needs no journal.
+    fn sees_record_at(&self, state: &State, position: Position) -> bool {
+        self.sees(state, state.payments.find(PaymentId(position)))
+            || self.sees(state, state.refunds.find(RefundId(position)))
+            || self.sees(state, state.holds.find(HoldId(position)))
+            || self.sees(state, state.relations.find(RelationId(position)))
+            || self.sees(state, state.offers.find(OfferId(position)))
+            || self.sees(state, state.applications.find(ApplicationId(position)))
+            || self.sees(state, state.cases.find(CaseId(position)))
+    }
+
+    fn sees(&self, state: &State, record: Option<impl Visible>) -> bool {
+        record.is_some_and(|record| self.viewer.may_see(state, record))
+    }
+
+    /// Adds what the journal has about some decisions. Returns the visible ones, the newest first.
+    async fn complete(&self, mut found: BTreeMap<Position, Found>) -> Answered<Vec<pb::DecisionRecord>> {
+        let state = self.shared.state.clone();
+        let viewer = self.viewer.clone();
+        let read = platform::blocking(move || -> Answered<Vec<pb::DecisionRecord>> {
+            let mut indexes: Vec<u64> = found.keys().map(|position| position.index).collect();
+            indexes.dedup();
+            for index in indexes {
+                let page = state.journal_read(index, 1).map_err(fault_status)?;
+                let Some(entry) = page.entries.iter().find(|entry| entry.index == index) else { continue };
+                for_each_decision(&state, entry, |ledger, decision| {
+                    match found.get_mut(&decision.answer.position) {
+                        Some(found) => found.complete(ledger, &viewer, &decision),
+                        None => Ok(()),
+                    }
+                })?;
+            }
+            Ok(found.into_values().rev().filter(|found| found.is_visible).map(|found| found.record).collect())
+        });
+        read.await.map_err(task_status)?
+    }
+}
+
+/// The name of a verb in the API: `set_quota` for `SetQuota`.
+fn snake_case(name: &str) -> String {
+    let mut words = String::new();
+    for letter in name.chars() {
+        if letter.is_ascii_uppercase() && !words.is_empty() {
+            words.push('_');
+        }
+        words.push(letter.to_ascii_lowercase());
+    }
+    words
+}
+
+/// The one field of a request that selects the decisions.
+fn sender_key(request: &pb::ListDecisionsRequest) -> Answered<SenderKey> {
+    let read = |field, value: &str| wire::reference_from_proto(field, value).map_err(invalid_field);
+    match (request.name.as_str(), request.serial.as_str(), request.staff.as_str()) {
+        (name, "", "") if !name.is_empty() => read("name", name).map(SenderKey::Name),
+        ("", serial, "") if !serial.is_empty() => {
+            read("serial", &serial.to_ascii_lowercase()).map(SenderKey::Serial)
+        }
+        ("", "", staff) if !staff.is_empty() => read("staff", staff).map(SenderKey::Staff),
+        _ => Err(status::bad_field("name", "or serial or staff must be given, and only one of them")),
+    }
+}
+
+/// The province, area or institution to which a name belongs. Its code follows the kind: `gateway/41`.
+fn employer(name: Reference) -> Option<Caller> {
+    let code = name.as_str().split('/').nth(1)?;
+    let province = wire::province_from_proto("name", code).map(Caller::Province);
+    let area = || wire::area_from_proto("name", code).map(Caller::Agency);
+    let institution = || wire::institution_from_proto("name", code).map(Caller::Institution);
+    province.or_else(|_| area()).or_else(|_| institution()).ok()
+}
