@@ -11,12 +11,16 @@ import { day, second, t, word } from './words.js';
 
 const STATES = ['PAID', 'PARTLY_REFUNDED', 'REFUNDED', 'REVERSED'];
 
+/** @type {(payment: Payment, amount: string) => string} A sum of the whole bill is empty for a donor's agency. */
+const known = ({ partial }, amount) => partial ? '' : amount;
+
 /** @type {Array<[string, (payment: Payment) => string]>} The headings of the csv file, with their values. */
 const COLUMNS = [
   ['payment.payment', one => one.payment], ['column.time', one => second(one.at)],
   ['payment.institution', one => one.institution], ['payment.use', one => word('use', one.usage)],
-  ['payment.reference', one => one.reference], ['payment.bill', one => one.bill], ['daily.share', one => one.amount],
-  ['part.own', one => one.own ? one.own.amount : '0.00'], ['daily.aid', one => one.aid], ['part.cash', one => one.cash],
+  ['payment.reference', one => one.reference], ['payment.bill', one => one.bill], ['daily.share', one => known(one, one.amount)],
+  ['part.own', one => known(one, one.own ? one.own.amount : '0.00')], ['daily.aid', one => one.aid],
+  ['part.cash', one => known(one, one.cash)],
   ['daily.refunded', one => one.refunded], ['state', one => word('daily', one.state)],
 ];
 

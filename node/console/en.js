@@ -198,6 +198,11 @@ export const en = {
     payment: 'Payment', institution: 'Institution', use: 'For', reference: 'Reference', bill: 'Bill',
     total: 'Whole fee', fund: 'Paid by the fund', check: 'Receipt',
   },
+  // A payment of which the reader sees only what donors have paid.
+  partial: {
+    '': "Donors' part", paid: '{amount} yuan were paid for a relative', obstacles: 'What stood in the way of the quota',
+    more: "Only the part of your donors is shown. The patient's agency has the whole bill and its receipt.",
+  },
   // Why a relative did not pay, as in proto/gongji/v1/reason.proto.
   passed: {
     ACCOUNT_OUTSIDE: 'The province keeps the account itself, so only quotas pay',
@@ -322,7 +327,7 @@ export const en = {
     unused: '{amount} unused', to: 'To a {kin}', from: 'From a {kin}', cash: 'Why {cash} was paid in cash',
     unpaid: 'No bill or premium of their own yet.', aid: 'Paid for relatives', proposed: 'Relations that are not accepted yet',
     'ended.received': 'Ended relations, as beneficiary', 'ended.given': 'Ended relations, as donor', grants: 'Added to quotas',
-    used: '{used} used',
+    used: '{used} used', stopped: 'It cannot pay now. {why}',
   },
   obstacle: {
     '': '{who}: {why}', NO_OWN_MONEY: 'The own account has no money left, or was not chosen', NO_QUOTA: 'There is no quota to pay from',

@@ -1,7 +1,7 @@
 // The lists on the page of a person. Each has the newest rows, and a button for older ones.
 import { city } from './areas.js';
 import { h } from './dom.js';
-import { whoseObstacle } from './obstacle.js';
+import { obstacleWords, whoseObstacle } from './obstacle.js';
 import { refunded } from './parts.js';
 import { get } from './server.js';
 import { day, donorOf, fen, minute, money, second, short, t, word } from './words.js';
@@ -52,8 +52,9 @@ function payment(one) {
 const aid = (one, donor) => /** @type {Message[]} */ (one.legs).filter(leg => leg.donor === donor).map(leg =>
   row([when(one), ' ', link(one.beneficiary)], [where(one)], [money(leg.amount), refunded({ ...leg, reversed: one.reversed })]));
 
-/** @type {(one: Message, person: string) => Element} A relation in any state, seen from one of its parties. */
-function relation(one, person) {
+/** @type {(one: Message, person: string, given: Message[]) => Element} A relation in any state, seen from one of its parties. */
+function relation(one, person, given) {
+  const obstacle = given.find(source => source.relation.relation === one.relation)?.obstacle;
   const gives = one.donor === person, isActive = one.state === 'RELATION_STATE_ACTIVE';
   const title = gives ? t('overview.to', { kin: word('kin', one.kinship) }) : t('overview.from', { kin: donorOf(one) });
   const values = { day: one.finished_at && day(one.finished_at), cause: word('cause', one.release_cause) };
@@ -61,7 +62,8 @@ function relation(one, person) {
   const returned = fen(one.returned) ? t('overview.returned', { amount: money(one.returned) }) : '';
   const sums = isActive ? quotaWords(one) : t('overview.used', { used: money(one.used) });
   return row([title, ' ', link(gives ? one.beneficiary : one.donor)],
-    [!isActive && word('relation', one.state, values), isAgreed && sums + returned, relationId(one)],
+    [!isActive && word('relation', one.state, values), isAgreed && sums + returned,
+      obstacle && t('overview.stopped', { why: obstacleWords(obstacle) }), relationId(one)],
     isActive && (one.direct ? t('quota.direct') : t('overview.unused', { amount: money(one.unused) })));
 }
 
@@ -111,9 +113,10 @@ async function list(title, path, rowOf, head) {
 /**
  * All lists of a person.
  * @param {string} person The present id.
+ * @param {Message[]} given The person's relations as a donor, with their obstacles.
  */
-export async function histories(person) {
-  const of = `/v1/persons/${person}`, related = (/** @type {Message} */ one) => relation(one, person);
+export async function histories(person, given) {
+  const of = `/v1/persons/${person}`, related = (/** @type {Message} */ one) => relation(one, person, given);
   const head = h('tr', ['time', 'place', 'amount', 'own', 'family', 'cash'].map((key, at) =>
     h(at > 1 ? 'th.number' : 'th', t(`column.${key}`))));
   const [paid, ...others] = await Promise.all([

@@ -1,5 +1,5 @@
-// The page of a record before its id is given, or when there is no such record: a field, and the latest payments. It also
-// lists the payments that were found.
+// The page of a record before its id is given, with a field and the latest payments, and the page of one that was not
+// found. It also lists the payments that were found.
 import { area, city } from './areas.js';
 import { h } from './dom.js';
 import { addr, another, answer, command, refunded, section } from './parts.js';
@@ -37,13 +37,13 @@ export async function latest(filter = '', before = '', wanted = LISTED, requests
 /** A table of payments, or of their beneficiaries (`person`). Its rows lead to a page, and a button adds older ones. */
 export function recent(page, { latest: payments, older }, filter = '', title = '') {
   const isPerson = page === 'person', known = new Set();
-  const isNew = ({ beneficiary }) => !isPerson || !known.has(beneficiary) && known.add(beneficiary);
+  const isNew = ({ beneficiary, partial }) => !isPerson || !partial && !known.has(beneficiary) && known.add(beneficiary);
   const row = one => h('tr', isPerson
     ? [h('td', h('a', { href: `#/person/${one.beneficiary}` }, h('code', short(one.beneficiary)))),
       h('td', area(one.home)), h('td.number', minute(one.at))]
     : [h('td', h('a', { href: `#/${page}/${one.payment}`, title: one.payment }, second(one.at).slice(5))),
       h('td', one.institution ? h('code', one.institution) : word('use', one.usage)),
-      h('td.number', money(one.amount), refunded(one))]);
+      h('td.number', money(one.amount), refunded(one), one.partial && h('p.muted', t('partial')))]);
   const heads = isPerson ? ['person', 'person.insured', 'column.time']
     : ['column.time', 'column.institution', 'column.amount'];
   const rows = found => found.filter(isNew).map(row), body = h('tbody', rows(payments));
@@ -88,9 +88,12 @@ export function field(kind, value = '') {
     h('p.muted', t(kind === 'payment' ? 'lookup.forms' : 'overview.identity')));
 }
 
-/** Asks for a payment or a person. `missing` is one that was not found, and `looked` says where. */
+/**
+ * Asks for a payment or a person. `missing` is one that was not found, and `looked` says where. Whoever has sought one
+ * record is not shown those of strangers instead.
+ */
 export async function lookup(kind, missing = '', looked = t('lookup.again')) {
-  const payments = await latest('', '', LISTED, FEW).catch(ifAllowed) || { latest: [] };
+  const payments = !missing && await latest('', '', LISTED, FEW).catch(ifAllowed) || { latest: [] };
   const title = missing && kind === 'person' && scope() ? t('reader.unseen')
     : t(`lookup.${kind}${missing && '.missing'}`, { text: missing });
   return h('div.lookup', answer(title, [missing ? looked : t(`lookup.${kind}.more`), scope()].join(t('reader.gap'))),

@@ -38,6 +38,7 @@ function sentence(payment, parts) {
   const [aid, own] = ['aid', 'own'].map(kind => parts.filter(part => part.kind === kind)), paid = aid[0] ? aid : own;
   const [first] = paid;
   const sums = { amount: money(payment.amount), part: first && money(aid[0] ? payment.aid : payment.own.amount) };
+  if (payment.partial && !payment.reversed) return t('partial.paid', sums);
   if (payment.reversed || !first) return t(payment.reversed ? 'payment.reversed' : 'payment.cash', sums);
   const key = aid.length > 1 ? 'payment.family' : aid.length ? 'payment.aid' : 'payment.own';
   return t(key, { ...sums, part: t(paid.length === parts.length ? 'payment.all' : 'payment.some', sums),
@@ -50,6 +51,9 @@ function occasion(payment) {
   return word('occasion', payment.usage, { area: area(payment.area), year: payment.premium_year }) +
     (back ? t('occasion.refunded', { amount: yuan(back) }) : t('stop'));
 }
+
+/** Says that the reader sees only what donors have paid of a payment or a hold. */
+const partNote = ({ partial }) => partial ? t('reader.gap') + t('partial.more') : '';
 
 /** True for readers who have the page of the months, and for those who have that of a person. */
 const seesMonths = () => hasRole('national', 'auditor', 'province'), seesPersons = () => seesMonths() || hasRole('agency');
@@ -105,10 +109,10 @@ const relationsOf = parts => Promise.all(parts.map(part => seesPersons() &&
   find(`/v1/relations/${part.relation}`).then(reply => reply && reply.relation)));
 
 /** The reasons for the cash. Without any, the relatives who were passed over although others have paid all. */
-function reasons({ obstacles, skipped, cash }) {
+function reasons({ obstacles, skipped, cash, partial }) {
   const found = obstacles.length ? obstacles : skipped.map(one => ({ ...one, kind: 'OBSTACLE_KIND_RULE', kinship: 'UNSPECIFIED' }));
   return found.length > 0 && h('section.passed',
-    h('h2', obstacles.length ? t('overview.cash', { cash: money(cash) }) : t('obstacle.skipped')),
+    h('h2', partial ? t('partial.obstacles') : obstacles.length ? t('overview.cash', { cash: money(cash) }) : t('obstacle.skipped')),
     h('ul', found.map(one => h('li', whoseObstacle(one)))),
     obstacles.length > 0 && !seesPersons() && h('p.muted', t('obstacle.ask')));
 }
@@ -123,12 +127,13 @@ async function show(found) {
   const parts = partsOf(payment, relations);
   const code = key => payment[key] && [t(`payment.${key}`), h('code', payment[key])];
   const fee = key => payment[key] != null && [t(`payment.${key}`), money(payment[key])];
-  return h('div.payment', answer(sentence(payment, parts), occasion(payment), payment.reversed ? 'down' : 'well'),
+  return h('div.payment', answer(sentence(payment, parts), occasion(payment) + partNote(payment), payment.reversed ? 'down' : 'well'),
     split(parts), h('div.records', reasons(payment), life(payment, parts, found.hold)),
     h('aside', another(t('payment.another')), facts([
       code('payment'), person(payment.beneficiary), code('institution'), [t('column.place'), area(payment.area)],
       [t('payment.use'), word('use', payment.usage)], code('reference'), code('bill'), fee('total'), fee('fund')]),
-    h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment)), asOf(header),
+    !payment.partial && h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment)),
+    asOf(header),
     h('details', h('summary', t('raw')), h('pre', JSON.stringify(payment, null, 2)))),
     command(`gongji query payment ${payment.payment}${addr()}`));
 }
@@ -137,7 +142,8 @@ async function show(found) {
 function showHold({ hold, header }) {
   const values = { amount: money(hold.amount), until: second(hold.expires_at) };
   return h('div.payment',
-    answer(word('hold', hold.state, values), t(hold.state === 'HOLD_STATE_HELD' ? 'hold.until' : 'hold.ended', values)),
+    answer(word('hold', hold.state, values),
+      t(hold.state === 'HOLD_STATE_HELD' ? 'hold.until' : 'hold.ended', values) + partNote(hold)),
     h('section', facts([person(hold.beneficiary), [t('payment.institution'), h('code', hold.institution)]])),
     h('aside', another(t('payment.another')), asOf(header)), command(`gongji query hold ${hold.hold}${addr()}`));
 }

@@ -70,8 +70,8 @@ export async function personPage([given, code = '']) {
   const found = isPerson(given) && await find(`/v1/persons/${given}`);
   if (!found) return lookup('person', given);
   const { person } = found, id = person.person, institution = isInstitution(code) ? code : '';
-  const [{ header, spendable }, lists] =
-    await Promise.all([get(`/v1/persons/${id}/spendable?institution=${institution}`), histories(id)]);
+  const { header, spendable } = await get(`/v1/persons/${id}/spendable?institution=${institution}`);
+  const lists = await histories(id, spendable.given);
   return h('div.person', sentence(person, spendable, institution), h('div.records', order(spendable, person.account), lists),
     h('aside', another(t('person.another')),
       section(t('person.id'), h('p.whole', h('code', id), copyButton(id))),

@@ -159,6 +159,11 @@ export const zh = {
     'several.more': '单据号或机构流水号均为 {reference}，请选择一笔。', another: '查询其他付款', payment: '结算号', institution: '机构编码',
     use: '用途', reference: '机构流水号', bill: '单据号', total: '总费用', fund: '基金支付', check: '凭证',
   },
+  // A payment of which the reader sees only what donors have paid.
+  partial: {
+    '': '共济人支付部分', paid: '为亲属支付 {amount} 元', obstacles: '共济额度未能支付的原因',
+    more: '仅显示本地共济人支付的部分。完整结算信息和凭证请向被共济人的参保地经办机构查询。',
+  },
   // Why a relative did not pay, as in proto/gongji/v1/reason.proto.
   passed: {
     ACCOUNT_OUTSIDE: '账户由本省记账，只能使用共济额度',
@@ -263,7 +268,7 @@ export const zh = {
     until: '，有效期至 {time}', returned: '，已退回共济人 {amount}', unused: '未使用 {amount}', to: '共济给{kin}',
     from: '由{kin}共济', cash: '现金支付 {cash} 元的原因', unpaid: '本人暂无就医购药或缴费记录。', aid: '为亲属支付的记录',
     proposed: '待接受的共济关系', 'ended.received': '已结束的共济关系（本人为被共济人）',
-    'ended.given': '已结束的共济关系（本人为共济人）', grants: '额度设置记录', used: '累计已用 {used}',
+    'ended.given': '已结束的共济关系（本人为共济人）', grants: '额度设置记录', used: '累计已用 {used}', stopped: '当前不能使用：{why}',
   },
   obstacle: {
     '': '{who}：{why}', NO_OWN_MONEY: '本人账户无可用余额，或未选择使用', NO_QUOTA: '无可用共济额度',

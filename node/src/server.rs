@@ -22,7 +22,7 @@ use crate::raft::{Consensus, Member, NodeId, SnapshotProgress};
 use crate::read::Reads;
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, Shared, until_stop};
-use crate::tasks::{divergence, heads, progress, promise_check, scrub, tick};
+use crate::tasks::{divergence, heads, progress, promise_check, scrub, tick, trail};
 use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
 use client::trust::{Audience, Keyring};
@@ -160,6 +160,7 @@ impl Node {
     fn serve(&mut self, listeners: Listeners, console: ConsoleSettings, admin_log: Arc<AdminLog>) {
         let shared = &self.shared;
         let admin_log = shared.admin_log.get_or_init(|| admin_log);
+        self.fatal.spawn_critical("the signatures of the trail", trail::run(shared.clone()));
         let id = shared.pool.node();
         let keyring = shared.pool.certificate().map(|certificate| certificate.keyring());
         let tls = |audience| match audience {
@@ -397,6 +398,7 @@ impl Node {
             self.servers.iter().for_each(Task::abort);
         }
 
+        trail::sign(&self.shared).await;
         self.shared.consensus.shutdown().await;
         let state = self.shared.state.clone();
         let checkpoint = platform::blocking(move || {

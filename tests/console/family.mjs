@@ -176,7 +176,7 @@ export function persona([id, list], query) {
     const quotas = Object.values(relations).filter(one => one.beneficiary === id);
     const sources = [{ amount: found.account.available }, ...quotas.map(one => ({ relation: one, amount: one.unused }))];
     const amount = sources.reduce((all, source) => all + Number(source.amount), 0).toFixed(2);
-    return { header: header(), spendable: { person: id, area: found.area, amount, sources } };
+    return { header: header(), spendable: { person: id, area: found.area, amount, sources, given: [] } };
   }
   if (query.get('ended') || ['grants', 'applications', 'bookings'].includes(list)) return { ...page, [list]: [] };
   if (list === 'relations') return { ...page, relations: Object.values(relations).filter(one => one[mine] === id) };

@@ -211,8 +211,14 @@ test("the daughter's page says where her money went, and the trail who has looke
     assert.equal(await title(), '4,418.50 yuan can be spent now');
     assert.match(await text('.records'), /Paid for relatives[^]*31\.50[^]*650\.00\s+250\.00 refunded[^]*−150\.00[^]*\+5,000\.00/);
     assert.match(gongji(['trail', path('data')]), new RegExp(`^(?=.*"agency/320500, certificate \\w+").*look at person ${DAUGHTER}`, 'm'));
+    await visit(`payment/${aided}`);
+    assert.equal(await title(), '650.00 yuan were paid for a relative');
+    assert.doesNotMatch(await text('main'), /Save the receipt/);
+    await visit(`person/${SON}`);
+    assert.match(await text('.records'), /It cannot pay now\. The account is frozen/);
     await visit(`person/${FATHER}`);
     assert.match(await title(), /your certificate does not show/);
+    assert.equal(await page.locator('main table').count(), 0, 'no strangers are shown instead');
     await page.locator('.search input').fill('11010519491231002X');
     await page.keyboard.press('Enter');
     await page.locator('.search output', { hasText: 'Do not enter identity numbers' }).waitFor();

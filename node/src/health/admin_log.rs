@@ -5,44 +5,47 @@
 //! line. Each line has the hash of the line before it, even across days. So a line that was
 //! changed, removed or inserted breaks the chain, and `gongji trail` finds the place.
 //!
-//! Lines at the end can be cut off unnoticed. To exclude that, collect the log of the process,
-//! which has the same lines, except for the accesses.
+//! The node signs the last line from time to time, so that a chain that was written anew or cut off is noticed,
+//! too: see `signed_end`.
 
-use client::proof::tree::sha256;
+mod looks;
+mod signed_end;
+
+pub use looks::LookKind;
+pub(crate) use signed_end::SECRET_FILE;
+pub use signed_end::{SignedEnd, end_files, latest_end_file};
+
+use client::proof::tree::{TreeHash, sha256};
+use looks::Looks;
 use parking_lot::Mutex;
 use platform::clock;
 use platform::fault::Fault;
 use serde_json::{Value, json};
-use std::collections::{HashMap, HashSet};
+use signed_end::{EarlierEnd, check_earlier_end, read_secret};
+use state::files;
 use std::fs::{self, File, OpenOptions};
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 use time::OffsetDateTime;
 
+/// The folder of the trail in the data directory.
+const FOLDER: &str = "trail";
 /// The number of days that are kept. The law asks for six months.
 const RETENTION_DAYS: usize = 200;
-/// The hash before the very first line.
-const FIRST_HASH: &str = "";
-/// The period in which a reader's accesses to the same records count as one, in milliseconds.
-const ACCESS_PERIOD_MS: u64 = 10 * 60_000;
-/// The maximum number of accesses of one reader that are named in such a period, so that a program that reads all persons does not
-/// fill the disk.
-const MAX_NAMED_ACCESSES: usize = 1_000;
+/// The action that a node records with its first signature after a start.
+const FIRST_SIGNATURE: &str = "sign the trail";
 
 /// The administration log of a node.
 #[derive(Debug)]
 pub struct AdminLog {
+    data_dir: PathBuf,
     folder: PathBuf,
     end: Mutex<ChainEnd>,
-    accesses: Mutex<Accesses>,
-}
-
-/// The records that each reader has accessed in one period.
-#[derive(Debug, Default)]
-struct Accesses {
-    period: u64,
-    by_reader: HashMap<String, HashSet<String>>,
-    unwritten: Vec<PendingAccess>,
+    looks: Mutex<Looks>,
+    unwritten: Mutex<Vec<PendingAccess>>,
+    /// The hash of the last line that was signed since the start. It is locked while the node signs.
+    signed: Mutex<Option<TreeHash>>,
 }
 
 /// An access whose line is still to be written.
@@ -52,30 +55,10 @@ struct PendingAccess {
     what: String,
 }
 
-impl Accesses {
-    /// Counts an access. Returns its description, if it needs a line.
-    fn count(&mut self, period: u64, who: &str, subject: &str) -> Option<String> {
-        if self.period != period {
-            self.period = period;
-            self.by_reader = HashMap::new();
-        }
-        let seen = self.by_reader.entry(who.to_owned()).or_default();
-        if seen.len() > MAX_NAMED_ACCESSES || !seen.insert(subject.to_owned()) {
-            return None;
-        }
-        if seen.len() > MAX_NAMED_ACCESSES {
-            return Some(format!(
-                "look at more than {MAX_NAMED_ACCESSES} records; the others of these ten minutes are not named"
-            ));
-        }
-        Some(format!("look at {subject}"))
-    }
-}
-
 #[derive(Debug)]
 struct ChainEnd {
-    /// The hash of the last line.
-    hash: String,
+    /// The hash of the last line. None before the very first one.
+    hash: Option<TreeHash>,
     current: Option<DayFile>,
 }
 
@@ -84,19 +67,34 @@ struct ChainEnd {
 struct DayFile {
     day: String,
     file: File,
+    lines: u64,
+}
+
+/// The last line of the trail.
+struct LastLine {
+    day: String,
+    number: u64,
+    hash: TreeHash,
 }
 
 impl AdminLog {
     /// Opens the log in a data directory, and continues it. If it cannot be read, the node runs
     /// without it and logs an error.
     pub fn open(data_dir: &Path) -> AdminLog {
-        let folder = data_dir.join("trail");
+        let folder = data_dir.join(FOLDER);
         let hash =
             fs::create_dir_all(&folder).and_then(|()| recover_last_hash(&folder)).unwrap_or_else(|error| {
                 tracing::error!(%error, folder = %folder.display(), "the admin log cannot be read");
-                FIRST_HASH.into()
+                None
             });
-        AdminLog { folder, end: Mutex::new(ChainEnd { hash, current: None }), accesses: Mutex::default() }
+        AdminLog {
+            data_dir: data_dir.to_owned(),
+            folder,
+            end: Mutex::new(ChainEnd { hash, current: None }),
+            looks: Mutex::default(),
+            unwritten: Mutex::default(),
+            signed: Mutex::default(),
+        }
     }
 
     /// Records an action and its outcome. If that fails, the action is only in the log of the process.
@@ -107,20 +105,60 @@ impl AdminLog {
 
     /// Notes that a reader is shown records, such as those of `person UUID`. It touches no file, so the ledger may be
     /// locked meanwhile. [`AdminLog::write_accesses`] must follow.
-    pub fn note_access(&self, who: &str, subject: &str) {
-        let mut accesses = self.accesses.lock();
-        let period = clock::now().0 / ACCESS_PERIOD_MS;
-        if let Some(what) = accesses.count(period, who, subject) {
-            accesses.unwritten.push(PendingAccess { who: who.to_owned(), what });
+    pub fn note_access(&self, who: &str, kind: LookKind, subject: &str) {
+        let mut looks = self.looks.lock();
+        if let Some(what) = looks.count(clock::now().0 / looks::PERIOD_MS, who, kind, subject) {
+            self.unwritten.lock().push(PendingAccess { who: who.to_owned(), what });
         }
     }
 
-    /// Writes the accesses that were noted. The lines are not synced.
+    /// Writes the accesses that were noted. The lines are synced with the next signature.
     pub fn write_accesses(&self) {
-        let unwritten = std::mem::take(&mut self.accesses.lock().unwritten);
+        let unwritten = std::mem::take(&mut *self.unwritten.lock());
         for PendingAccess { who, what } in unwritten {
             self.write_or_log_error(&who, &what, "shown");
         }
+    }
+
+    /// Syncs the trail and signs its last line, unless that is signed already. `origin` names the ledger.
+    /// Returns false while the node has no key. This blocks on the disk, but no writer of a line waits for it.
+    pub(crate) fn sign_end(&self, origin: &str, node: u64) -> Result<bool, Fault> {
+        let mut signed = self.signed.lock();
+        let Some(secret) = read_secret(&self.data_dir, origin, node)? else { return Ok(false) };
+        let now = clock::time_of_day().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_secs());
+        let sign_last_line = |signed: &mut Option<TreeHash>| {
+            let Some(LastLine { day, number, hash }) = self.last_line() else { return Ok(()) };
+            if *signed == Some(hash) {
+                return Ok(());
+            }
+            // A signed line must survive a power failure, or its loss would look like a forgery.
+            let path = day_file(&self.folder, &day);
+            sync(&path).map_err(|error| Fault::io("write file", &path, error))?;
+            let text = SignedEnd::sign(&secret, &day, number, hash, now);
+            files::replace(&latest_end_file(&self.data_dir), text.as_bytes())?;
+            tracing::info!(day, line = number, sha256 = hex::encode(hash), "the admin log is signed");
+            *signed = Some(hash);
+            Ok::<(), Fault>(())
+        };
+
+        if signed.is_none() {
+            let outcome = match check_earlier_end(&self.data_dir, now)? {
+                EarlierEnd::Fits => "it has the end that was signed before",
+                EarlierEnd::Missing => "it had no signed end",
+                EarlierEnd::Contradicts => "it lacks the end that was signed before",
+            };
+            // The next line says that there is a signed end, so there must be one first.
+            sign_last_line(&mut signed)?;
+            self.record(&format!("node/{node}"), FIRST_SIGNATURE, outcome);
+        }
+        sign_last_line(&mut signed)?;
+        Ok(true)
+    }
+
+    fn last_line(&self) -> Option<LastLine> {
+        let end = self.end.lock();
+        let current = end.current.as_ref().filter(|current| current.lines > 0)?;
+        Some(LastLine { day: current.day.clone(), number: current.lines, hash: end.hash? })
     }
 
     fn write_or_log_error(&self, who: &str, what: &str, outcome: &str) {
@@ -140,12 +178,14 @@ impl AdminLog {
             self.remove_expired_days()?;
         }
 
+        let before = end.hash.map(hex::encode).unwrap_or_default();
         let line =
-            json!({ "at": at, "who": who, "what": what, "outcome": outcome, "before": end.hash }).to_string();
+            json!({ "at": at, "who": who, "what": what, "outcome": outcome, "before": before }).to_string();
         if let Some(current) = &mut end.current {
             current.file.write_all(format!("{line}\n").as_bytes())?;
+            current.lines += 1;
         }
-        end.hash = hash_of(line.as_bytes());
+        end.hash = Some(sha256(line.as_bytes()));
         Ok(())
     }
 
@@ -156,9 +196,14 @@ impl AdminLog {
             Some(newest) if newest > day.as_str() => newest.to_owned(),
             _ => day,
         };
-        let path = self.folder.join(format!("{day}.jsonl"));
-        let file = OpenOptions::new().append(true).create(true).open(path)?;
-        Ok(DayFile { day, file })
+        let path = day_file(&self.folder, &day);
+        // A signature syncs only the file of its own day.
+        if let Some(earlier) = newest.filter(|newest| *newest != path) {
+            sync(&earlier)?;
+        }
+        let file = OpenOptions::new().append(true).create(true).open(&path)?;
+        let lines = fs::read(&path)?.iter().filter(|byte| **byte == b'\n').count() as u64;
+        Ok(DayFile { day, file, lines })
     }
 
     fn remove_expired_days(&self) -> std::io::Result<()> {
@@ -168,12 +213,16 @@ impl AdminLog {
     }
 }
 
-fn hash_of(line: &[u8]) -> String {
-    hex::encode(sha256(line))
+fn day_file(folder: &Path, day: &str) -> PathBuf {
+    folder.join(format!("{day}.jsonl"))
+}
+
+fn sync(path: &Path) -> std::io::Result<()> {
+    platform::sync_data(&File::open(path)?, path)
 }
 
 /// Removes a last line that a power failure has cut off. Returns the hash of the last complete line.
-fn recover_last_hash(folder: &Path) -> std::io::Result<String> {
+fn recover_last_hash(folder: &Path) -> std::io::Result<Option<TreeHash>> {
     for day in day_files(folder)?.into_iter().rev() {
         let bytes = fs::read(&day)?;
         let end = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
@@ -181,10 +230,10 @@ fn recover_last_hash(folder: &Path) -> std::io::Result<String> {
             OpenOptions::new().write(true).open(&day)?.set_len(end as u64)?;
         }
         if let Some(last) = bytes[..end].split(|byte| *byte == b'\n').rfind(|line| !line.is_empty()) {
-            return Ok(hash_of(last));
+            return Ok(Some(sha256(last)));
         }
     }
-    Ok(FIRST_HASH.into())
+    Ok(None)
 }
 
 /// The files of the days, the oldest first.
@@ -199,7 +248,7 @@ fn day_files(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
 /// Reads the log in a data directory. Returns its lines, and the first place at which the chain is broken.
 /// Fails if a file cannot be read.
 pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
-    let folder = data_dir.join("trail");
+    let folder = data_dir.join(FOLDER);
     let failed = |source| Fault::io("read the admin log", &folder, source);
     let mut lines = Vec::new();
     let mut broken = None;
@@ -216,31 +265,60 @@ pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
             if !is_chained && broken.is_none() {
                 broken = Some(format!("{}, line {}", day.display(), number + 1));
             }
-            previous_hash = Some(hash_of(line.as_bytes()));
+            previous_hash = Some(hex::encode(sha256(line.as_bytes())));
             lines.push(line.to_owned());
         }
     }
     Ok((lines, broken))
 }
 
+/// True if a line says that the node has signed the trail.
+pub fn mentions_signature(line: &str) -> bool {
+    line.contains(FIRST_SIGNATURE)
+        && serde_json::from_str::<Value>(line).is_ok_and(|line| line["what"] == FIRST_SIGNATURE)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const ORIGIN: &str = "gongji/test";
+    const NODE: u64 = 32_000_001;
+
+    /// One run of a node, which ends with a signature. Returns what it has found of the earlier one.
+    fn run_and_sign(dir: &Path) -> String {
+        let log = AdminLog::open(dir);
+        log.record("node/32000001", "start", "");
+        assert!(log.sign_end(ORIGIN, NODE).expect("it signs"));
+        let (lines, _) = read(dir).expect("it is read");
+        let last = lines.last().filter(|line| mentions_signature(line)).expect("the signature has a line");
+        serde_json::from_str::<Value>(last).expect("JSON")["outcome"].as_str().expect("text").to_owned()
+    }
+
+    fn latest_end(dir: &Path) -> SignedEnd {
+        SignedEnd::parse(&fs::read_to_string(latest_end_file(dir)).expect("a file")).expect("a signed end")
+    }
+
     #[test]
-    fn an_access_has_one_line_in_a_period_and_a_flood_of_them_has_few() {
-        let mut accesses = Accesses::default();
-        assert_eq!(accesses.count(1, "auditor", "person 1").as_deref(), Some("look at person 1"));
-        assert_eq!(accesses.count(1, "auditor", "person 1"), None);
-        let flood = (0..3 * MAX_NAMED_ACCESSES)
-            .filter_map(|number| accesses.count(1, "national", &format!("person {number}")));
-        let flood: Vec<String> = flood.collect();
-        assert!(flood.len() == MAX_NAMED_ACCESSES + 1 && flood[MAX_NAMED_ACCESSES].contains("not named"));
-        assert!(accesses.count(1, "auditor", "person 2").is_some(), "the flood of one hides no other");
-        assert!(
-            accesses.count(2, "auditor", "person 1").is_some()
-                && accesses.count(2, "national", "person 1").is_some()
-        );
+    fn a_restart_does_not_vouch_for_a_trail_that_was_cut_off() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let dir = dir.path();
+        assert!(!AdminLog::open(dir).sign_end(ORIGIN, NODE).expect("no fault"), "there is no key yet");
+        fs::write(dir.join(SECRET_FILE), [7; 32]).expect("written");
+        assert_eq!(run_and_sign(dir), "it had no signed end");
+        assert_eq!(run_and_sign(dir), "it has the end that was signed before");
+        let end = latest_end(dir);
+        let key = end.key_in(dir).expect("it is read");
+        assert!(end.is_in(dir).expect("it is read") && end.is_signed_by(key.as_slice()));
+        let other_key = client::proof::WitnessSecret::new(ORIGIN, NODE, &[8; 32]);
+        assert!(!end.is_signed_by(&[other_key.key().clone()]));
+
+        fs::write(day_file(&dir.join(FOLDER), &end.day), "").expect("written");
+        assert!(!end.is_in(dir).expect("it is read"));
+        assert_eq!(run_and_sign(dir), "it lacks the end that was signed before");
+        let kept = end_files(dir).expect("a list");
+        assert_eq!((kept.len(), fs::read_to_string(&kept[0]).expect("a file")), (2, end.to_string()));
+        assert!(latest_end(dir).is_in(dir).expect("it is read"));
     }
 
     #[test]

@@ -29,6 +29,7 @@ pub(crate) use entry::{DecidedEntry, DecidedTransaction};
 pub(crate) use evidence::{Comparison, compare};
 pub(crate) use tree_files::root_of_ends;
 
+use crate::health::admin_log::SECRET_FILE;
 use crate::offline::backup::first_index;
 use crate::raft::NodeId;
 use crate::trust::seal::SealCheck;
@@ -52,8 +53,6 @@ use tree_files::TreeFiles;
 const PAGE_BYTES: usize = 1 << 20;
 /// The timeout for the tree to catch up with the size of a head.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(800);
-/// The file with the node's secret key. Another key would be another witness.
-const SECRET_FILE: &str = "witness.key";
 /// The file with the last head that this node has signed.
 const SIGNED_HEAD_FILE: &str = "signed";
 

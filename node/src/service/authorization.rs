@@ -3,6 +3,7 @@
 //!
 //! The permissions for methods are in `crate::trust::identity`, and are checked before a call arrives here.
 
+use crate::health::admin_log::LookKind;
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
 use ::ledger::state::{
@@ -60,12 +61,17 @@ impl Viewer {
 
     /// Buffers an entry for the audit trail that says whose records the viewer reads. The app needs none,
     /// because it shows persons only their own records.
-    pub(super) fn note_access(&self, shared: &Shared, subject: &str) {
+    pub(super) fn note_look(&self, shared: &Shared, kind: LookKind, subject: &str) {
         if let Some(log) = shared.admin_log.get()
             && !self.identity.is_app()
         {
-            log.note_access(&self.identity.with_serial(), subject);
+            log.note_access(&self.identity.with_serial(), kind, subject);
         }
+    }
+
+    /// Buffers the one entry of a whole request, such as a list.
+    pub(super) fn note_access(&self, shared: &Shared, subject: &str) {
+        self.note_look(shared, LookKind::Request, subject);
     }
 
     /// Writes an access to the audit trail at once. The ledger must not be locked.

@@ -1,15 +1,17 @@
 //! Sends each event to everybody whom it concerns, whoever caused it (rule `report-areas`).
 //!
 //! The ledger says whom an event concerns. This module checks if the viewer is among them, and redacts
-//! everything that a query would hide from that viewer.
+//! everything that a query would hide from that viewer. `redaction` has what a donor sees of a bill.
 
 use super::authorization::Viewer;
 use super::fault_status;
+use super::redaction::{Bill, Disclosure, reveals_bill};
 use super::subscription::{self, StreamEncoder, transactions_of};
 use crate::listener::Origin;
 use crate::shared::Shared;
 use ::ledger::query::feed::{self, Concerned, EventContext, FeedParty, PartyRole};
-use ::ledger::{Answer, Caller, Outcome, Position, Stamp, Transaction};
+use ::ledger::state::RelationNo;
+use ::ledger::{Answer, Caller, Event, Outcome, Position, Stamp, Transaction};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::v1::{self as pb, event::Kind};
@@ -117,8 +119,10 @@ pub(super) fn for_each_decision(
 #[derive(Default)]
 pub(super) struct VisibleEvents {
     pub events: Vec<pb::FeedEvent>,
-    /// True if the viewer may know the caller and the transaction, and not only the consequences.
+    /// True if the viewer may know the caller and what was asked, and not only the consequences.
     pub shows_cause: bool,
+    /// True if the transaction is about a bill that the viewer may not see in full.
+    pub hides_bill: bool,
 }
 
 impl Decision<'_> {
@@ -136,21 +140,30 @@ impl Decision<'_> {
         let audiences = audiences
             .ok_or_else(|| Status::data_loss(format!("decision {position} names an unknown record")))?;
 
-        let visibility = Visibility { state, viewer, position };
+        let visibility = Visibility { state, viewer, position, at: self.at };
         let shows_cause = caller == Caller::Node
             || viewer.may_watch(state, &caller, position)
             || audiences.get(feed::main_event(events)).is_some_and(|main| visibility.receives(main));
 
         let mut visible = Vec::new();
+        let mut hides_bill = false;
         for (number, (event, concerned)) in events.iter().zip(&audiences).enumerate() {
             if !visibility.receives(concerned) {
+                hides_bill |= reveals_bill(event);
                 continue;
             }
-            let mut event = wire::feed_event_to_proto(&context, number, event, concerned);
-            event.caller = shows_cause.then(|| wire::caller_to_proto(caller));
-            visible.push(visibility.redact(event, concerned));
+            let mut message = wire::feed_event_to_proto(&context, number, event, concerned);
+            message.caller = shows_cause.then(|| wire::caller_to_proto(caller));
+            let message = visibility.redact(message, concerned);
+            match visibility.disclosure(events, number, concerned) {
+                Disclosure::Whole => visible.push(message),
+                Disclosure::Parts(parts) => {
+                    hides_bill |= reveals_bill(event);
+                    visible.extend(parts.event(event, message));
+                }
+            }
         }
-        Ok(VisibleEvents { events: visible, shows_cause })
+        Ok(VisibleEvents { events: visible, shows_cause, hides_bill })
     }
 }
 
@@ -160,6 +173,7 @@ struct Visibility<'a> {
     state: &'a ::ledger::State,
     viewer: &'a Viewer,
     position: Position,
+    at: Stamp,
 }
 
 impl Visibility<'_> {
@@ -193,6 +207,31 @@ impl Visibility<'_> {
             || concerned.parties.iter().any(|party| self.sees_party(party))
             || concerned.others.iter().any(|other| self.reads_for(*other))
             || self.reads_for_institution(concerned)
+    }
+
+    /// How much the viewer sees of one of a transaction's events.
+    fn disclosure(&self, events: &[Event], number: usize, concerned: &Concerned) -> Disclosure {
+        let state = self.state;
+        let is_seen_patient =
+            |party: &FeedParty| party.role == PartyRole::Beneficiary && self.sees_party(party);
+        if self.viewer.identity().reads_everything()
+            || concerned.parties.iter().any(is_seen_patient)
+            || self.reads_for_institution(concerned)
+        {
+            return Disclosure::Whole;
+        }
+        let Some(bill) = Bill::of_event(state, events, number) else { return Disclosure::Whole };
+        let reads_area =
+            |area| self.reads_for(Caller::Agency(state.effective_area_in(area, self.at.month())));
+        let reads_donor = |relation: RelationNo| {
+            let id = Some(state.relations.key(relation));
+            match concerned.parties.iter().find(|party| party.relation == id) {
+                Some(donor) => self.sees_party(donor),
+                // A donor who was skipped is no party of the event.
+                None => self.viewer.may_see(state, state.relations[relation].donor),
+            }
+        };
+        bill.disclosure_to_others(state, reads_area, reads_donor)
     }
 
     /// Adds the parties and the postings that the viewer may know, and removes the balances of others.

@@ -67,6 +67,7 @@ impl ledger_server::Ledger for LedgerService {
 
     async fn get_receipt(&self, request: Request<pb::GetReceiptRequest>) -> Reply<pb::GetReceiptResponse> {
         let identity = Identity::of(request.extensions())?;
+        let viewer = Viewer::of(&request)?;
         let request = request.into_inner();
         let request_id = wire::request_id_from_proto("request_id", &request.request_id)?;
         let caller = wire::caller_from_proto(request.caller.as_ref())?;
@@ -79,7 +80,12 @@ impl ledger_server::Ledger for LedgerService {
         // An empty result is valid, too. The header says at which index nothing was found.
         let record = reader.requests.get(reader.request_identity(request_id, caller));
         let result = record.map(|record| wire::answer_to_proto(request_id, &record.first().into()));
-        Ok(Response::new(pb::GetReceiptResponse { result, header: Some(self.shared.reply_header(&reader)) }))
+        let header = Some(self.shared.reply_header(&reader));
+        drop(reader);
+        if let Some(pb::Result { index, place, .. }) = &result {
+            viewer.record_access(&self.shared, &format!("decision {index}-{place}"));
+        }
+        Ok(Response::new(pb::GetReceiptResponse { result, header }))
     }
 
     type WatchStream = BoxStream<'static, Result<pb::WatchResponse, Status>>;

@@ -72,6 +72,7 @@ pub(crate) mod node_status;
 pub mod peer;
 mod prove;
 pub mod query;
+mod redaction;
 pub(crate) mod rest;
 mod revocations;
 mod sender;

@@ -1,8 +1,9 @@
 //! Proves a decision to a client that may see it, and the ledger's history to everybody. Helps other nodes to
 //! do the same.
 
-use super::authorization::{Viewer, Visible};
+use super::authorization::Viewer;
 use super::fault_status;
+use super::redaction::{Bill, Disclosure};
 use crate::notary::{DecidedEntry, DecidedTransaction};
 use crate::shared::Shared;
 use ::ledger::{Position, State};
@@ -26,7 +27,10 @@ pub(super) async fn prove(
         shared.wait_until_fresh(None).await?;
     }
 
-    let unknown = || status::status(Reason::RecordUnknown, &format!("there is no decision {index}-{place}"));
+    let unknown = || {
+        let message = format!("there is no decision {index}-{place}, or this certificate may not see it");
+        status::status(Reason::RecordUnknown, &message)
+    };
     // An entry without transactions is not in the journal.
     let read = shared.read_journal(index, 1, move |_, page| {
         let record = page.entries.first().filter(|record| record.index == index);
@@ -35,8 +39,12 @@ pub(super) async fn prove(
     let entry = read.await?.ok_or_else(unknown)?;
     let position =
         entry.decisions.iter().position(|decision| decision.position == place).ok_or_else(unknown)?;
-    if !may_see_decision(&*shared.reader()?, viewer, index, &entry.decisions[position]) {
-        return Err(unknown());
+    let disclosure = disclosure(&*shared.reader()?, viewer, index, &entry.decisions[position]);
+    // The nodes have signed the hash of the whole decision, so a part of it cannot be proved.
+    if let Disclosure::Parts(_) = disclosure.ok_or_else(unknown)? {
+        let message =
+            "a receipt shows the whole bill, and this certificate may see only a donor's part of it";
+        return Err(status::status(Reason::CallerNotYours, message));
     }
     viewer.record_access(shared, &format!("decision {index}-{place}"));
 
@@ -94,11 +102,18 @@ pub(super) async fn tree_ends(
     })
 }
 
-/// True if the viewer may watch the decisions of this caller, or see the payment that was made.
-fn may_see_decision(state: &State, viewer: &Viewer, index: u64, decision: &DecidedTransaction) -> bool {
-    let payment = wire::payment_from_proto("payment", &format!("{index}-{}", decision.position)).ok();
-    let payment = payment.and_then(|payment| state.payments.find(payment));
-    let parties = payment.and_then(|payment| payment.parties(state));
-    viewer.may_watch(state, &decision.caller, Position::first_of(index))
-        || parties.is_some_and(|parties| viewer.is_party(state, &parties))
+/// How much the viewer sees of a decision. None unless it may watch the decisions of this caller, or see the
+/// payment that was made.
+fn disclosure(
+    state: &State,
+    viewer: &Viewer,
+    index: u64,
+    decision: &DecidedTransaction,
+) -> Option<Disclosure> {
+    if viewer.may_watch(state, &decision.caller, Position::first_of(index)) {
+        return Some(Disclosure::Whole);
+    }
+    let payment = wire::payment_from_proto("payment", &format!("{index}-{}", decision.position)).ok()?;
+    let payment = state.payments.find(payment).filter(|payment| viewer.may_see(state, *payment))?;
+    Some(Bill::of_payment(state, payment).disclosure(state, viewer))
 }

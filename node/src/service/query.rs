@@ -8,6 +8,7 @@ mod accounts;
 mod activity;
 mod clearing;
 mod decisions;
+mod forecast;
 mod history;
 mod methods;
 mod movements;
@@ -18,15 +19,15 @@ mod registers;
 mod relations;
 mod spendable;
 
-use super::authorization::{Viewer, Visible, authorize_caller};
-use super::{fault_status, parse_client_transaction};
+use super::authorization::{Viewer, Visible};
+use crate::health::admin_log::LookKind;
 use crate::shared::Shared;
+use ::ledger::State;
 use ::ledger::state::PersonNo;
-use ::ledger::{Answer, Position, State};
-use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::Reader;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::Status;
 
@@ -40,6 +41,9 @@ impl QueryService {
         QueryService { shared }
     }
 }
+
+/// The text for a person who is missing or hidden.
+const NO_SUCH_PERSON: &str = "there is no such person, or this certificate may not see the person";
 
 /// An answer, or an error.
 type Answered<T> = Result<T, Status>;
@@ -61,7 +65,7 @@ impl Drop for QueryCall<'_> {
 }
 
 /// Answers queries for one record. A row has its table, the conversions of its id and of the record, and the
-/// text if there is none. A record that the viewer may not see gets the same text.
+/// text if there is none. A record that the viewer may not see gets the same text, which must be true of both.
 macro_rules! records {
     ($(
         $method:ident($request_type:ident) -> $response_type:ident { $record:ident }:
@@ -81,19 +85,15 @@ macro_rules! records {
 
 records! {
     get_relation(GetRelationRequest) -> GetRelationResponse { relation }:
-        relations, relation_from_proto, relation_to_proto, "there is no such relation";
+        relations, relation_from_proto, relation_to_proto, "there is no such relation, or this certificate may not see it";
     get_institution(GetInstitutionRequest) -> GetInstitutionResponse { institution }:
         institutions, institution_from_proto, institution_to_proto, "the institution is not registered";
     get_offer(GetOfferRequest) -> GetOfferResponse { offer }:
-        offers, offer_from_proto, offer_to_proto, "there is no such offer";
+        offers, offer_from_proto, offer_to_proto, "there is no such offer, or this certificate may not see it";
     get_application(GetApplicationRequest) -> GetApplicationResponse { application }:
-        applications, application_from_proto, application_to_proto, "there is no such application";
-    get_hold(GetHoldRequest) -> GetHoldResponse { hold }:
-        holds, hold_from_proto, hold_to_proto, "there is no such hold";
-    get_refund(GetRefundRequest) -> GetRefundResponse { refund }:
-        refunds, refund_from_proto, refund_to_proto, "there is no such refund";
+        applications, application_from_proto, application_to_proto, "there is no such application, or this certificate may not see it";
     get_case(GetCaseRequest) -> GetCaseResponse { case }:
-        cases, case_from_proto, case_to_proto, "there is no such case";
+        cases, case_from_proto, case_to_proto, "there is no such case, or this certificate may not see it";
 }
 
 impl QueryCall<'_> {
@@ -122,9 +122,21 @@ impl QueryCall<'_> {
     }
 
     fn note_access_to(&self, state: &State, person: PersonNo) {
-        self.note_access(&format!("person {}", wire::format_person(state.current_id(person))));
+        let subject = format!("person {}", wire::format_person(state.current_id(person)));
+        self.viewer.note_look(self.shared, LookKind::Person, &subject);
     }
 
+    /// Notes the persons of a payment or a forecast, in one line.
+    fn note_persons_in(&self, kind: LookKind, ids: impl Iterator<Item = String>, occasion: &str) {
+        let mut known = BTreeSet::new();
+        let persons: Vec<String> =
+            ids.filter(|id| known.insert(id.clone())).map(|id| format!("person {id}")).collect();
+        if !persons.is_empty() {
+            self.viewer.note_look(self.shared, kind, &format!("{} in {occasion}", persons.join(", ")));
+        }
+    }
+
+    /// Notes a list, which has one line whomever it shows.
     fn note_access(&self, subject: &str) {
         self.viewer.note_access(self.shared, subject);
     }
@@ -134,25 +146,6 @@ impl QueryCall<'_> {
         let (state, header) = self.read_state(request.consistency).await?;
         let person = self.find_visible_person(&state, person)?;
         Ok(pb::GetPersonResponse { header, person: Some(wire::person_to_proto(&state, person)) })
-    }
-
-    async fn forecast(&self, request: pb::ForecastRequest) -> Answered<pb::ForecastResponse> {
-        let mut message =
-            request.transaction.ok_or_else(|| status::bad_field("transaction", "is missing"))?;
-        let now = self.shared.consensus.now().await;
-        if message.request_id.is_empty() {
-            message.request_id = wire::request_id_to_proto(clock::request_id(now));
-        }
-        let transaction = parse_client_transaction(&message)
-            .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
-        authorize_caller(self.shared, self.viewer.identity(), &transaction.caller).await?;
-        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
-        let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
-        // A forecast has no position in the log.
-        let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);
-        let result = wire::answer_to_proto(transaction.request, &answer);
-        let reader = self.shared.reader()?;
-        Ok(pb::ForecastResponse { header: Some(self.shared.reply_header(&reader)), result: Some(result) })
     }
 }
 

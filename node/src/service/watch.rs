@@ -129,7 +129,8 @@ impl WatchEncoder {
         if visible.events.is_empty() {
             return Ok(None);
         }
-        let mut decision = if visible.shows_cause {
+        // Clients expect a transaction with every caller but `node`.
+        let mut decision = if visible.shows_cause && !visible.hides_bill {
             in_full()
         } else {
             wire::decision_to_proto(Caller::Node, transaction.request, answer)

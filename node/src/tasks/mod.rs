@@ -6,6 +6,7 @@
 //! * `promise_check` stops a node that has lost a vote or an acknowledged entry.
 //! * `progress` samples the node's work for its health check. `survey` inspects its disk and its ledger for the status.
 //! * `scrub` reads all files from time to time, and repairs damage.
+//! * `trail` signs the end of the audit trail.
 //! * `warnings` finds problems of the node before they lead to an outage.
 
 pub mod divergence;
@@ -15,4 +16,5 @@ pub(crate) mod promise_check;
 pub(crate) mod scrub;
 pub(crate) mod survey;
 pub mod tick;
+pub(crate) mod trail;
 pub(crate) mod warnings;

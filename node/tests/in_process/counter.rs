@@ -164,6 +164,8 @@ async fn a_refund_counts_in_its_own_month_and_payments_are_listed_by_day_and_sta
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_trail_says_who_looked_at_whose_records() {
     let scene = Fixture::new().await;
+    // No day ends during the test.
+    crate::single_node::set(&scene.cluster.clock, scene.cluster.clock.now().day().next().start().0);
     let payment = pay(&scene.cluster, "5.00").await;
     scene.reader("auditor").payments(DAUGHTER, Side::Donor).all().await.expect("it is shown");
     scene.reader(&hospital()).payment(&payment).await.expect("it is shown");
@@ -172,6 +174,19 @@ async fn the_trail_says_who_looked_at_whose_records() {
     let mut query = QueryClient::new(scene.reader("auditor").channel());
     let request = pb::ListMovementsRequest { month: month(&scene.cluster), ..Default::default() };
     query.list_movements(request).await.expect("they are shown");
+    let request = pb::GetActivityRequest { latest: 9, day: today(&scene.cluster), ..Default::default() };
+    assert_eq!(query.get_activity(request).await.expect("they are shown").into_inner().latest.len(), 1);
+
+    // A forecast names the donor who would pay, and a refused one the donor whose balance its hint shows.
+    bind(&scene.cluster, yuan("40.00")).await;
+    let relation =
+        scene.reader(&format!("platform:{FATHER}")).person(FATHER).await.expect("his").value.donors.remove(0);
+    let till = scene.reader("province/41").acting_as(Caller::institution(HOSPITAL));
+    let paid = till.settle(FATHER, HOSPITAL, yuan("9999.00")).forecast().await.expect("an outcome");
+    paid.value.done().expect("it would be paid");
+    let suzhou = scene.reader("agency/320500").acting_as(Caller::agency(SUZHOU));
+    let raised = suzhou.set_quota(&relation, yuan("1999.00")).forecast().await.expect("an outcome");
+    raised.value.done().expect_err("she has less");
     let mut ledger = LedgerClient::new(scene.reader("agency/320500").channel());
     ledger.feed(pb::FeedRequest::default()).await.expect("it begins");
     ledger.watch(pb::WatchRequest::default()).await.expect("it begins");
@@ -181,12 +196,17 @@ async fn the_trail_says_who_looked_at_whose_records() {
     let looks = lines.filter_map(|line| {
         let (who, serial) = line["who"].as_str()?.split_once(", certificate ")?;
         assert!(!serial.is_empty());
-        Some(format!("{who}: {}", line["what"].as_str()?.strip_prefix("look at ")?))
+        let subject = line["what"].as_str()?.strip_prefix("look at ")?;
+        // The certificate with many names has only set the scene.
+        (!who.contains("other names")).then(|| format!("{who}: {subject}"))
     });
     let expected = [
         format!("auditor: person {DAUGHTER}"),
-        format!("{}: person {FATHER}", hospital()),
+        format!("{}: person {FATHER} in payment {payment}", hospital()),
         format!("auditor: the payments between areas in {}", month(&scene.cluster)),
+        format!("auditor: the latest payments on {}", today(&scene.cluster)),
+        format!("province/41: person {FATHER}, person {DAUGHTER} in a forecast for {HOSPITAL}"),
+        format!("agency/320500: person {DAUGHTER}, person {FATHER} in a forecast"),
         "agency/320500: the feed".to_owned(),
         "agency/320500: the journal".to_owned(),
     ];

@@ -219,8 +219,11 @@ async fn a_watch_by_party_has_the_transactions_of_others_but_not_their_secrets()
     let death = found.pop().expect("decisions");
     assert_eq!((&death.caller, &death.transaction, events(&death).len()), (&Caller::Node, &None, 1));
     assert_eq!(fixture.feed("province/32", from).await.pop().expect("events").caller, None);
-    assert!(found.iter().all(|decision| decision.transaction.is_some()));
-    assert_eq!(found[1].caller, Caller::institution(HOSPITAL));
+    // Nor does it get the transactions with the bill, of which it sees only the daughter's part.
+    for decision in &found {
+        let is_bill = matches!(events(decision)[0].kind, Some(Kind::Settled(_) | Kind::Refunded(_)));
+        assert_eq!((decision.transaction.is_none(), decision.caller == Caller::Node), (is_bill, is_bill));
+    }
 
     // Henan keeps the refusal of its hospital, and does not learn the daughter's balance.
     let found = decisions(fixture.reader("province/41").watch(from).by_party()).await;
@@ -242,11 +245,11 @@ async fn donors_do_not_learn_of_each_others_quotas_and_hospitals_not_of_their_mo
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
     let from = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("80.00"))).await.index;
     for (reader, postings, unused) in [
-        ("province/32", " [Spent 50.00 320500]", ["0.00", ""]),
-        (&app(DAUGHTER), " [Spent 50.00 320500]", ["0.00", ""]),
-        ("province/34", " [Spent 30.00 340100]", ["", "170.00"]),
-        (&app(FATHER), "", ["0.00", "170.00"]),
-        ("institution/H41010000001", "", ["0.00", "170.00"]),
+        ("province/32", " [Spent 50.00 320500]", &["0.00"][..]),
+        (&app(DAUGHTER), " [Spent 50.00 320500]", &["0.00"]),
+        ("province/34", " [Spent 30.00 340100]", &["170.00"]),
+        (&app(FATHER), "", &["0.00", "170.00"]),
+        ("institution/H41010000001", "", &["0.00", "170.00"]),
     ] {
         let events = fixture.feed(reader, from).await;
         assert_eq!(summary(&events), format!("Settled{postings}"), "{reader}");

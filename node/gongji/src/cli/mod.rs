@@ -109,10 +109,7 @@ enum Command {
     /// Recalculates every sum of the ledger from a node's records, and reports wrong ones
     Audit(audit::AuditArgs),
     /// Prints the administration log of a node, and checks that nobody has changed it
-    Trail {
-        /// The node's data directory
-        data_dir: PathBuf,
-    },
+    Trail(trail::TrailArgs),
     /// Gathers the facts about an incident
     #[command(subcommand)]
     Debug(debug::DebugCommand),
@@ -184,7 +181,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Proof(command) => block_on(proof::run(command)),
         Command::Ledger(command) => export::run(command),
         Command::Audit(args) => audit::run(args),
-        Command::Trail { data_dir } => Ok(trail::run(&data_dir)?),
+        Command::Trail(args) => Ok(trail::run(&args)?),
         Command::Debug(command) => block_on(debug::run(command)),
         Command::Gateway(args) => block_on(gateway::run(args)),
         Command::Backup(command) => backup::run(command),

@@ -536,7 +536,23 @@ fn with_sums(payment: &Value) -> Value {
     // Older nodes do not add up the donors' parts.
     let aid = rows(&payment["legs"]).iter().filter_map(|leg| yuan::parse(leg["amount"].as_str()?)).sum();
     flat["aid"] = yuan::text(aid).into();
-    flat
+    without_hidden_sums(flat)
+}
+
+/// Leaves out the zeros that stand for the rest of a bill in a donor's part of it. A whole record is not marked.
+fn without_hidden_sums(mut record: Value) -> Value {
+    let hidden: &[&str] = if record["partial"] == true {
+        &["own", "cash", "cash_refunded", "own_first", "reinstated"]
+    } else {
+        &["partial"]
+    };
+    if let Value::Object(fields) = &mut record {
+        fields.retain(|name, _| !hidden.contains(&name.as_str()));
+    }
+    if let Some(Value::Array(refunds)) = record.get_mut("refunds") {
+        *refunds = refunds.drain(..).map(without_hidden_sums).collect();
+    }
+    record
 }
 
 fn rows(list: &Value) -> &[Value] {
@@ -549,7 +565,7 @@ fn table(records: &[Value], fields: &[&str]) -> String {
 
 /// The result for a response with one record, in the field `name`.
 fn record(response: Value, name: &str) -> QueryResult {
-    let text = show::record(&response[name]);
+    let text = show::record(&without_hidden_sums(response[name].clone()));
     QueryResult { response, text }
 }
 

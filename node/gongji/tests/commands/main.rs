@@ -27,3 +27,4 @@ mod single_node;
 mod statement;
 mod submit;
 mod systemd;
+mod trail;

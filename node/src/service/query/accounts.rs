@@ -25,7 +25,8 @@ impl QueryCall<'_> {
         let is_own = self.viewer.is_party(&state, &Parties::area(area));
         let record = state.bookings.get((area, BookingName::Reference(reference)));
         let record = record.filter(|record| is_own || self.viewer.may_see(&state, record.person));
-        let record = record.ok_or_else(|| not_found("the area has not used this reference"))?;
+        let absent = "the area has not used this reference, or this certificate may not see its booking";
+        let record = record.ok_or_else(|| not_found(absent))?;
         self.note_access_to(&state, record.person);
         let booking = Some(wire::booking_to_proto(&state, area, Some(reference), record));
         Ok(pb::GetBookingResponse { header, booking })

@@ -3,6 +3,7 @@
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::activity::ACTIVITY_SECONDS;
 use crate::service::fault_status;
+use crate::service::redaction::{Bill, Disclosure};
 use ::ledger::state::{Payee, PaymentNo, PaymentRecord};
 use ::ledger::{Day, Fen, Institution, PaymentId, Position, State};
 use proto::v1 as pb;
@@ -23,13 +24,23 @@ struct Filter {
 }
 
 impl Filter {
-    fn matches(&self, payment: &PaymentRecord) -> bool {
+    fn matches_occasion(&self, payment: &PaymentRecord) -> bool {
         let is_payee =
             |code| matches!(payment.payee, Payee::Institution(institution, _) if institution == code);
-        self.institution.is_none_or(is_payee)
-            && self.amount.is_none_or(|amount| payment.amount == amount)
-            && self.day.is_none_or(|day| payment.at.day() == day)
-            && [pb::PaymentState::Unspecified, wire::payment_state(payment)].contains(&self.state)
+        self.institution.is_none_or(is_payee) && self.day.is_none_or(|day| payment.at.day() == day)
+    }
+
+    fn matches_sums(&self, amount: Option<Fen>, state: pb::PaymentState) -> bool {
+        self.amount.is_none_or(|wanted| amount == Some(wanted))
+            && [pb::PaymentState::Unspecified, state].contains(&self.state)
+    }
+
+    /// The list, as the audit trail names it.
+    fn description(&self) -> String {
+        let institution = self.institution.map(|code| format!(" to {}", code.as_str()));
+        let amount = self.amount.map(|amount| format!(" of {} yuan", wire::format_fen(amount.get().into())));
+        let day = self.day.map(|day| format!(" on {}", wire::format_day(day)));
+        format!("the latest payments{}", [institution, amount, day].into_iter().flatten().collect::<String>())
     }
 
     /// The payments to search before a position, the newest first.
@@ -71,6 +82,9 @@ impl QueryCall<'_> {
         let before = before.unwrap_or(PaymentId(Position { index: u64::MAX, offset: 0 }));
         let (latest, older) =
             self.latest_payments(&filter, before, MAX_LISTED_PAYMENTS.min(request.latest as usize))?;
+        if !latest.is_empty() {
+            self.note_access(&filter.description());
+        }
         let figures =
             if self.viewer.identity().may_monitor() { self.national_figures()? } else { Default::default() };
         let header = Some(self.shared.reply_header(&self.shared.reader()?));
@@ -91,9 +105,7 @@ impl QueryCall<'_> {
             let state = self.shared.reader()?;
             for number in filter.candidates(&state, before).take(PAYMENTS_PER_STEP) {
                 before = state.payments.key(number);
-                if filter.matches(&state.payments[number]) && self.authorize_read(&state, number) {
-                    latest.push(self.payment_details(&state, number));
-                }
+                latest.extend(self.matching_payment(&state, filter, number));
                 if latest.len() == limit {
                     break;
                 }
@@ -104,6 +116,27 @@ impl QueryCall<'_> {
             scanned += PAYMENTS_PER_STEP;
         }
         Ok((latest, if scanned == 0 { String::new() } else { before.0.to_string() }))
+    }
+
+    /// A payment, if the viewer may see it and it fits a filter. The filter compares only what the viewer sees, so
+    /// that a donor cannot find the whole amount by trying.
+    fn matching_payment(&self, state: &State, filter: &Filter, payment: PaymentNo) -> Option<pb::Payment> {
+        let record = &state.payments[payment];
+        let whole_matches = filter.matches_sums(Some(record.amount), wire::payment_state(record));
+        let may_be_partial = !record.legs.is_empty() && !self.viewer.identity().reads_everything();
+        // The parties may have to be read from disk, so they come last.
+        if !filter.matches_occasion(record)
+            || !(whole_matches || may_be_partial)
+            || !self.viewer.may_see(state, payment)
+        {
+            return None;
+        }
+        match Bill::of_payment(state, payment).disclosure(state, &self.viewer) {
+            Disclosure::Whole => whole_matches.then(|| self.payment_details(state, payment)),
+            Disclosure::Parts(_) => Some(self.payment_details(state, payment)).filter(|part| {
+                filter.matches_sums(wire::amount_from_proto("amount", &part.amount).ok(), part.state())
+            }),
+        }
     }
 
     /// The figures of the whole nation.

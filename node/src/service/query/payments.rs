@@ -1,7 +1,9 @@
-//! Queries for single payments, and a payment with all that the viewer may know of it.
+//! Queries for single payments, holds and refunds, and a payment with all that the viewer may know of it.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
+use crate::health::admin_log::LookKind;
 use crate::service::authorization::Parties;
+use crate::service::redaction::{Bill, Disclosure};
 use ::ledger::query::sources::{Obstacle, obstacles};
 use ::ledger::query::{history, movements};
 use ::ledger::state::{PaymentNo, RefundNo, Spent};
@@ -17,9 +19,51 @@ impl QueryCall<'_> {
     pub async fn get_payment(&self, request: pb::GetPaymentRequest) -> Answered<pb::GetPaymentResponse> {
         let id = wire::payment_from_proto("payment", &request.payment).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
-        let payment = state.payments.find(id).filter(|payment| self.authorize_read(&state, *payment));
-        let payment = payment.ok_or_else(|| not_found("there is no such settlement"))?;
-        Ok(pb::GetPaymentResponse { header, payment: Some(self.payment_details(&state, payment)) })
+        let payment = state.payments.find(id).filter(|payment| self.viewer.may_see(&state, *payment));
+        let payment = payment
+            .ok_or_else(|| not_found("there is no such settlement, or this certificate may not see it"))?;
+        let payment = self.payment_details(&state, payment);
+        self.note_payment(&payment);
+        Ok(pb::GetPaymentResponse { header, payment: Some(payment) })
+    }
+
+    pub async fn get_hold(&self, request: pb::GetHoldRequest) -> Answered<pb::GetHoldResponse> {
+        let id = wire::hold_from_proto("hold", &request.hold).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
+        let hold = state.holds.find(id).filter(|hold| self.viewer.may_see(&state, *hold));
+        let hold =
+            hold.ok_or_else(|| not_found("there is no such hold, or this certificate may not see it"))?;
+        let hold = match Bill::of_hold(&state, hold).disclosure(&state, &self.viewer) {
+            Disclosure::Whole => wire::hold_to_proto(&state, hold),
+            Disclosure::Parts(parts) => parts.hold(&state, hold),
+        };
+        let persons = once(&hold.beneficiary).chain(hold.legs.iter().map(|leg| &leg.donor));
+        self.note_persons_in(LookKind::Payment, persons.cloned(), &format!("hold {}", hold.hold));
+        Ok(pb::GetHoldResponse { header, hold: Some(hold) })
+    }
+
+    pub async fn get_refund(&self, request: pb::GetRefundRequest) -> Answered<pb::GetRefundResponse> {
+        let id = wire::refund_from_proto("refund", &request.refund).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
+        let absent = || not_found("there is no such refund, or this certificate may not see it");
+        let refund = state.refunds.find(id).filter(|refund| self.viewer.may_see(&state, *refund));
+        let refund = refund.ok_or_else(absent)?;
+        let payment = state.refunds[refund].payment;
+        let whole = wire::payment_to_proto(&state, payment);
+        let (refund, payment) = match Bill::of_payment(&state, payment).disclosure(&state, &self.viewer) {
+            Disclosure::Whole => (wire::refund_to_proto(&state, refund), whole),
+            Disclosure::Parts(parts) => {
+                (parts.refund(&state, refund).ok_or_else(absent)?, parts.payment(&state, payment, whole))
+            }
+        };
+        self.note_payment(&payment);
+        Ok(pb::GetRefundResponse { header, refund: Some(refund) })
+    }
+
+    /// Notes a look at the persons whom a payment shows.
+    fn note_payment(&self, payment: &pb::Payment) {
+        let persons = once(&payment.beneficiary).chain(payment.legs.iter().map(|leg| &leg.donor));
+        self.note_persons_in(LookKind::Payment, persons.cloned(), &format!("payment {}", payment.payment));
     }
 
     /// Returns an institution's payments with a reference that the viewer may see, the newest first. Those of the codes
@@ -34,31 +78,56 @@ impl QueryCall<'_> {
         let record = record.ok_or_else(|| not_found("the institution is not registered"))?;
         let codes = once(institution).chain(record.predecessors().iter().copied());
         let payments = codes.flat_map(|code| indexed_payments(&state, code, reference).into_iter().rev());
-        let visible = payments.filter(|payment| self.authorize_read(&state, *payment));
-        let payments = visible.map(|payment| self.payment_details(&state, payment)).collect();
+        let visible = payments.filter(|payment| self.may_see_invoice(&state, *payment));
+        let payments: Vec<_> = visible.map(|payment| self.payment_details(&state, payment)).collect();
+        payments.iter().for_each(|payment| self.note_payment(payment));
         Ok(pb::FindPaymentResponse { header, payments })
     }
 
-    /// A payment with the reasons for its cash, its refunds, and its shares in the clearing.
-    pub fn payment_details(&self, state: &State, payment: PaymentNo) -> pb::Payment {
-        let refunds: Vec<RefundNo> = history::refunds(state, payment).take(MAX_REFUNDS).collect();
-        let sees_all_lines = self.viewer.authorize_area_sums().is_ok();
-        let shares = movements::shares(state, payment, &refunds).into_iter().map(|(key, fen)| {
-            let (_, payer, payee, ..) = key;
-            let is_own = |area| self.viewer.is_party(state, &Parties::area(area));
-            wire::share_to_proto(state, key, fen, sees_all_lines || is_own(payer) || is_own(payee))
-        });
-        pb::Payment {
-            obstacles: self.obstacles(state, payment),
-            refunds: refunds.iter().rev().map(|refund| wire::refund_to_proto(state, *refund)).collect(),
-            refunds_missing: !refunds_are_complete(state, payment, &refunds),
-            clearing: shares.collect(),
-            ..wire::payment_to_proto(state, payment)
-        }
+    /// True if the viewer may know a payment's reference and the number of its bill. Others must not find them by
+    /// trying.
+    fn may_see_invoice(&self, state: &State, payment: PaymentNo) -> bool {
+        self.viewer.may_see(state, payment)
+            && match Bill::of_payment(state, payment).disclosure(state, &self.viewer) {
+                Disclosure::Whole => true,
+                Disclosure::Parts(parts) => parts.has_invoice(),
+            }
     }
 
-    /// The reasons for a payment's cash. An institution or a donor does not learn about the patient's other
-    /// relatives.
+    /// What the viewer sees of a payment, with the reasons for its cash, its refunds, and its shares in the clearing.
+    pub fn payment_details(&self, state: &State, payment: PaymentNo) -> pb::Payment {
+        let disclosure = Bill::of_payment(state, payment).disclosure(state, &self.viewer);
+        let refunds: Vec<RefundNo> = history::refunds(state, payment).take(MAX_REFUNDS).collect();
+        let sees_all_lines = self.viewer.authorize_area_sums().is_ok();
+        let shares = movements::shares(state, payment, &refunds).into_iter().filter_map(|(key, fen)| {
+            let (_, payer, payee, ..) = key;
+            let is_own =
+                [payer, payee].into_iter().any(|area| self.viewer.is_party(state, &Parties::area(area)));
+            // The share of another area has the money of other persons.
+            let is_shown = is_own || matches!(disclosure, Disclosure::Whole);
+            is_shown.then(|| wire::share_to_proto(state, key, fen, sees_all_lines || is_own))
+        });
+        let clearing = shares.collect();
+        let refunds_missing = !refunds_are_complete(state, payment, &refunds);
+
+        let whole = pb::Payment {
+            obstacles: self.obstacles(state, payment),
+            ..wire::payment_to_proto(state, payment)
+        };
+        let oldest_first = refunds.iter().rev().copied();
+        let (shown, refunds) = match disclosure {
+            Disclosure::Whole => {
+                (whole, oldest_first.map(|refund| wire::refund_to_proto(state, refund)).collect())
+            }
+            Disclosure::Parts(parts) => (
+                parts.payment(state, payment, whole),
+                oldest_first.filter_map(|refund| parts.refund(state, refund)).collect(),
+            ),
+        };
+        pb::Payment { refunds, refunds_missing, clearing, ..shown }
+    }
+
+    /// The reasons for a payment's cash. An institution learns only those that its result names.
     fn obstacles(&self, state: &State, payment: PaymentNo) -> Vec<pb::Obstacle> {
         let visible = obstacles(state, payment).into_iter().filter_map(|(relation, obstacle)| {
             let message = wire::obstacle_to_proto(state, relation, obstacle);

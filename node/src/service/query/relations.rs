@@ -1,7 +1,7 @@
 //! Queries for the relations and balances of a person.
 
 use super::pagination::{make_token, page_rows, read_token, truncate_page};
-use super::{Answered, QueryCall, invalid_field, not_found};
+use super::{Answered, NO_SUCH_PERSON, QueryCall, invalid_field, not_found};
 use ::ledger::query::history::{ended_as_beneficiary, ended_as_donor};
 use ::ledger::query::relations::{given, proposed};
 use ::ledger::state::{CaseState, PersonNo, RelationNo, State};
@@ -54,7 +54,7 @@ impl QueryCall<'_> {
         }
         let person = match self.find_visible_person(&state, person) {
             Ok(person) => person,
-            // A person who is not enrolled cannot be a donor, so the list is empty.
+            // A person who is missing cannot be a donor, so the list is empty. So it is for a hidden one.
             Err(_) if request.side() == Side::Donor => {
                 return Ok(pb::ListRelationsResponse { header, ..Default::default() });
             }
@@ -99,7 +99,7 @@ impl QueryCall<'_> {
     /// Finds a person whom the viewer may see.
     pub fn find_visible_person(&self, state: &State, person: Person) -> Answered<PersonNo> {
         let found = state.find_person(person).filter(|person| self.authorize_read(state, *person));
-        found.ok_or_else(|| not_found("the person is not enrolled"))
+        found.ok_or_else(|| not_found(NO_SUCH_PERSON))
     }
 }
 

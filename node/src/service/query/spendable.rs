@@ -1,10 +1,15 @@
 //! The query for the money that would pay a person's bill.
 
-use super::{Answered, QueryCall, invalid_field, not_found};
+use super::{Answered, NO_SUCH_PERSON, QueryCall, invalid_field, not_found};
 use crate::service::fault_status;
 use ::ledger::State;
-use ::ledger::query::sources::spendable;
+use ::ledger::query::relations::given;
+use ::ledger::query::sources::{Obstacle, Source, spendable};
+use ::ledger::state::{PersonNo, RelationNo};
 use proto::v1 as pb;
+
+/// The maximum number of a donor's relations that are examined. The state is locked meanwhile.
+const MAX_GIVEN: usize = 32;
 
 impl QueryCall<'_> {
     pub async fn get_spendable(
@@ -24,11 +29,24 @@ impl QueryCall<'_> {
         }
         let query = |state: &State| {
             let person = state.find_person(id).filter(|person| self.viewer.may_see(state, *person))?;
-            Some(wire::spendable_to_proto(state, person, &spendable(state, person, institution)))
+            let own = wire::spendable_to_proto(state, person, &spendable(state, person, institution));
+            Some(pb::Spendable { given: given_sources(state, person), ..own })
         };
         let (index, found) = self.shared.state.preview(now, query).map_err(fault_status)?;
-        let spendable = Some(found.ok_or_else(|| not_found("the person is not enrolled"))?);
+        let spendable = Some(found.ok_or_else(|| not_found(NO_SUCH_PERSON))?);
         let header = pb::ReplyHeader { index, ..self.shared.reply_header(&self.shared.reader()?) };
         Ok(pb::GetSpendableResponse { header: Some(header), spendable })
     }
+}
+
+/// What each of a donor's relations would pay of a bill in its beneficiary's area, or what stands in its way.
+fn given_sources(state: &State, donor: PersonNo) -> Vec<pb::Source> {
+    let source = |relation: RelationNo| {
+        let bill = spendable(state, state.owner(state.relations[relation].beneficiary), None);
+        let source = bill.sources.into_iter().find(|source| source.relation == Some(relation))?;
+        let obstacle = source.obstacle.or(bill.refusal.map(Obstacle::Rule));
+        Some(wire::source_to_proto(state, Source { obstacle, ..source }))
+    };
+    let active = given(state, donor, None).filter(|relation| state.relations[*relation].is_active());
+    active.take(MAX_GIVEN).filter_map(source).collect()
 }

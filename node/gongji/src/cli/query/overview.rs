@@ -45,6 +45,7 @@ const ENDED: [&str; 9] = [
     "returned",
 ];
 const SOURCE: [&str; 5] = ["relation", "donor", "kinship", "amount", "obstacle"];
+const STOPPED: [&str; 5] = ["relation", "beneficiary", "kinship", "unused", "obstacle"];
 const PAYMENT: [&str; 9] =
     ["payment", "at", "institution", "amount", "own", "aid", "cash", "state", "obstacles"];
 pub(super) const AID: [&str; 6] = ["payment", "at", "beneficiary", "institution", "amount", "refunded"];
@@ -175,6 +176,8 @@ fn text(overview: &Value, relations: &str) -> String {
         tr!("a bill would be refused now: {refusal}", refusal)
     };
     let sources: Vec<Value> = rows(&spendable["sources"]).iter().map(source_row).collect();
+    let stopped = rows(&spendable["given"]).iter().filter(|source| !source["obstacle"].is_null());
+    let stopped: Vec<Value> = stopped.map(source_row).collect();
     let payment = |payment: &Value| {
         let reasons = rows(&payment["obstacles"]).iter().map(|entry| {
             let relation = show::format_value("relation", &entry["relation"]);
@@ -189,6 +192,7 @@ fn text(overview: &Value, relations: &str) -> String {
         section(&tr!("Sources, in the order of deduction"), &sources, &SOURCE),
         format!("\n\n{}", show::record(&overview["person"])),
         format!("\n\n{}\n{relations}", tr!("Relations")),
+        section(&tr!("Aid for relatives that cannot pay now"), &stopped, &STOPPED),
         section(&tr!("Payments for the person"), &payments, &PAYMENT),
         section(&tr!("Paid for relatives"), &parts, &AID),
         section(&tr!("Added to quotas"), list("grants"), &GRANT),

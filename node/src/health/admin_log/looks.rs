@@ -1,0 +1,87 @@
+//! Decides which looks at records get a line in the audit trail.
+//!
+//! Programs look all day long: a gateway forecasts the bill of every patient. So the lines of a reader are
+//! limited. Each kind of look has a limit of its own, so that such work does not keep a clerk's look at a
+//! person from being named, even if both use one certificate.
+
+use std::collections::{HashMap, HashSet};
+
+/// The period in which a reader's looks at the same records count as one, in milliseconds.
+pub(super) const PERIOD_MS: u64 = 10 * 60_000;
+/// The maximum number of looks of one kind that are named for a reader in such a period.
+const MAX_NAMED_LOOKS: usize = 1_000;
+
+/// The way in which a reader has looked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum LookKind {
+    /// A query for a person's records.
+    Person,
+    /// A query for one payment, hold or refund.
+    Payment,
+    /// A forecast.
+    Forecast,
+    /// A request that has one line, whomever it shows: a list, a stream, a result or a receipt.
+    Request,
+}
+
+impl LookKind {
+    fn plural(self) -> &'static str {
+        match self {
+            LookKind::Person => "persons",
+            LookKind::Payment => "payments",
+            LookKind::Forecast => "forecasts",
+            LookKind::Request => "lists, results and receipts",
+        }
+    }
+}
+
+/// What each reader has looked at in one period.
+#[derive(Debug, Default)]
+pub(super) struct Looks {
+    period: u64,
+    subjects: HashMap<(String, LookKind), HashSet<String>>,
+}
+
+impl Looks {
+    /// Counts a look. Returns its description, if it needs a line.
+    pub(super) fn count(&mut self, period: u64, who: &str, kind: LookKind, subject: &str) -> Option<String> {
+        if self.period != period {
+            *self = Looks { period, subjects: HashMap::new() };
+        }
+        let seen = self.subjects.entry((who.to_owned(), kind)).or_default();
+        if seen.len() > MAX_NAMED_LOOKS || !seen.insert(subject.to_owned()) {
+            return None;
+        }
+        if seen.len() > MAX_NAMED_LOOKS {
+            let plural = kind.plural();
+            return Some(format!(
+                "look at more than {MAX_NAMED_LOOKS} {plural}; the others of these ten minutes are not named"
+            ));
+        }
+        Some(format!("look at {subject}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LookKind::{Forecast, Payment, Person, Request};
+    use super::*;
+
+    #[test]
+    fn a_look_has_one_line_in_a_period_and_a_flood_hides_no_look_of_another_kind_or_reader() {
+        let mut looks = Looks::default();
+        assert_eq!(looks.count(1, "auditor", Person, "person 1").as_deref(), Some("look at person 1"));
+        assert_eq!(looks.count(1, "auditor", Person, "person 1"), None);
+        for kind in [Forecast, Payment, Request] {
+            let flood = (0..3 * MAX_NAMED_LOOKS)
+                .filter_map(|number| looks.count(1, "province/32", kind, &format!("person {number}")));
+            let flood: Vec<String> = flood.collect();
+            assert_eq!(flood.len(), MAX_NAMED_LOOKS + 1);
+            assert!(flood[MAX_NAMED_LOOKS].contains(&format!("1000 {}; the others", kind.plural())));
+        }
+        assert!(looks.count(1, "province/32", Person, "person 2").is_some());
+        assert!(looks.count(1, "agency/320500", Forecast, "person 2").is_some());
+        assert!(looks.count(2, "auditor", Person, "person 1").is_some());
+        assert!(looks.count(2, "province/32", Forecast, "person 1").is_some());
+    }
+}

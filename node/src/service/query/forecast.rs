@@ -1,0 +1,105 @@
+//! The query for the result that a transaction would have.
+//!
+//! A forecast of a huge bill shows a balance, and so does the hint of a refusal. Nothing of it reaches the
+//! journal, so it counts as a look at the persons whom it is about.
+
+use super::{Answered, QueryCall};
+use crate::health::admin_log::LookKind;
+use crate::service::authorization::{Visible, authorize_caller};
+use crate::service::{fault_status, parse_client_transaction};
+use ::ledger::state::PersonNo;
+use ::ledger::{Answer, Caller, Event, Outcome, Position, State};
+use platform::clock;
+use proto::status;
+use proto::v1 as pb;
+use serde_json::Value;
+use std::sync::LazyLock;
+use wire::json::JsonCodec;
+
+static TRANSACTION: LazyLock<JsonCodec> = LazyLock::new(|| JsonCodec::of("Transaction"));
+
+impl QueryCall<'_> {
+    pub async fn forecast(&self, request: pb::ForecastRequest) -> Answered<pb::ForecastResponse> {
+        let mut message =
+            request.transaction.ok_or_else(|| status::bad_field("transaction", "is missing"))?;
+        let now = self.shared.consensus.now().await;
+        if message.request_id.is_empty() {
+            message.request_id = wire::request_id_to_proto(clock::request_id(now));
+        }
+        let transaction = parse_client_transaction(&message)
+            .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
+        authorize_caller(self.shared, self.viewer.identity(), &transaction.caller).await?;
+        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
+        let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
+
+        let fields = TRANSACTION.write_short(&message);
+        let reader = self.shared.reader()?;
+        let mut persons = Vec::new();
+        add_named_persons(&reader, "", &fields, &mut persons);
+        if let Outcome::Done(events) = &outcome {
+            persons.extend(events.iter().flat_map(|event| payers(&reader, event)));
+        }
+        let occasion = match transaction.caller {
+            // A gateway forecasts for many institutions.
+            Caller::Institution(code) => format!("a forecast for {}", code.as_str()),
+            _ => "a forecast".to_owned(),
+        };
+        let ids = persons.into_iter().map(|person| wire::format_person(reader.current_id(person)));
+        self.note_persons_in(LookKind::Forecast, ids, &occasion);
+
+        // A forecast has no position in the log.
+        let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);
+        let result = wire::answer_to_proto(transaction.request, &answer);
+        Ok(pb::ForecastResponse { header: Some(self.shared.reply_header(&reader)), result: Some(result) })
+    }
+}
+
+/// Adds the persons that a field of a transaction names, by their ids or by one of their records. It goes by the
+/// names of fields, so that it covers every verb.
+fn add_named_persons(state: &State, field: &str, value: &Value, persons: &mut Vec<PersonNo>) {
+    match value {
+        Value::Object(fields) => {
+            for (field, value) in fields {
+                add_named_persons(state, field, value, persons);
+            }
+        }
+        Value::String(id) => persons.extend(named_persons(state, field, id).unwrap_or_default()),
+        // Lists have days, or the order of relations whose beneficiary is named.
+        Value::Array(_) | Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}
+
+fn named_persons(state: &State, field: &str, id: &str) -> Option<Vec<PersonNo>> {
+    Some(match field {
+        "relation" => persons_of(state, state.relations.find(wire::relation_from_proto(field, id).ok()?)),
+        "offer" => persons_of(state, state.offers.find(wire::offer_from_proto(field, id).ok()?)),
+        "application" => {
+            persons_of(state, state.applications.find(wire::application_from_proto(field, id).ok()?))
+        }
+        "payment" => persons_of(state, state.payments.find(wire::payment_from_proto(field, id).ok()?)),
+        "hold" => persons_of(state, state.holds.find(wire::hold_from_proto(field, id).ok()?)),
+        "case" => persons_of(state, state.cases.find(wire::case_from_proto(field, id).ok()?)),
+        _ => persons_of(state, state.find_person(wire::person_from_proto(field, id).ok()?)),
+    })
+}
+
+/// The persons whose money an event would move, although the transaction may not name them.
+fn payers(state: &State, event: &Event) -> Vec<PersonNo> {
+    match event {
+        Event::Settled { legs, .. } | Event::SpendAuthorised { legs, .. } => {
+            let relations = legs.iter().filter_map(|leg| state.relations.find(leg.relation));
+            relations.map(|relation| state.relations[relation].donor).collect()
+        }
+        Event::Refunded { payment, .. } | Event::RefundUndone { payment, .. } => {
+            persons_of(state, state.payments.find(*payment))
+        }
+        Event::HoldReleased { hold, .. } => persons_of(state, state.holds.find(*hold)),
+        Event::RelationReleased { relation, .. } => persons_of(state, state.relations.find(*relation)),
+        _ => Vec::new(),
+    }
+}
+
+fn persons_of(state: &State, record: Option<impl Visible>) -> Vec<PersonNo> {
+    let parties = record.and_then(|record| record.parties(state));
+    parties.iter().flat_map(|parties| parties.persons()).collect()
+}
