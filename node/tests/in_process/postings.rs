@@ -216,7 +216,15 @@ fn fen(amount: &str) -> i64 {
 fn check(events: &[&FeedEvent], before: &BTreeMap<String, [i64; 2]>, after: &BTreeMap<String, [i64; 2]>) {
     for (person, [total, available]) in after {
         let [mut posted, mut freed] = before.get(person).copied().unwrap_or_default();
-        let postings = events.iter().flat_map(|event| &event.postings);
+        // Retained money counts as available all along. The end of a retention says how much of it a book may debit.
+        let (ends, others): (Vec<&FeedEvent>, Vec<&FeedEvent>) =
+            events.iter().partition(|event| matches!(kind(event), Kind::RetentionEnded(_)));
+        for posting in
+            ends.iter().flat_map(|event| &event.postings).filter(|posting| posting.person == *person)
+        {
+            assert!(posting.kind() == PostingKind::Freed && fen(&posting.amount) <= *available, "{ends:#?}");
+        }
+        let postings = others.iter().flat_map(|event| &event.postings);
         for posting in postings.filter(|posting| posting.person == *person) {
             let [to_total, to_available] = match posting.kind() {
                 PostingKind::Credited => [1, 1],
