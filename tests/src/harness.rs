@@ -55,8 +55,11 @@ fn test_name() -> String {
 pub fn replay_command(seed: u64) -> String {
     let settings = other_settings();
     let name = test_name();
+    let runs_ignored =
+        std::env::args().any(|argument| argument == "--ignored" || argument == "--include-ignored");
+    let ignored = if runs_ignored { " --include-ignored" } else { "" };
     format!(
-        "replay: GONGJI_TEST_SEED={seed} {settings}cargo test{PROFILE_FLAG} --workspace --test system {name} -- --nocapture"
+        "replay: GONGJI_TEST_SEED={seed} {settings}cargo test{PROFILE_FLAG} --workspace --test system {name} -- --nocapture{ignored}"
     )
 }
 

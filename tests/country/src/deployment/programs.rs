@@ -11,9 +11,13 @@ use tests::program;
 
 /// The library that `faketime` preloads. That command is not used itself, because a kill would leave its child running.
 static LIBFAKETIME: LazyLock<String> = LazyLock::new(|| {
-    let mut command = Command::new("faketime");
-    command.args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"]);
-    program::finish(command, b"").stdout.trim().to_owned()
+    let ask = |_| {
+        let mut command = Command::new("faketime");
+        command.args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"]);
+        program::finish(command, b"").stdout.trim().to_owned()
+    };
+    // The command fails if a killed process with its id has left shared memory behind. Each attempt has another id.
+    (0..20).map(ask).find(|library| !library.is_empty()).expect("faketime names its library")
 });
 
 /// A program with its arguments.
