@@ -27,6 +27,7 @@ mod renewal;
 mod robustness;
 mod seals;
 mod second_wallet;
+mod senders;
 mod single_node;
 mod slow_link;
 mod spendable;

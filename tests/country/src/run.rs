@@ -104,6 +104,7 @@ impl Run {
         self.begin_day(calendar::add_days(first, LAST_DAY)).await;
         clearing::clear(&mut self.country, last_month.expect("a month has passed")).await;
         judge::compare_books(&self.country).await;
+        judge::compare_senders(&self.country, &mut self.processes).await;
     }
 
     async fn begin_day(&mut self, day: Date) {

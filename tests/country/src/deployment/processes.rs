@@ -187,6 +187,34 @@ impl Processes {
         self.start_daemons().await;
     }
 
+    /// Saves a backup, loses all nodes, and restores the ledger on a new one. Returns the address of that node.
+    pub async fn restore_from_backup(&mut self, ledger: &Ledger) -> String {
+        self.daemons.iter_mut().for_each(Daemon::kill);
+        let backup = self.folder.join("last.backup");
+        let operator = ledger.certificates.folder_of("operator");
+        let nodes = ledger.addresses.join(",");
+        let save = Invocation::new(
+            program::gongji(),
+            &[&"backup", &"save", &"--out", &backup, &"--certs", &operator],
+        );
+        save.and(&["--addr", &nodes]).run(&self.clock).await;
+        self.cluster.kill_all();
+
+        // The new node has the addresses of a lost one.
+        let lost = self.cluster.member(0);
+        let new = self.cluster.add_node(lost.node + 1);
+        let node = &mut self.cluster.nodes[new];
+        node.peers = lost.peer_address;
+        node.clients = lost.api_address;
+        ledger.certificates.issue_for_node(node.id, node.clients.split(':').next().expect("a host"));
+        let founder = format!("{}={},{}", node.id, node.peers, node.clients);
+        let restore =
+            Invocation::new(program::gongji(), &[&"restore", &"--from", &backup, &"--data-dir", &node.data]);
+        restore.and(&["--node", &founder]).run(&self.clock).await;
+        self.cluster.restart(new).await.expect("the restored node starts");
+        self.cluster.address(new)
+    }
+
     async fn start_daemons(&mut self) {
         join_all(self.daemons.iter_mut().map(|daemon| daemon.start(&self.clock))).await;
     }

@@ -8,6 +8,9 @@ mod bills;
 mod days;
 mod provinces;
 mod readings;
+mod senders;
+
+pub use senders::compare_senders;
 
 use crate::country::Country;
 use crate::story::Subject;
