@@ -35,8 +35,14 @@ pub async fn transfer(country: &mut Country) -> Option<()> {
         return None;
     }
     country.people[index].area = to;
-    accounts::credit(country, index, 300_000).await;
+    accounts::credit(country, index, first_credit(index)).await;
     Some(())
+}
+
+/// The first contribution in a new area. No two persons get the same: a bridge waits while the untouched accounts of two
+/// strangers who have shared an id look alike.
+fn first_credit(person: usize) -> Fen {
+    300_000 + Fen::try_from(person).expect("few persons")
 }
 
 /// An area of another province than that of a person's insurance.
@@ -64,7 +70,7 @@ pub async fn start_anew_elsewhere(country: &mut Country) -> Option<()> {
     let has_come_along = record["person"]["account"]["area"] == to;
     let account_area = if has_come_along { Some(to) } else { person.account_area };
     country.people[index] = Person { insurance, area: to, account_area, ..person };
-    accounts::credit(country, index, 300_000).await;
+    accounts::credit(country, index, first_credit(index)).await;
     Some(())
 }
 
