@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes the files that follow from the source: generated code, stored bytes, the table of rights, the leaves of receipts,
+# Writes the files that follow from the source: generated code, stored bytes, the tables of rights, the leaves of receipts,
 # docs/openapi.json and the published names. Tests compare them. Read the difference before you commit it: stored bytes of
 # older lines may not change.
 set -eu
@@ -9,6 +9,7 @@ export UPDATE_GOLDENFILES=1
 cargo test --workspace --quiet --test generator
 cargo test --workspace --quiet --test proto
 cargo test --workspace --quiet --test ledger -- golden:: scripts:: rules::
+cargo test --workspace --quiet --test in_process rights::
 cargo test --workspace --quiet --lib -- notary openapi
 cargo test --workspace --quiet --bin gongji --test sdk --test in_process --test commands --test bridge are_published
 git add --intent-to-add .

@@ -2,7 +2,7 @@
 
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Settings;
-use client::trust::{Name, Purpose};
+use client::trust::{Job, Name, Purpose};
 use client::v1::cluster_client::ClusterClient;
 use client::v1::{AccountKeepingVersion, FeedEvent, ServerInfoRequest};
 use client::{Caller, Client, Error, Keyring};
@@ -124,14 +124,16 @@ pub fn ledger_error(error: Error) -> BridgeError {
     }
 }
 
-/// Opens a folder of certificates, and checks that it has a valid one with the province's name.
+/// Opens a folder of certificates, and checks that it has a valid one for the province's bridge.
 fn open_keyring(folder: &Path, province: u8, caller: &Caller) -> Result<Keyring> {
     let keyring = Keyring::open(folder).map_err(ledger_error)?;
     let keys = keyring.keys();
     let pair = keys.pair(&Purpose::Caller(caller.clone()));
+    let narrow = Name::Job(Job::Bridge(province));
+    let broad = Name::Province(province);
     let problem = match keys.authorities().own(pair) {
-        Ok(_) if pair.names.contains(&Name::Province(province)) => return Ok(keyring),
-        Ok(_) => format!("none has the name province/{province}"),
+        Ok(_) if pair.names.contains(&narrow) || pair.names.contains(&broad) => return Ok(keyring),
+        Ok(_) => format!("{}.crt has neither the name {narrow} nor {broad}", pair.file),
         Err(refused) => format!("{}.crt is refused: {refused}", pair.file),
     };
     Err(ledger_error(Error::Certificates { folder: folder.into(), problem }))
@@ -261,7 +263,7 @@ async fn check_node(settings: &Settings, node: &str, cluster: &str) -> Result<St
     single_node.ledger.nodes = vec![node.to_owned()];
     match Ledger::open(&single_node)?.identify().await {
         Ok(info) if info.cluster == cluster => {
-            Ok(tr!("node {node}: accepts province/{}", node, settings.province))
+            Ok(tr!("node {node}: accepts the certificate for province {}", node, settings.province))
         }
         Ok(_) => {
             let what = message!("{node} belongs to another cluster than the other nodes", node);

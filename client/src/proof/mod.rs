@@ -35,7 +35,7 @@ pub use continuation::Continuation;
 pub use head::{HeadSignature, SignedHead, TreeHead, Unreadable, WitnessKey, WitnessSecret, origin};
 pub use policy::{Quorum, WitnessPolicy};
 pub(crate) use seal::seal;
-pub use seal::{check_seal, may_sign, transaction_hash};
+pub use seal::{check_seal, may_sign, may_sign_call, transaction_hash};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use prost::Message;

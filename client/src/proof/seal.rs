@@ -76,7 +76,7 @@ pub fn check_seal(
 /// True if a system with these names may sign transactions of a caller.
 ///
 /// An agency may sign for all institutions of its province. So its signatures stay valid after an institution
-/// has moved to another area.
+/// has moved to another area. A bridge may sign only some of its province's transactions, which [`may_sign_call`] knows.
 pub fn may_sign(names: &[Name], caller: &Caller) -> bool {
     let shares_province = |name: &Name| match (name, caller) {
         (Name::Agency(area), Caller::Institution(code)) => {
@@ -85,4 +85,12 @@ pub fn may_sign(names: &[Name], caller: &Caller) -> bool {
         _ => false,
     };
     names.iter().any(|name| name.speaks_for(caller) || shares_province(name))
+}
+
+/// True if one of these names may sign both for a caller and this call.
+pub fn may_sign_call(names: &[Name], caller: &Caller, call: &pb::transaction::Call) -> bool {
+    names.iter().any(|name| match name {
+        Name::Job(job) => job.includes(call) && name.speaks_for(caller),
+        _ => may_sign(std::slice::from_ref(name), caller),
+    })
 }

@@ -13,7 +13,7 @@
 
 use super::authorities::{CertificateRefused, DAMAGED, is_revocation_list, own_names};
 use super::crypto::provider;
-use super::{Authorities, Holder, Name};
+use super::{Authorities, Holder, Job, Name, Office};
 use crate::caller::Caller;
 use crate::error::Error;
 use rustls::SignatureScheme;
@@ -103,24 +103,38 @@ pub enum Purpose {
 }
 
 impl Purpose {
-    /// Ranks a certificate for this purpose. The lowest rank fits best.
+    /// Ranks a certificate for this purpose. The lowest rank fits best: it is that of the name with the most rights.
     fn rank(&self, pair: &CertificateKeyPair) -> usize {
-        let has = |name: &dyn Fn(&Name) -> bool| pair.names.iter().any(name);
-        let order: [&dyn Fn(&Name) -> bool; 3] = match self {
-            Purpose::Caller(caller) => return usize::from(!has(&|name| name.speaks_for(caller))),
-            Purpose::Node(node) => return usize::from(!has(&|name| *name == Name::Node(*node))),
-            Purpose::Operate => [
+        // The jobs of people read all that their agency reads. Those of programs do not.
+        let is_desk = |name: &Name| matches!(name, Name::Job(Job::Staff { .. } | Job::Reader { .. }));
+        let rank = |order: &[&dyn Fn(&Name) -> bool]| {
+            order.iter().position(|fits| pair.names.iter().any(*fits)).unwrap_or(order.len())
+        };
+        match self {
+            Purpose::Caller(caller) => rank(&[
+                &|name| name.speaks_for(caller) && !matches!(name, Name::Job(_)),
+                &|name| name.speaks_for(caller) && is_desk(name),
+                &|name| name.speaks_for(caller),
+                // It can still read for the caller.
+                &|name| name.contains(caller) && is_desk(name),
+            ]),
+            Purpose::Node(node) => rank(&[&|name| *name == Name::Node(*node)]),
+            Purpose::Operate => rank(&[
                 &|name| matches!(name, Name::Operator { province: None, .. }),
                 &|name| matches!(name, Name::Operator { .. }),
                 &|name| matches!(name, Name::National | Name::Auditor | Name::Province(_)),
-            ],
-            Purpose::Read => [
-                &|name| matches!(name, Name::National | Name::Auditor),
+                &|name| is_desk(name) && name.office() == Some(Office::National),
+                &|name| is_desk(name) && matches!(name.office(), Some(Office::Province(_))),
+            ]),
+            Purpose::Read => rank(&[
+                &|name| *name == Name::Auditor || name.office() == Some(Office::National),
                 &|name| matches!(name, Name::Province(_)),
+                &|name| is_desk(name) && matches!(name.office(), Some(Office::Province(_))),
                 &|name| matches!(name, Name::Agency(_) | Name::Institution(_)),
-            ],
-        };
-        order.iter().position(|name| has(*name)).unwrap_or(order.len())
+                &is_desk,
+                &|name| matches!(name, Name::Job(_)),
+            ]),
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Names in certificates.
 
+use super::job::{Job, Office};
 use crate::caller::Caller;
 use std::fmt;
 use std::str::FromStr;
@@ -34,6 +35,8 @@ pub enum Name {
     },
     /// `node/32000001`: a node of the cluster.
     Node(u64),
+    /// `gateway/32`, `staff/320500/li.na` and others: one job within an agency.
+    Job(Job),
 }
 
 impl Name {
@@ -51,30 +54,52 @@ impl Name {
     /// The province whose own authority may issue certificates for this name.
     pub fn province(&self) -> Option<u8> {
         match self {
-            Name::Province(province) | Name::Operator { province: Some(province), .. } => Some(*province),
-            Name::Agency(area) => u8::try_from(area / 10_000).ok(),
+            Name::Operator { province, .. } => *province,
             Name::Institution(code) => code.get(1..3)?.parse().ok(),
+            _ => self.office()?.province(),
+        }
+    }
+
+    /// The agency that has this name, or to which this job belongs.
+    pub fn office(&self) -> Option<Office> {
+        match self {
+            Name::National => Some(Office::National),
+            Name::Province(province) => Some(Office::Province(*province)),
+            Name::Agency(area) => Some(Office::Area(*area)),
+            Name::Job(job) => Some(job.office()),
             _ => None,
+        }
+    }
+
+    /// True if a caller is this name's agency, or lies within it, judged by the digits of the codes.
+    pub(super) fn contains(&self, caller: &Caller) -> bool {
+        let has_prefix = |code: &str| match self.office() {
+            Some(Office::National) | None => false,
+            Some(office) => code.starts_with(&office.to_string()),
+        };
+        match caller {
+            Caller::National => self.office() == Some(Office::National),
+            Caller::Province(code) | Caller::Agency(code) => has_prefix(code),
+            Caller::Institution(code) => code.get(1..).is_some_and(has_prefix),
+            Caller::Auditor | Caller::Person(_) | Caller::Node => false,
         }
     }
 
     /// True if the holder of this name may send transactions for a caller, judged by the digits of
     /// the codes. Nodes use their register of institutions instead.
     pub(crate) fn speaks_for(&self, caller: &Caller) -> bool {
-        let has_prefix = |code: &str| match self {
-            Name::Province(province) => code.starts_with(&province.to_string()),
-            Name::Agency(area) => code.starts_with(&area.to_string()),
-            _ => false,
-        };
-        match caller {
-            Caller::National => *self == Name::National,
-            Caller::Auditor => *self == Name::Auditor,
-            Caller::Person(_) => *self == Name::Platform,
-            Caller::Province(code) | Caller::Agency(code) => has_prefix(code),
-            Caller::Institution(code) => {
-                matches!(self, Name::Institution(own) if own == code) || code.get(1..).is_some_and(has_prefix)
+        match (self, caller) {
+            (Name::Auditor, Caller::Auditor)
+            | (Name::Platform, Caller::Person(_))
+            | (Name::Node(_), Caller::Node) => true,
+            (Name::Institution(own), Caller::Institution(code)) => own == code,
+            (Name::National | Name::Province(_) | Name::Agency(_), _)
+            | (Name::Job(Job::Gateway(_)), Caller::Institution(_))
+            | (Name::Job(Job::Bridge(_)), Caller::Province(_))
+            | (Name::Job(Job::Staff { .. }), Caller::National | Caller::Province(_) | Caller::Agency(_)) => {
+                self.contains(caller)
             }
-            Caller::Node => matches!(self, Name::Node(_)),
+            _ => false,
         }
     }
 }
@@ -94,6 +119,7 @@ impl fmt::Display for Name {
                 person.as_ref().map_or(Ok(()), |person| write!(f, "/{person}"))
             }
             Name::Node(id) => write!(f, "node/{id}"),
+            Name::Job(job) => job.fmt(f),
         }
     }
 }
@@ -104,19 +130,26 @@ impl FromStr for Name {
     fn from_str(text: &str) -> Result<Name, String> {
         parse(text).ok_or_else(|| {
             format!(
-                "{text:?} is not a name; names are national, province/32, agency/320500, institution/H41010000001, platform, auditor, operator, operator/32, node/32000001"
+                "{text:?} is not a name; names are national, province/32, agency/320500, institution/H41010000001, platform, auditor, operator, operator/32, node/32000001, gateway/32, bridge/32, reader/320500, staff/320500/li.na (a person has at most 32 characters)"
             )
         })
     }
 }
 
+/// Reads a code with so many digits.
+pub(super) fn digits(text: &str, count: usize) -> Option<u64> {
+    let is_valid =
+        text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit()) && !text.starts_with('0');
+    if is_valid { text.parse().ok() } else { None }
+}
+
+/// True for a text that may stand for a person in a name.
+pub(super) fn is_person(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
+}
+
 fn parse(text: &str) -> Option<Name> {
     let (kind, rest) = text.split_once('/').map_or((text, None), |(kind, rest)| (kind, Some(rest)));
-    let digits = |text: &str, count: usize| {
-        let is_valid =
-            text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit()) && !text.starts_with('0');
-        if is_valid { text.parse::<u64>().ok() } else { None }
-    };
     Some(match (kind, rest) {
         ("national", None) => Name::National,
         ("platform", None) => Name::Platform,
@@ -138,16 +171,12 @@ fn parse(text: &str) -> Option<Name> {
                 return None;
             }
             let person = if province.is_some() { second } else { Some(rest) };
-            let is_plain = |person: &str| {
-                !person.is_empty()
-                    && person.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
-            };
-            if person.is_some_and(|person| !is_plain(person)) {
+            if person.is_some_and(|person| !is_person(person)) {
                 return None;
             }
             Name::Operator { province, person: person.map(str::to_owned) }
         }
-        _ => return None,
+        (kind, rest) => Name::Job(Job::parse(kind, rest?)?),
     })
 }
 
@@ -169,6 +198,13 @@ mod tests {
             "operator/32/zhang.wei",
             "operator/zhang.wei",
             "node/32000001",
+            "gateway/32",
+            "bridge/32",
+            "reader/32",
+            "reader/320500/li.na",
+            "staff/national/li.na",
+            "staff/32/00417",
+            "staff/320500/a-name-with-thirty-two-letters.x",
         ] {
             let name: Name = text.parse().unwrap_or_else(|error| panic!("{error}"));
             assert_eq!(name.to_string(), text);
@@ -194,6 +230,18 @@ mod tests {
             "operator/a b",
             "node/1",
             "node/+2000001",
+            "gateway",
+            "gateway/320500",
+            "gateway/32/li.na",
+            "bridge/national",
+            "reader/national",
+            "reader/32/",
+            "staff/32",
+            "staff/li.na",
+            "staff/3205/li.na",
+            "staff/32/a/b",
+            "staff/32/李娜",
+            "staff/320500/a-name-with-thirty-three-letters.",
         ] {
             assert!(text.parse::<Name>().is_err(), "{text:?}");
         }
@@ -215,5 +263,29 @@ mod tests {
             !speaks("agency/320500", Caller::province("32")) && !speaks("national", Caller::province("32"))
         );
         assert!(!speaks("province/32", Caller::person("32")) && !speaks("operator", Caller::National));
+    }
+
+    #[test]
+    fn a_job_speaks_for_a_part_of_what_its_agency_does() {
+        let callers = [
+            Caller::National,
+            Caller::province("32"),
+            Caller::agency("320500"),
+            Caller::institution("H32050000001"),
+            Caller::institution("H41010000001"),
+        ];
+        for (text, speaks, province) in [
+            ("gateway/32", [false, false, false, true, false], Some(32)),
+            ("bridge/32", [false, true, false, false, false], Some(32)),
+            ("reader/320500", [false; 5], Some(32)),
+            ("staff/national/li.na", [true, false, false, false, false], None),
+            ("staff/32/li.na", [false, true, true, false, false], Some(32)),
+            ("staff/320500/li.na", [false, false, true, false, false], Some(32)),
+            ("staff/410100/li.na", [false; 5], Some(41)),
+        ] {
+            let name: Name = text.parse().expect("a name");
+            assert_eq!(callers.each_ref().map(|caller| name.speaks_for(caller)), speaks, "{text}");
+            assert_eq!(name.province(), province, "{text}");
+        }
     }
 }

@@ -10,7 +10,7 @@ use ::ledger::state::{
     ApplicationNo, CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo,
     RefundNo, RelationNo, State,
 };
-use ::ledger::{Area, Caller, Institution, Person, Position, Province};
+use ::ledger::{Area, Caller, Institution, Person, Position, Province, Transaction};
 use proto::status;
 use proto::v1::Reason;
 use tonic::{Request, Status};
@@ -82,7 +82,7 @@ impl Viewer {
         }
     }
 
-    /// True if the viewer may send transactions for a caller.
+    /// True if the viewer stands for a caller.
     fn speaks_for(&self, state: &State, caller: &Caller) -> bool {
         self.identity.speaks_for(caller, || area_of(state, caller))
     }
@@ -180,38 +180,80 @@ fn area_of(state: &State, caller: &Caller) -> Option<Area> {
     state.institutions.get(institution).map(|record| state.effective_area(record.area))
 }
 
-/// Checks for each caller if the sender speaks for it.
-pub(super) async fn authorize_callers<'a>(
-    shared: &Shared,
-    identity: &Identity,
-    callers: impl Iterator<Item = &'a Caller> + Clone,
-) -> Result<Vec<bool>, Status> {
-    // The state is only read if the register is needed.
-    let area = |caller: &Caller| area_of(&*shared.state.reader().ok()?, caller);
-    let speaks = |caller: &Caller| identity.speaks_for(caller, || area(caller));
-    // The institution may have been registered a moment ago, and this node may lag.
-    let may_be_stale = |caller: &Caller| matches!(caller, Caller::Institution(_)) && !speaks(caller);
-    if identity.is_agency() && callers.clone().any(may_be_stale) {
-        shared.wait_until_fresh(None).await?;
-    }
-    Ok(callers.map(speaks).collect())
+/// The same, from the state of this node.
+fn registered_area(shared: &Shared, caller: &Caller) -> Option<Area> {
+    area_of(&*shared.state.reader().ok()?, caller)
 }
 
-/// Refuses a caller for which the sender does not speak.
-pub(super) async fn authorize_caller(
+/// Waits for the newest register if an agency does not stand for an institution. That may have been registered a
+/// moment ago, and this node may lag.
+async fn refresh_register<'a>(
+    shared: &Shared,
+    identity: &Identity,
+    mut callers: impl Iterator<Item = &'a Caller>,
+) -> Result<(), Status> {
+    let may_be_stale = |caller: &Caller| {
+        matches!(caller, Caller::Institution(_))
+            && !identity.speaks_for(caller, || registered_area(shared, caller))
+    };
+    if identity.is_agency() && callers.any(may_be_stale) {
+        shared.wait_until_fresh(None).await?;
+    }
+    Ok(())
+}
+
+/// Checks for each transaction if the sender may send it.
+pub(super) async fn authorize_transactions(
+    shared: &Shared,
+    identity: &Identity,
+    transactions: &[Transaction],
+) -> Result<Vec<bool>, Status> {
+    refresh_register(shared, identity, transactions.iter().map(|transaction| &transaction.caller)).await?;
+    // The state is only read if the register is needed.
+    let may_send = |transaction: &Transaction| {
+        identity.may_send(transaction, || registered_area(shared, &transaction.caller))
+    };
+    Ok(transactions.iter().map(may_send).collect())
+}
+
+/// Refuses a transaction that the sender may not send.
+pub(super) async fn authorize_transaction(
+    shared: &Shared,
+    identity: &Identity,
+    transaction: &Transaction,
+) -> Result<(), Status> {
+    if authorize_transactions(shared, identity, std::slice::from_ref(transaction)).await? == [true] {
+        return Ok(());
+    }
+    Err(unauthorized_transaction(identity))
+}
+
+/// Refuses to show the results of a caller for which the viewer does not stand.
+pub(super) async fn authorize_results(
     shared: &Shared,
     identity: &Identity,
     caller: &Caller,
 ) -> Result<(), Status> {
-    if authorize_callers(shared, identity, std::iter::once(caller)).await? == [true] {
+    refresh_register(shared, identity, std::iter::once(caller)).await?;
+    if identity.speaks_for(caller, || registered_area(shared, caller)) {
         return Ok(());
     }
     Err(unauthorized_caller(identity))
 }
 
-/// The error of a sender that does not speak for a caller.
-pub(super) fn unauthorized_caller(identity: &Identity) -> Status {
+fn unauthorized_caller(identity: &Identity) -> Status {
     status::status(Reason::CallerNotYours, &format!("{identity} does not speak for this caller"))
+}
+
+/// The error of a sender that may not send a transaction. For a job, that may lie in the caller or in the call.
+pub(super) fn unauthorized_transaction(identity: &Identity) -> Status {
+    if !identity.has_job() {
+        return unauthorized_caller(identity);
+    }
+    status::status(
+        Reason::CallerNotYours,
+        &format!("{identity} may not send this transaction as this caller"),
+    )
 }
 
 /// The areas that insure a person and keep the account.

@@ -1,7 +1,7 @@
 //! The service for clients that submit transactions, ask for receipts, and watch the decisions of the ledger.
 
 use super::Reply;
-use super::authorization::{Viewer, authorize_caller};
+use super::authorization::{Viewer, authorize_results};
 use super::submit::Submitter;
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
@@ -72,7 +72,7 @@ impl ledger_server::Ledger for LedgerService {
         let request_id = wire::request_id_from_proto("request_id", &request.request_id)?;
         let caller = wire::caller_from_proto(request.caller.as_ref())?;
         if !identity.reads_everything() {
-            authorize_caller(&self.shared, &identity, &caller).await?;
+            authorize_results(&self.shared, &identity, &caller).await?;
         }
 
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;

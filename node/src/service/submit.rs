@@ -5,7 +5,7 @@
 //! proposer's queue is full, and `admit` applies the client's rate limit and its budget.
 
 use super::activation::ActivationRefusal;
-use super::authorization::{authorize_callers, unauthorized_caller};
+use super::authorization::{authorize_transactions, unauthorized_transaction};
 use super::parse_client_transaction;
 use super::sender::sender_of;
 use crate::listener::{Origin, Permit};
@@ -56,7 +56,11 @@ impl SubmitError {
         match self {
             SubmitError::Malformed(error) => wire::malformed_to_proto(request_id(), *error),
             SubmitError::Unauthorized(identity) => {
-                let message = format!("is not yours: {identity} may not send for this caller");
+                let message = if identity.has_job() {
+                    format!("is not yours: {identity} may not send this transaction as this caller")
+                } else {
+                    format!("is not yours: {identity} may not send for this caller")
+                };
                 wire::malformed_to_proto(request_id(), wire::BadField::new("caller", message))
             }
             SubmitError::Undecided(request, reason) => pb::Result {
@@ -75,7 +79,7 @@ impl SubmitError {
             SubmitError::Malformed(error) => {
                 Err(status::bad_field(&format!("transaction.{}", error.field), &error.problem))
             }
-            SubmitError::Unauthorized(identity) => Err(unauthorized_caller(&identity)),
+            SubmitError::Unauthorized(identity) => Err(unauthorized_transaction(&identity)),
             SubmitError::Undecided(_, Reason::Overloaded) => Err(status::overloaded(RETRY_AFTER)),
             SubmitError::Undecided(_, reason) => Err(status::status(reason, "")),
             SubmitError::Refused(request, answer) => Ok(wire::answer_to_proto(request, &answer)),
@@ -309,8 +313,7 @@ impl Submitter {
 
         // Authorization may wait for the leader: an agency speaks for the institutions in its area, and so
         // needs the newest register.
-        let callers = submission.transactions.iter().map(|transaction| &transaction.caller);
-        let authorized = authorize_callers(shared, identity, callers).await;
+        let authorized = authorize_transactions(shared, identity, &submission.transactions).await;
         let authorized =
             authorized.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
         // A refusal for the rule level is final, so it must not come from a node that only lags.

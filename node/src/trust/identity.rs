@@ -3,11 +3,12 @@
 //!
 //! An identity comes from a certificate, which names its holder. The table `PERMISSIONS` lists the names that
 //! may call each method. Further checks follow later: for whom a client may send transactions
-//! (`Identity::speaks_for`), and which records it may read (`service::authorization`).
+//! (`Identity::may_send`), and which records it may read (`service::authorization`). `docs/rights.md` shows
+//! the result.
 
 use client::trust::Name::{Agency, Auditor, Institution, National, Operator, Platform, Province};
-use client::trust::{Holder, Name};
-use ledger::Caller;
+use client::trust::{Holder, Job, Name, Office};
+use ledger::{Caller, Transaction};
 use platform::NodeId;
 use platform::clock;
 use proto::status;
@@ -39,13 +40,29 @@ pub enum Identity {
 /// True for the names that may call a method.
 type NamePredicate = fn(&Name) -> bool;
 
+const IS_JOB: NamePredicate = |name| matches!(name, Name::Job(_));
+const IS_GATEWAY: NamePredicate = |name| matches!(name, Name::Job(Job::Gateway(_)));
+const IS_BRIDGE: NamePredicate = |name| matches!(name, Name::Job(Job::Bridge(_)));
+const IS_READER: NamePredicate = |name| matches!(name, Name::Job(Job::Reader { .. }));
+/// The names that both send and read for a party to the ledger.
+const IS_PARTY: NamePredicate = |name| {
+    matches!(
+        name,
+        National | Province(_) | Agency(_) | Institution(_) | Platform | Name::Job(Job::Staff { .. })
+    )
+};
+
 /// The names that may send transactions.
-const MAY_SUBMIT: NamePredicate =
-    |name| matches!(name, National | Province(_) | Agency(_) | Institution(_) | Platform);
-const MAY_READ: NamePredicate = |name| MAY_SUBMIT(name) || *name == Auditor;
+const MAY_SUBMIT: NamePredicate = |name| IS_PARTY(name) || IS_GATEWAY(name) || IS_BRIDGE(name);
+/// The names that may call every query. Gateways and bridges have only those that their programs call.
+const MAY_READ: NamePredicate = |name| IS_PARTY(name) || IS_READER(name) || *name == Auditor;
+const MAY_READ_OR_GATEWAY: NamePredicate = |name| MAY_READ(name) || IS_GATEWAY(name);
+const MAY_READ_OR_BRIDGE: NamePredicate = |name| MAY_READ(name) || IS_BRIDGE(name);
 /// The names that may see the status of the nodes.
-const MAY_MONITOR: NamePredicate = |name| matches!(name, National | Province(_) | Auditor | Operator { .. });
-const MAY_AUDIT: NamePredicate = |name| matches!(name, National | Auditor | Operator { .. });
+const MAY_MONITOR: NamePredicate =
+    |name| MAY_AUDIT(name) || MAY_READ(name) && matches!(name.office(), Some(Office::Province(_)));
+const MAY_AUDIT: NamePredicate =
+    |name| matches!(name, Auditor | Operator { .. }) || name.office() == Some(Office::National);
 const MAY_OPERATE: NamePredicate = |name| matches!(name, Operator { .. });
 /// Only operators of all nodes may change the membership.
 const MAY_CHANGE_MEMBERS: NamePredicate = |name| matches!(name, Operator { province: None, .. });
@@ -56,12 +73,22 @@ const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Ledger/Submit", MAY_SUBMIT),
     ("/gongji.v1.Ledger/SubmitBatch", MAY_SUBMIT),
     ("/gongji.v1.Ledger/SubmitStream", MAY_SUBMIT),
-    ("/gongji.v1.Ledger/GetReceipt", MAY_SUBMIT),
+    ("/gongji.v1.Ledger/GetReceipt", |name| IS_PARTY(name) || IS_READER(name)),
     ("/gongji.v1.Ledger/Watch", MAY_READ),
-    ("/gongji.v1.Ledger/Feed", MAY_READ),
+    ("/gongji.v1.Ledger/Feed", MAY_READ_OR_BRIDGE),
     ("/gongji.v1.Ledger/Prove", MAY_READ),
     ("/gongji.v1.Ledger/GetHead", MAY_READ),
     ("/gongji.v1.Query/GetActivity", |name| MAY_READ(name) || MAY_MONITOR(name)),
+    ("/gongji.v1.Query/Forecast", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name)),
+    ("/gongji.v1.Query/FindPayment", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/GetInstitution", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/GetPayment", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/GetPolicy", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/ListPayments", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/Reconcile", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/GetProvince", |name| MAY_READ_OR_GATEWAY(name) || IS_BRIDGE(name)),
+    ("/gongji.v1.Query/ListBookAccounts", MAY_READ_OR_BRIDGE),
+    ("/gongji.v1.Query/ListRelations", MAY_READ_OR_BRIDGE),
     ("/gongji.v1.Query/", MAY_READ),
     ("/gongji.v1.Cluster/Status", MAY_MONITOR),
     ("/gongji.v1.Cluster/Audit", MAY_AUDIT),
@@ -91,6 +118,56 @@ const PUBLIC_METHODS: &[&str] = &[
 /// True if a pattern names this method, or its whole service.
 fn matches_method(pattern: &str, path: &str) -> bool {
     path == pattern || (pattern.ends_with('/') && path.starts_with(pattern))
+}
+
+/// True if a name may call a method of a node.
+fn may_call(name: &Name, path: &str, node: NodeId) -> bool {
+    let is_own_node = match name {
+        Operator { province: Some(province), .. } => u64::from(*province) == province_code(node),
+        _ => true,
+    };
+    let row = PERMISSIONS.iter().find(|(method, _)| matches_method(method, path));
+    is_own_node && row.is_some_and(|(_, is_permitted)| is_permitted(name))
+}
+
+fn is_public(path: &str) -> bool {
+    PUBLIC_METHODS.iter().any(|method| matches_method(method, path))
+}
+
+/// True if a name may read what concerns a caller. `area` returns an institution's area in the register.
+fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<ledger::Area>) -> bool {
+    let province = match caller {
+        Caller::Province(province) => Some(*province),
+        Caller::Agency(area) => Some(area.province()),
+        Caller::Institution(code) => code.province(),
+        _ => None,
+    };
+    match (name, caller) {
+        // The ledger itself refuses transactions of auditors.
+        (Platform, Caller::Person(_)) | (Auditor, Caller::Auditor) => true,
+        (Institution(own), Caller::Institution(code)) => own.as_bytes() == code.bytes(),
+        _ if IS_GATEWAY(name) && !matches!(caller, Caller::Institution(_)) => false,
+        _ => match (name.office(), caller) {
+            (Some(Office::National), Caller::National) => true,
+            (Some(Office::Province(own)), _) => province.is_some_and(|province| own == province.code()),
+            (Some(Office::Area(own)), Caller::Agency(area)) => own == area.code(),
+            (Some(Office::Area(own)), Caller::Institution(_)) => {
+                area().is_some_and(|area| own == area.code())
+            }
+            _ => false,
+        },
+    }
+}
+
+/// True if a job includes a transaction of a caller for whom it stands.
+fn is_part_of(job: &Job, transaction: &Transaction) -> bool {
+    let is_own_caller = match job {
+        Job::Gateway(_) => true,
+        Job::Bridge(_) => matches!(transaction.caller, Caller::Province(_)),
+        Job::Staff { .. } => !matches!(transaction.caller, Caller::Institution(_)),
+        _ => false,
+    };
+    is_own_caller && job.includes(&wire::call_to_proto(&transaction.call))
 }
 
 /// True for methods that change the cluster or export the ledger.
@@ -156,21 +233,23 @@ impl Identity {
         if matches!(self, Identity::Nobody) {
             return Err(Status::unauthenticated("use a client certificate, or the link of `gongji console`"));
         }
-        let permitted = PERMISSIONS
-            .iter()
-            .find(|(method, _)| matches_method(method, path))
-            .map(|(_, permitted)| permitted);
-        let is_own_node = |name: &Name| match name {
-            Operator { province: Some(province), .. } => u64::from(*province) == province_code(node),
-            _ => true,
-        };
-        let is_public = PUBLIC_METHODS.iter().any(|method| matches_method(method, path));
-        let is_permitted =
-            |name: &Name| permitted.is_some_and(|permitted| permitted(name)) && is_own_node(name);
-        if is_public || self.has_name(is_permitted) {
+        if is_public(path) || self.has_name(|name| may_call(name, path, node)) {
             return Ok(());
         }
         Err(status::status(Reason::MethodNotYours, &format!("{self} may not call {path} here")))
+    }
+
+    /// The identity within a call. If it has a job, only the names count that may call the method. Otherwise, one
+    /// name could open the method, and another one the records.
+    pub(crate) fn within_method(self, path: &str, node: NodeId) -> Identity {
+        match &self {
+            Identity::Named(holder) if holder.names.len() > 1 && self.has_job() && !is_public(path) => {
+                let mut holder = Holder::clone(holder);
+                holder.names.retain(|name| may_call(name, path, node));
+                Identity::Named(Arc::new(holder))
+            }
+            _ => self,
+        }
     }
 
     /// Checks that a message comes from the node that it names.
@@ -181,14 +260,25 @@ impl Identity {
         Err(Status::unauthenticated(format!("{self} is not node/{from}")))
     }
 
-    /// True for the agency of an area.
-    pub(crate) fn is_agency(&self) -> bool {
-        self.names().is_some_and(|names| names.iter().any(|name| matches!(name, Name::Agency(_))))
+    /// True if one of the names is that of a job.
+    pub(crate) fn has_job(&self) -> bool {
+        self.names().is_some_and(|names| names.iter().any(IS_JOB))
     }
 
-    /// True for the agency of a province.
+    /// The provinces whose gateway this is.
+    pub(crate) fn gateway_provinces(&self) -> impl Iterator<Item = u8> {
+        self.names().unwrap_or_default().iter().filter(|name| IS_GATEWAY(name)).filter_map(Name::province)
+    }
+
+    /// True for the agency of an area, its staff and its readers.
+    pub(crate) fn is_agency(&self) -> bool {
+        self.names()
+            .is_some_and(|names| names.iter().any(|name| matches!(name.office(), Some(Office::Area(_)))))
+    }
+
+    /// True for the agency of a province, and for those who read as it: its staff, its readers and its bridge.
     pub(crate) fn is_province(&self) -> bool {
-        self.has_name(|name| matches!(name, Name::Province(_)))
+        self.has_name(|name| matches!(name.office(), Some(Office::Province(_))) && !IS_GATEWAY(name))
     }
 
     /// True if the senders of decisions may be seen. Hospitals and the app do not learn who works at an agency.
@@ -203,27 +293,27 @@ impl Identity {
 
     /// True if all records may be read.
     pub(crate) fn reads_everything(&self) -> bool {
-        self.has_name(|name| matches!(name, Name::National | Name::Auditor))
+        self.has_name(|name| *name == Auditor || name.office() == Some(Office::National))
     }
 
-    /// True if this identity may send transactions for a caller. `area` returns an institution's
-    /// area in the register.
+    /// True if this identity stands for a caller, and so may read what concerns it. That does not allow it to
+    /// send: see `may_send`. `area` returns an institution's area in the register.
     pub(crate) fn speaks_for(&self, caller: &Caller, area: impl Fn() -> Option<ledger::Area>) -> bool {
-        let province = match caller {
-            Caller::Province(province) => Some(*province),
-            Caller::Agency(area) => Some(area.province()),
-            Caller::Institution(code) => code.province(),
-            _ => None,
-        };
-        self.has_name(|name| match (name, caller) {
-            (Name::National, Caller::National) | (Name::Platform, Caller::Person(_)) => true,
-            // The ledger itself refuses transactions of auditors.
-            (Name::Auditor, Caller::Auditor) => true,
-            (Name::Province(own), _) => province.is_some_and(|province| *own == province.code()),
-            (Name::Agency(own), Caller::Agency(area)) => *own == area.code(),
-            (Name::Agency(own), Caller::Institution(_)) => area().is_some_and(|area| *own == area.code()),
-            (Name::Institution(own), Caller::Institution(code)) => own.as_bytes() == code.bytes(),
-            _ => false,
+        self.has_name(|name| stands_for(name, caller, &area))
+    }
+
+    /// True if one of the names may send a transaction. `area` returns its institution's area in the register.
+    pub(crate) fn may_send(
+        &self,
+        transaction: &Transaction,
+        area: impl Fn() -> Option<ledger::Area>,
+    ) -> bool {
+        self.has_name(|name| {
+            stands_for(name, &transaction.caller, &area)
+                && match name {
+                    Name::Job(job) => is_part_of(job, transaction),
+                    _ => true,
+                }
         })
     }
 }

@@ -11,8 +11,8 @@
 //! [`client::proof::check_seal`] describes the signed text.
 
 use client::proof::tree::TreeHash;
-use client::proof::{check_seal, may_sign, transaction_hash};
-use client::trust::{Holder, Keyring, Purpose};
+use client::proof::{check_seal, may_sign, may_sign_call, transaction_hash};
+use client::trust::{Holder, Keyring, Name, Purpose};
 use ledger::{Answer, Call, Caller, Outcome, Stamp, Transaction};
 use prost::Message;
 use proto::v1 as pb;
@@ -123,9 +123,16 @@ impl SealCheck {
         let hashes: Vec<TreeHash> = transactions.iter().map(transaction_hash).collect();
         let signer =
             self.signer(&seal, &hashes, time).map_err(|error| bad(format!("is refused: {error}")))?;
-        let callers = transactions.iter().filter_map(|transaction| transaction.caller.clone());
-        let mut callers = callers.filter_map(|caller| client::Caller::from_proto(Some(caller)));
-        if callers.any(|caller| !may_sign(&signer.names, &caller)) {
+        // A transaction without a caller or a call is refused by itself.
+        let is_foreign = |transaction: &pb::Transaction| {
+            client::Caller::from_proto(transaction.caller.clone()).is_some_and(|caller| {
+                match &transaction.call {
+                    Some(call) => !may_sign_call(&signer.names, &caller, call),
+                    None => !may_sign(&signer.names, &caller),
+                }
+            })
+        };
+        if transactions.iter().any(is_foreign) {
             return Err(bad(format!("is by {}, who may not sign for all these callers", signer.names[0])));
         }
         Ok(MessageSeal { hashes, seal: bytes })
@@ -164,14 +171,14 @@ impl SealCheck {
                 .map_err(|error| format!("the seal of transaction {} is refused: {error}", seal.first))?;
 
             let covered = seal.covered(&entry.transactions).unwrap_or_default();
+            let has_job = signer.names.iter().any(|name| matches!(name, Name::Job(_)));
             let mut last = None;
-            for (position, caller) in
-                (seal.first as usize..).zip(covered.iter().map(|covered| covered.caller))
-            {
-                // Most messages have one caller only.
-                if last.replace(caller) != Some(caller) {
-                    let caller = client::Caller::from_proto(Some(wire::caller_to_proto(caller)));
-                    if !caller.is_some_and(|caller| may_sign(&signer.names, &caller)) {
+            for (position, Transaction { caller, call, .. }) in (seal.first as usize..).zip(covered) {
+                // Most messages have one caller only, and only a job depends on the call.
+                if last.replace(caller) != Some(caller) || has_job {
+                    let caller = client::Caller::from_proto(Some(wire::caller_to_proto(*caller)));
+                    let call = wire::call_to_proto(call);
+                    if !caller.is_some_and(|caller| may_sign_call(&signer.names, &caller, &call)) {
                         return Err(format!("{} may not sign transaction {position}", signer.names[0]));
                     }
                 }

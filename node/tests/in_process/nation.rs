@@ -2,8 +2,8 @@
 
 use crate::single_node::{member, settings};
 use crate::support::TIMEOUT;
-use client::Client;
 use client::trust::{Keyring, Name, NodeConnector, Purpose};
+use client::{Caller, Client, InstitutionKind};
 use node::trust::issue::{Authority, DAY, from_now};
 use node::{Node, Settings};
 use proto::v1 as pb;
@@ -123,6 +123,15 @@ impl Nation {
         let mut operator = ClusterClient::new(self.client(&nodes[0], &["operator"]).channel());
         operator.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
         nodes
+    }
+
+    /// Registers Suzhou, and [`HOSPITAL`] in it.
+    pub async fn register_hospital(&self, node: &Node) {
+        let national = self.client(node, &["national"]).acting_as(Caller::National);
+        national.register_area("320500").send().await.expect("allowed").done().expect("done");
+        let province = self.client(node, &["province/32"]).acting_as(Caller::province("32"));
+        let register = province.register_institution(HOSPITAL, InstitutionKind::Hospital, "320500", true);
+        register.send().await.expect("allowed").done().expect("done");
     }
 
     pub fn client(&self, node: &Node, names: &[&str]) -> Client {

@@ -1,56 +1,17 @@
-//! Authorization: certificates decide which methods, callers and records are open to their holder.
+//! Authorization: certificates decide which callers and records are open to their holder.
 
-use crate::fuzz::{all_methods, call_method};
 use crate::nation::{HOSPITAL, Nation, PERSON};
-use crate::support::TIMEOUT;
-use bytes::Bytes;
 use client::{Caller, Error, InstitutionKind, Insurance, Outcome, Receipt};
-use proto::status::reason_of;
 use proto::v1::query_client::QueryClient;
 use proto::v1::{GetActivityRequest, Reason};
-use tonic::transport::Channel;
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_method_is_open_to_the_names_of_the_table_only() {
-    let nation = Nation::new();
-    let node = nation.formed().await;
-    let mut rows = include_str!("rights.txt").lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let kinds = rows.next().expect("a head").split_off(1);
-    let table: Vec<Vec<&str>> = rows.collect();
-    let names = |kind: &str| match kind {
-        "nation" => "national".to_owned(),
-        "province" => "province/32".to_owned(),
-        "agency" => "agency/320500".to_owned(),
-        "institution" => format!("institution/{HOSPITAL}"),
-        "node" => "node/41000001".to_owned(),
-        other => other.to_owned(),
-    };
-    let channels: Vec<Channel> =
-        kinds.iter().map(|kind| nation.client(&node, &[&names(kind)]).channel()).collect();
-    for method in all_methods() {
-        let short = method.path.trim_start_matches("/gongji.v1.");
-        let row = table.iter().find(|row| row[0] == short);
-        let row = row.unwrap_or_else(|| panic!("{short} has no row in rights.txt"));
-        for ((kind, channel), cell) in kinds.iter().zip(&channels).zip(&row[1..]) {
-            let result = tokio::time::timeout(TIMEOUT, call_method(channel, &method, Bytes::new())).await;
-            let refused = match result.expect("in time") {
-                Ok(_) => None,
-                Err(status) => reason_of(&status),
-            };
-            let may = refused != Some(Reason::MethodNotYours);
-            assert_eq!(may, *cell == "x", "{short}, asked by {kind}: {refused:?}");
-        }
-    }
-    node.shutdown().await;
-}
 
 /// The receipt of a call that is allowed.
-fn done(result: Result<Outcome, Error>) -> Receipt {
+pub fn done(result: Result<Outcome, Error>) -> Receipt {
     result.expect("it is allowed").done().expect("it is done")
 }
 
 /// The error of a call that the certificate does not allow.
-fn is_not_theirs(result: Result<Outcome, Error>) -> bool {
+pub fn is_not_theirs(result: Result<Outcome, Error>) -> bool {
     matches!(result, Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. }))
 }
 
@@ -59,9 +20,7 @@ async fn a_message_carries_only_callers_that_its_sender_speaks_for() {
     let nation = Nation::new();
     let node = nation.formed().await;
     let client = |text: &str| nation.client(&node, &[text]);
-    done(client("national").acting_as(Caller::National).register_area("320500").send().await);
-    let province = client("province/32").acting_as(Caller::province("32"));
-    done(province.register_institution(HOSPITAL, InstitutionKind::Hospital, "320500", true).send().await);
+    nation.register_hospital(&node).await;
     let callers = [
         Caller::National,
         Caller::province("32"),
@@ -77,6 +36,10 @@ async fn a_message_carries_only_callers_that_its_sender_speaks_for() {
         ("national", [true, false, false, false, false, false, false, false]),
         ("province/32", [false, true, false, true, false, true, false, false]),
         ("agency/320500", [false, false, false, true, false, true, false, false]),
+        ("staff/national/li.na", [true, false, false, false, false, false, false, false]),
+        ("staff/32/li.na", [false, true, false, true, false, false, false, false]),
+        ("staff/320500/li.na", [false, false, false, true, false, false, false, false]),
+        ("gateway/32", [false, false, false, false, false, true, false, false]),
         (&hospital, [false, false, false, false, false, true, false, false]),
         ("platform", [false, false, false, false, false, false, false, true]),
     ] {

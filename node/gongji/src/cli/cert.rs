@@ -4,7 +4,7 @@ use crate::cli_error::{CliError, Exit, from_issue};
 use crate::remote::connect::unusable_certificates;
 use crate::show;
 use client::Keyring;
-use client::trust::Name;
+use client::trust::{Job, Name, Office};
 use language::relayed::CONNECTION;
 use node::trust::issue::{self, Authority, DAY, from_now};
 use std::path::{Path, PathBuf};
@@ -26,8 +26,8 @@ pub enum CertCommand {
     },
     /// Creates a key and a request for its certificate. Run this on the machine that will use the key
     Request {
-        /// The holder's name: node/32000001, province/32, agency/320500, institution/H41010000001,
-        /// operator, …
+        /// The holder's name: node/32000001, gateway/32, bridge/32, staff/320500/li.na, reader/32,
+        /// institution/H41010000001, operator, …
         name: Name,
         /// The folder for the key and the request [default: ~/.config/gongji]
         #[arg(long, value_name = "DIR", env = "GONGJI_CERTS")]
@@ -90,6 +90,9 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
             files::write(&path, &certificate)?;
             show::line(path.display());
             show::line(tr!("fingerprint: {}", issue::fingerprint(&key)));
+            for name in &names {
+                explain(name);
+            }
             show::next_step(tr!(
                 "compare the fingerprint with the one that the sender tells you, then send the file back"
             ));
@@ -113,6 +116,54 @@ fn ca(out: &Path, ledger: &str) -> Result<(), CliError> {
     ));
     show::line(tr!("{folder}/ca.key signs everything: keep it offline", folder));
     Ok(())
+}
+
+/// Says what a name allows, and which names allow less. Scripts read the standard output, so this is not there.
+fn explain(name: &Name) {
+    eprintln!("{name}: {}", rights_of(name));
+    let narrower = match name {
+        Name::National => "staff/national/PERSON auditor".to_owned(),
+        Name::Province(code) => format!("gateway/{code} bridge/{code} staff/{code}/PERSON reader/{code}"),
+        Name::Agency(area) => format!("staff/{area}/PERSON reader/{area}"),
+        _ => return,
+    };
+    eprintln!("  {}", tr!("names for one job allow less: {narrower}", narrower));
+}
+
+fn rights_of(name: &Name) -> String {
+    match name {
+        Name::National => tr!("sends all transactions of the national agency, and reads everything"),
+        Name::Province(_) => tr!(
+            "sends all transactions of the province, of its agencies and of its institutions, and reads their records"
+        ),
+        Name::Agency(_) => {
+            tr!("sends all transactions of the agency and of its institutions, and reads their records")
+        }
+        Name::Institution(_) => tr!("sends the transactions of the institution, and reads its payments"),
+        Name::Platform => tr!("sends transactions as any person, and reads that person's records"),
+        Name::Auditor => tr!("reads everything, and sends nothing"),
+        Name::Operator { province: None, .. } => {
+            tr!("changes the members of the cluster, and takes backups, which contain the whole ledger")
+        }
+        Name::Operator { .. } => {
+            tr!("operates the nodes of the province, and takes backups, which contain the whole ledger")
+        }
+        Name::Node(_) => tr!("speaks with the other nodes, and holds the whole ledger"),
+        Name::Job(Job::Gateway(_)) => {
+            tr!("sends the transactions of the province's institutions, and reads their payments")
+        }
+        Name::Job(Job::Bridge(_)) => {
+            tr!("keeps the province's book in step with the ledger, and reads the province's feed")
+        }
+        Name::Job(Job::Reader { .. }) => tr!("reads what the agency reads, and sends nothing"),
+        Name::Job(Job::Staff { office: Office::National, .. }) => rights_of(&Name::National),
+        Name::Job(Job::Staff { .. }) => {
+            tr!(
+                "sends the agency's own transactions, but none of an institution, and reads what the agency reads"
+            )
+        }
+        Name::Job(_) => "docs/rights.md".to_owned(),
+    }
 }
 
 /// The names of a certificate's files, without extension: `node`, `province-32`.

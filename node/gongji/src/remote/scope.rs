@@ -3,7 +3,7 @@
 use super::connect::Nodes;
 use crate::cli_error::CliError;
 use client::Client;
-use client::trust::Name;
+use client::trust::{Name, Office};
 use load::Scope;
 use provinces::{PROVINCES, Province};
 use std::collections::BTreeSet;
@@ -45,12 +45,8 @@ impl ScopeArgs {
         }
         let keys = nodes.keyring()?.map(|keyring| keyring.keys());
         let names = keys.iter().flat_map(|keys| keys.pairs()).flat_map(|pair| &pair.names);
-        let code = |name: &Name| match name {
-            Name::Province(code) => Some(code.to_string()),
-            Name::Agency(code) => Some(code.to_string()),
-            _ => None,
-        };
-        let codes: BTreeSet<String> = names.filter_map(code).collect();
+        let office = |name: &Name| name.office().filter(|office| *office != Office::National);
+        let codes: BTreeSet<String> = names.filter_map(office).map(|office| office.to_string()).collect();
         // A province's code comes before those of its areas.
         let widest = codes.first().filter(|first| codes.iter().all(|code| code.starts_with(*first)));
         widest.cloned().map(|code| Scope { code }).ok_or_else(|| {

@@ -30,6 +30,25 @@ async fn a_certificate_is_requested_signed_shown_and_used() {
 }
 
 #[tokio::test]
+async fn signing_says_what_a_name_allows_and_which_names_allow_less() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| dir.path().join(name).display().to_string();
+    let run = async |words: &[&str]| gongji([&["cert"], words].concat()).await.done("");
+    run(&["ca", "--out", &path("ca")]).await;
+    run(&["request", "staff/320500/li.na", "--out", &path("own")]).await;
+    let request = path("own/staff-320500-li.na.csr");
+    let sign = async |name: &str| run(&["sign", &request, name, "--ca", &path("ca")]).await;
+
+    let broad = sign("province/32").await;
+    assert!(broad.err.contains("of its institutions"), "{}", broad.err);
+    assert!(broad.err.contains("gateway/32 bridge/32 staff/32/PERSON reader/32"), "{}", broad.err);
+    let narrow = sign("staff/320500/li.na").await;
+    assert!(narrow.err.contains("none of an institution") && !narrow.err.contains("less"), "{}", narrow.err);
+    assert_eq!(narrow.out, broad.out);
+    assert_eq!(narrow.out.lines().next(), Some(path("own/staff-320500-li.na.crt").as_str()));
+}
+
+#[tokio::test]
 async fn a_damaged_key_is_not_told_to_stay() {
     let dir = tempfile::tempdir().expect("a folder");
     let path = |name: &str| dir.path().join(name).display().to_string();

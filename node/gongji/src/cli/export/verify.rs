@@ -5,7 +5,7 @@ use crate::cli_error::{CliError, Exit};
 use crate::json;
 use client::Caller;
 use client::proof::tree::TreeHash;
-use client::proof::{check_seal, may_sign, transaction_hash};
+use client::proof::{check_seal, may_sign_call, transaction_hash};
 use client::trust::{Authorities, Holder, ledger_of};
 use language::relayed::CONNECTION;
 use node::wire::json::Malformed;
@@ -95,8 +95,9 @@ impl Verifier {
         self.report.transactions += 1;
         let hash = transaction_hash(&transaction);
         let message = self.messages.iter().find(|message| message.hashes.contains(&hash));
+        let call = transaction.call.as_ref().ok_or_else(|| malformed("transaction"))?;
         match message {
-            Some(SealedMessage { signer, .. }) if may_sign(&signer.names, &caller) => {
+            Some(SealedMessage { signer, .. }) if may_sign_call(&signer.names, &caller, call) => {
                 *self.report.by_signer.entry(signer.names[0].to_string()).or_default() += 1;
             }
             unsigned => {

@@ -1,0 +1,129 @@
+//! Names for one job, which allow a part of what the name of their agency allows.
+
+use super::name::{digits, is_person};
+use proto::v1::DebitReason;
+use proto::v1::transaction::Call;
+use std::fmt;
+
+/// The maximum length of a person in the name of a job.
+const MAX_PERSON_CHARS: usize = 32;
+
+/// The agency for which the holder of a name works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Office {
+    /// The national agency.
+    National,
+    /// The agency of a province.
+    Province(u8),
+    /// The agency of an area.
+    Area(u32),
+}
+
+/// A name of the form `kind/CODE[/person]`. Later versions may know more jobs.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Job {
+    /// `gateway/32`: speaks for the institutions of a province, and reads their payments.
+    Gateway(u8),
+    /// `bridge/32`: keeps a province's own book in step with the ledger.
+    Bridge(u8),
+    /// `reader/32` or `reader/320500`: reads what the agency reads, and sends nothing. A person's name may
+    /// follow. The nation's reader is `auditor`.
+    Reader {
+        /// The agency.
+        office: Office,
+        /// The person's name.
+        person: Option<String>,
+    },
+    /// `staff/national/li.na`, `staff/32/li.na` or `staff/320500/li.na`: a member of staff, who acts as the
+    /// agency, but never as an institution.
+    Staff {
+        /// The agency.
+        office: Office,
+        /// The person's name.
+        person: String,
+    },
+}
+
+impl Office {
+    /// The province of the agency. None for the national one.
+    pub fn province(self) -> Option<u8> {
+        match self {
+            Office::National => None,
+            Office::Province(province) => Some(province),
+            Office::Area(area) => u8::try_from(area / 10_000).ok(),
+        }
+    }
+
+    fn parse(code: &str) -> Option<Office> {
+        match code.len() {
+            2 => Some(Office::Province(u8::try_from(digits(code, 2)?).ok()?)),
+            6 => Some(Office::Area(u32::try_from(digits(code, 6)?).ok()?)),
+            _ => (code == "national").then_some(Office::National),
+        }
+    }
+}
+
+impl Job {
+    /// The agency to which the job belongs.
+    pub fn office(&self) -> Office {
+        match self {
+            Job::Gateway(province) | Job::Bridge(province) => Office::Province(*province),
+            Job::Reader { office, .. } | Job::Staff { office, .. } => *office,
+        }
+    }
+
+    /// True if this call belongs to the job. The caller is checked apart from that.
+    pub fn includes(&self, call: &Call) -> bool {
+        match (self, call) {
+            (Job::Gateway(_) | Job::Staff { .. }, _) => true,
+            (Job::Bridge(_), Call::DebitAccount(debit)) => debit.reason() == DebitReason::Returned,
+            (Job::Bridge(_), call) => matches!(
+                call,
+                Call::FundApplication(_)
+                    | Call::DeclineApplication(_)
+                    | Call::SetCoverage(_)
+                    | Call::ReleaseRelation(_)
+            ),
+            (Job::Reader { .. }, _) => false,
+        }
+    }
+
+    /// Reads a name, which is split at its first slash.
+    pub(super) fn parse(kind: &str, rest: &str) -> Option<Job> {
+        let (code, person) = rest.split_once('/').map_or((rest, None), |(code, person)| (code, Some(person)));
+        if person.is_some_and(|person| !is_person(person) || person.len() > MAX_PERSON_CHARS) {
+            return None;
+        }
+        match (kind, Office::parse(code)?, person.map(str::to_owned)) {
+            ("gateway", Office::Province(province), None) => Some(Job::Gateway(province)),
+            ("bridge", Office::Province(province), None) => Some(Job::Bridge(province)),
+            ("reader", office, person) if office != Office::National => Some(Job::Reader { office, person }),
+            ("staff", office, Some(person)) => Some(Job::Staff { office, person }),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Office {
+    /// Writes the code as it stands in the name of a job.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Office::National => f.write_str("national"),
+            Office::Province(province) => write!(f, "{province}"),
+            Office::Area(area) => write!(f, "{area}"),
+        }
+    }
+}
+
+impl fmt::Display for Job {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Job::Gateway(province) => write!(f, "gateway/{province}"),
+            Job::Bridge(province) => write!(f, "bridge/{province}"),
+            Job::Reader { office, person: None } => write!(f, "reader/{office}"),
+            Job::Reader { office, person: Some(person) } => write!(f, "reader/{office}/{person}"),
+            Job::Staff { office, person } => write!(f, "staff/{office}/{person}"),
+        }
+    }
+}

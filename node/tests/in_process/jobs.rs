@@ -1,0 +1,195 @@
+//! Names for one job: whose records they reach, what they may sign, and who may issue them. `rights` has their
+//! verbs and methods.
+
+use crate::nation::{HOSPITAL, Nation, PERSON, name};
+use crate::permissions::{done, is_not_theirs};
+use client::proof::may_sign_call;
+use client::trust::{Keyring, Purpose};
+use client::v1::transaction::Call;
+use client::v1::{DebitAccount, DebitReason, Reason};
+use client::{Caller, Error, InstitutionKind, Insurance, Payee, Side, Yuan};
+use node::Node;
+use node::trust::issue::{Authority, DAY, from_now};
+use std::fs;
+
+const FOREIGN_HOSPITAL: &str = "H41010000001";
+const STRANGER: &str = "0193f5a0-0000-7000-8000-00000000000a";
+
+fn yuan(text: &str) -> Yuan {
+    text.parse().expect("an amount")
+}
+
+fn debit(reason: DebitReason) -> DebitAccount {
+    DebitAccount {
+        person: PERSON.into(),
+        amount: Some("1.00".into()),
+        reason: reason.into(),
+        reference: "1".into(),
+    }
+}
+
+/// Insures a person in Suzhou, who pays once there and once in Zhengzhou, through the gateways. Returns both payments.
+async fn pay_in_two_provinces(nation: &Nation, node: &Node) -> [String; 2] {
+    let client = |name: &str, caller| nation.client(node, &[name]).acting_as(caller);
+    nation.register_hospital(node).await;
+    done(client("staff/national/wang", Caller::National).register_area("410100").send().await);
+    let henan = client("staff/41/zhang", Caller::province("41"));
+    done(
+        henan.register_institution(FOREIGN_HOSPITAL, InstitutionKind::Hospital, "410100", true).send().await,
+    );
+    let clerk = client("staff/320500/li", Caller::agency("320500"));
+    let month = node.state().applied().time.month();
+    done(clerk.enrol_person(PERSON, Insurance::Employee, "320500").send().await);
+    done(
+        clerk
+            .credit_account(PERSON, yuan("100.00"), format!("{:04}-{:02}", month.year, month.month))
+            .send()
+            .await,
+    );
+    done(clerk.activate_wallet(PERSON).send().await);
+
+    let pay = async |gateway: &str, code: &str| {
+        let paid =
+            client(gateway, Caller::institution(code)).settle(PERSON, code, yuan("20.00")).send().await;
+        done(paid).settled().expect("a payment").payment.clone()
+    };
+    [pay("gateway/32", HOSPITAL).await, pay("gateway/41", FOREIGN_HOSPITAL).await]
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_job_reaches_only_the_records_of_its_own_agency() {
+    let nation = Nation::new();
+    let node = nation.formed().await;
+    let payments = pay_in_two_provinces(&nation, &node).await;
+    for (names, sees_person, sees_payments) in [
+        (&["staff/national/wang"][..], true, [true, true]),
+        (&["staff/32/li"], true, [true, true]),
+        (&["staff/320500/li"], true, [true, true]),
+        (&["reader/32"], true, [true, true]),
+        (&["reader/320500/li"], true, [true, true]),
+        (&["reader/320100"], false, [false, false]),
+        (&["reader/41"], false, [false, true]),
+        (&["staff/410100/zhang"], false, [false, true]),
+        (&["gateway/32"], false, [true, false]),
+        (&["gateway/41"], false, [false, true]),
+        (&["bridge/32"], false, [false, false]),
+        // The second name opens the methods, but not to the first one.
+        (&["bridge/32", "reader/11"], false, [false, false]),
+        (&["bridge/32", "gateway/41"], false, [false, true]),
+    ] {
+        let client = nation.client(&node, names);
+        assert_eq!(client.person(PERSON).await.is_ok(), sees_person, "{names:?}");
+        for (payment, sees) in payments.iter().zip(sees_payments) {
+            assert_eq!(client.payment(payment).await.is_ok(), sees, "{names:?}: {payment}");
+        }
+    }
+
+    // A gateway finds a patient's payments in its own province, and does not learn who is enrolled.
+    for (gateway, person, expected) in [
+        ("gateway/32", PERSON, &payments[..1]),
+        ("gateway/41", PERSON, &payments[1..]),
+        ("gateway/11", PERSON, &[]),
+        ("gateway/32", STRANGER, &[]),
+    ] {
+        let listed = nation.client(&node, &[gateway]).payments(person, Side::Beneficiary).all().await;
+        let listed: Vec<String> = listed.expect("a list").into_iter().map(|found| found.payment).collect();
+        assert_eq!(listed, expected, "{gateway}");
+    }
+    let gateway = nation.client(&node, &["gateway/32"]);
+    let day = node::wire::format_day(node.state().applied().time.day());
+    gateway.reconcile(Payee::Institution(HOSPITAL.into()), day.clone()).await.expect("its own hospital");
+    gateway.reconcile(Payee::Area("320500".into()), day).await.expect_err("an area");
+    node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_job_sends_and_forecasts_only_what_one_of_its_names_may() {
+    let nation = Nation::new();
+    let node = nation.formed().await;
+    pay_in_two_provinces(&nation, &node).await;
+    for (names, may_pay) in [
+        (&["gateway/32"][..], true),
+        (&["gateway/41"], false),
+        (&["staff/32/li"], false),
+        (&["staff/320500/li"], false),
+        (&["reader/32", "gateway/41"], false),
+        (&["staff/32/li", "institution/H32050000002"], false),
+    ] {
+        let hospital = nation.client(&node, names).acting_as(Caller::institution(HOSPITAL));
+        let bill = || hospital.settle(PERSON, HOSPITAL, yuan("1.00"));
+        let forecast = bill().forecast().await.map(|read| read.value);
+        assert_eq!([is_not_theirs(forecast), is_not_theirs(bill().send().await)], [!may_pay; 2], "{names:?}");
+    }
+
+    let province = Caller::province("32");
+    for (names, caller, reason, may_debit) in [
+        (&["bridge/32"][..], &province, DebitReason::Returned, true),
+        (&["bridge/32"], &province, DebitReason::Correction, false),
+        (&["bridge/32"], &Caller::agency("320500"), DebitReason::Returned, false),
+        (&["bridge/41"], &province, DebitReason::Returned, false),
+        (&["bridge/32", "staff/41/zhang"], &province, DebitReason::Correction, false),
+        (&["gateway/32", "reader/32"], &province, DebitReason::Returned, false),
+        (&["staff/320500/li"], &province, DebitReason::Correction, false),
+        (&["staff/32/li"], &Caller::agency("320500"), DebitReason::Correction, true),
+    ] {
+        let sent = nation.client(&node, names).acting_as(caller.clone()).call(debit(reason)).send().await;
+        assert_eq!(!is_not_theirs(sent), may_debit, "{names:?} as {caller:?}: {reason:?}");
+        let signer: Vec<_> = names.iter().map(|text| name(text)).collect();
+        let may_sign = may_sign_call(&signer, caller, &Call::DebitAccount(debit(reason)));
+        assert_eq!(may_sign, may_debit, "the seal of {names:?} as {caller:?}: {reason:?}");
+    }
+
+    let reader = nation.client(&node, &["reader/32"]).acting_as(province);
+    let sent = reader.call(debit(DebitReason::Returned)).send().await;
+    assert!(matches!(sent, Err(Error::Rejected { reason: Some(Reason::MethodNotYours), .. })), "{sent:?}");
+    node.shutdown().await;
+}
+
+#[test]
+fn a_province_issues_the_certificates_of_its_own_jobs_only() {
+    let nation = Nation::new();
+    let own = Authority::create(&nation.path("jiangsu"), "gongji", from_now(DAY)).expect("an authority");
+    for (text, is_accepted) in [
+        ("gateway/32", true),
+        ("bridge/32", true),
+        ("reader/320500", true),
+        ("staff/32/li", true),
+        ("gateway/41", false),
+        ("staff/410100/zhang", false),
+        ("staff/national/wang", false),
+    ] {
+        let folder = nation.certificate_of(&own, "client", &[text], from_now(DAY));
+        fs::copy(nation.path("jiangsu/ca.crt"), folder.join("32.crt")).expect("copied");
+        let keys = Keyring::open(folder).expect("a keyring").keys();
+        assert_eq!(keys.authorities().own(keys.pair(&Purpose::Read)).is_ok(), is_accepted, "{text}");
+    }
+}
+
+#[test]
+fn of_several_certificates_the_one_with_the_most_rights_for_the_purpose_is_used() {
+    let nation = Nation::new();
+    let folder = nation.certificate("all", &["platform"]);
+    let add = |text: &str| {
+        let single = nation.certificate("single", &[text]);
+        for extension in ["crt", "key"] {
+            let file = format!("{}.{extension}", text.replace('/', "-"));
+            fs::copy(single.join("own").with_extension(extension), folder.join(file)).expect("copied");
+        }
+    };
+    let purposes = [
+        Purpose::Caller(Caller::province("32")),
+        Purpose::Caller(Caller::institution(HOSPITAL)),
+        Purpose::Read,
+    ];
+    for (added, expected) in [
+        ("reader/32", ["reader/32", "reader/32", "reader/32"]),
+        ("bridge/32", ["bridge/32", "reader/32", "reader/32"]),
+        ("gateway/32", ["bridge/32", "gateway/32", "reader/32"]),
+        ("staff/32/li", ["staff/32/li", "gateway/32", "reader/32"]),
+        ("province/32", ["province/32", "province/32", "province/32"]),
+    ] {
+        add(added);
+        let keys = Keyring::open(&folder).expect("a keyring").keys();
+        assert_eq!(purposes.each_ref().map(|purpose| keys.pair(purpose).names[0].to_string()), expected);
+    }
+}
