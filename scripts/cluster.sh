@@ -2,7 +2,7 @@
 # Three real nodes on this machine, for trying things by hand.
 #   scripts/cluster.sh start         starts three nodes; forms the cluster the first time
 #   scripts/cluster.sh start --roles the same, but your shell gets only an operator's certificate, not one for all roles
-#   scripts/cluster.sh cert DIR NAME then makes a folder with the certificate of one role, such as province/32
+#   scripts/cluster.sh cert DIR NAME then makes a folder with the certificate of one role, such as staff/32/li.na or gateway/32
 #   scripts/cluster.sh env           prints the settings for your shell: eval "$(scripts/cluster.sh env)"
 #   scripts/cluster.sh status        shows them
 #   scripts/cluster.sh kill N        kills node N (1, 2 or 3) hard, with kill -9; `start` brings it back

@@ -181,7 +181,7 @@ impl MemoryProvince {
             "province = 32\nmonitor.listen = '127.0.0.1:0'\n[ledger]\nnodes = {:?}\ncerts = {:?}\n\
              [book]\nurl = {url:?}\nplain = true\nstore = 'store'\n",
             nation.addresses(),
-            nation.certs("32"),
+            nation.bridge_certs("32"),
         );
         std::fs::write(&config, text).expect("written");
         MemoryProvince { book, url, config, store: nation.path().join("store"), _server: server }

@@ -35,7 +35,7 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
     fs::set_permissions(&file, Permissions::from_mode(0o600)).expect("changed");
     with(&password, &other, 10, "cannot connect").await;
     let neighbour = if province.code == "32" { "41" } else { "32" };
-    let certs = [province.code, neighbour].map(|code| format!("{:?}", nation.certs(code)));
+    let certs = [province.code, neighbour].map(|code| format!("{:?}", nation.bridge_certs(code)));
     with(&certs[0], &certs[1], 7, &format!("province/{}", province.code)).await;
     province.set(&certs[0], &certs[1]);
     with(

@@ -1,7 +1,7 @@
 //! A cluster with certificates, in which the people of two provinces help each other.
 
 use crate::WAIT_TIMEOUT;
-use client::trust::Name;
+use client::trust::{Job, Name};
 use client::v1::transaction::Call;
 use client::v1::{ApplicationState, DebitAccount, DebitReason, SetAccountKeeping, event};
 use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, Receipt, RequestId, Submitter};
@@ -76,13 +76,11 @@ impl Nation {
             issue_certificate(&authority, root, &format!("certs/{node}"), "node", &[Name::Node(*node)]);
         }
         for province in [32, 41] {
-            issue_certificate(
-                &authority,
-                root,
-                &format!("certs-{province}"),
-                "province",
-                &[Name::Province(province)],
-            );
+            let names =
+                [("province", Name::Province(province)), ("bridge", Name::Job(Job::Bridge(province)))];
+            for (folder, name) in names {
+                issue_certificate(&authority, root, &format!("{folder}-certs-{province}"), folder, &[name]);
+            }
         }
         let settings = Settings {
             program: program::gongji().to_path_buf(),
@@ -107,7 +105,12 @@ impl Nation {
 
     /// The folder with the certificate of a province alone.
     pub fn certs(&self, province: &str) -> PathBuf {
-        self.path().join(format!("certs-{province}"))
+        self.path().join(format!("province-certs-{province}"))
+    }
+
+    /// The folder with the certificate of a province's bridge alone.
+    pub fn bridge_certs(&self, province: &str) -> PathBuf {
+        self.path().join(format!("bridge-certs-{province}"))
     }
 
     pub fn addresses(&self) -> Vec<String> {

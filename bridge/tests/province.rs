@@ -108,7 +108,7 @@ impl Province {
              kind = {:?}\nhost = {:?}\nport = {}\nname = {:?}\nuser = \"bridge\"\n\
              password_file = {password:?}\nca_file = {authority:?}\n",
             nation.addresses(),
-            nation.certs(code),
+            nation.bridge_certs(code),
             format!("{:?}", settings.kind).to_lowercase(),
             settings.host,
             settings.port(),

@@ -128,7 +128,18 @@ async function introduce() {
     await Promise.all([get('/v1/server'), get('/v1/cluster?local=true').catch(ifAllowed)]);
   const ahead = Date.parse(time) - Date.now();
   Object.assign(own, { node: status ? status.nodes[0] : { node, province }, cluster, ahead,
-    names: names.map(name => name.split('/')) });
+    names: names.map(roleOf) });
+}
+
+/**
+ * Splits a name into its role and its code. Staff and readers see what their agency sees, so they get its role.
+ * @param {string} name
+ * @returns {string[]}
+ */
+function roleOf(name) {
+  const [role, code] = name.split('/');
+  if (role !== 'staff' && role !== 'reader') return name.split('/');
+  return code === 'national' ? [code] : [code.length === 2 ? 'province' : 'agency', code];
 }
 
 let meeting = null;

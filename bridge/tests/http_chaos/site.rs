@@ -117,7 +117,7 @@ impl Site {
              [book]\n{address}\nstore = {:?}\ntimeout = {timeout:?}\n",
             self.code,
             nation.addresses(),
-            nation.certs(self.code),
+            nation.bridge_certs(self.code),
             path(&format!("{store:?}.store")),
         );
         std::fs::write(path(&format!("{bridge:?}.toml")), text).expect("written");

@@ -101,6 +101,8 @@ impl Site {
     pub async fn start(nation: &Nation, area: &'static str, key: &str, release: &Release) -> Site {
         let code = &area[..2];
         let province = Province::new(nation, code, Database::start(Dialect::Postgresql).await);
+        // The older programs do not know the name of a bridge.
+        province.set(&format!("{:?}", nation.bridge_certs(code)), &format!("{:?}", nation.certs(code)));
         let platform = Platform::default();
         let upstream = platform.serve().await;
         let gateway_config = nation.path().join(format!("gateway-{code}.toml"));

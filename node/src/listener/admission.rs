@@ -177,7 +177,10 @@ impl Service<http::Request<Body>> for LimitedRoutes {
             }
             return Box::pin(std::future::ready(Ok(refused.into_http())));
         }
-        if let Some(identity) = identity {
+        if let Some(mut identity) = identity {
+            if let Some(node) = self.node {
+                identity = identity.within_method(path, node);
+            }
             request.extensions_mut().insert(identity);
         }
 

@@ -9,6 +9,7 @@ mod activity;
 mod clearing;
 mod decisions;
 mod forecast;
+mod gateway;
 mod history;
 mod methods;
 mod movements;

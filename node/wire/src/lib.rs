@@ -64,7 +64,8 @@ pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
 pub use text::{format_day, format_digest, format_fen, format_month, format_person, stamp_to_proto};
 
-use calls::{call_from_proto, call_to_proto};
+use calls::call_from_proto;
+pub use calls::call_to_proto;
 use ledger::command::Premium;
 use ledger::{
     ApplicationId, Area, Caller, CaseId, Day, Fen, HoldId, Institution, Month, OfferId, PaymentId, Person,

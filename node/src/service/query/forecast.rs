@@ -5,7 +5,7 @@
 
 use super::{Answered, QueryCall};
 use crate::health::admin_log::LookKind;
-use crate::service::authorization::{Visible, authorize_caller};
+use crate::service::authorization::{Visible, authorize_transaction};
 use crate::service::{fault_status, parse_client_transaction};
 use ::ledger::state::PersonNo;
 use ::ledger::{Answer, Caller, Event, Outcome, Position, State};
@@ -28,7 +28,7 @@ impl QueryCall<'_> {
         }
         let transaction = parse_client_transaction(&message)
             .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
-        authorize_caller(self.shared, self.viewer.identity(), &transaction.caller).await?;
+        authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
 

@@ -21,7 +21,13 @@ impl QueryCall<'_> {
             return Err(status::bad_field("side", "must be SIDE_DONOR or SIDE_BENEFICIARY"));
         }
         let (state, header) = self.read_state(request.consistency).await?;
-        let person = self.find_visible_person(&state, person)?;
+        let person = match self.find_visible_person(&state, person) {
+            Err(_) if request.side() == Side::Beneficiary && self.is_gateway() => {
+                let payments = self.payments_for_gateway(&state, person, limit);
+                return Ok(pb::ListPaymentsResponse { header, payments, ..Default::default() });
+            }
+            found => found?,
+        };
         let found: Vec<PaymentNo> = match request.side() {
             Side::Donor => aid(&state, person, after).take(limit + 1).collect(),
             Side::Beneficiary | Side::Unspecified => {

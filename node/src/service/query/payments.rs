@@ -61,7 +61,7 @@ impl QueryCall<'_> {
     }
 
     /// Notes a look at the persons whom a payment shows.
-    fn note_payment(&self, payment: &pb::Payment) {
+    pub fn note_payment(&self, payment: &pb::Payment) {
         let persons = once(&payment.beneficiary).chain(payment.legs.iter().map(|leg| &leg.donor));
         self.note_persons_in(LookKind::Payment, persons.cloned(), &format!("payment {}", payment.payment));
     }

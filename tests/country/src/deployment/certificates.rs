@@ -61,7 +61,7 @@ impl Certificates {
         self.issue(&self.root.join(format!("certs/{node}")), "node", &format!("node/{node}"), &[host.into()]);
     }
 
-    /// The folder that has the certificate with a name, such as `agency/320500`, and no other.
+    /// The folder that has the certificate with a name, such as `gateway/32`, and no other.
     pub fn folder_of(&self, name: &str) -> PathBuf {
         let folder = self.root.join("roles").join(name);
         if !folder.exists() {

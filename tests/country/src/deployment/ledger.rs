@@ -29,14 +29,22 @@ pub enum Role {
 }
 
 impl Role {
-    /// The name in its certificate.
+    /// The name in the certificate with which it sends. Agencies act through their staff.
     pub fn name(&self) -> String {
         match self {
-            Role::Nation => "national".into(),
-            Role::Province(code) => format!("province/{code}"),
-            Role::Agency(area) => format!("agency/{area}"),
+            Role::Nation => "staff/national/clerk".into(),
+            Role::Province(code) | Role::Agency(code) => format!("staff/{code}/clerk"),
             Role::Institution(code) => format!("institution/{code}"),
             Role::App(_) => "platform".into(),
+        }
+    }
+
+    /// The name in the certificate with which it reads.
+    pub fn reader_name(&self) -> String {
+        match self {
+            Role::Nation => "auditor".into(),
+            Role::Province(code) | Role::Agency(code) => format!("reader/{code}"),
+            Role::Institution(_) | Role::App(_) => self.name(),
         }
     }
 
@@ -113,7 +121,7 @@ impl Ledger {
     }
 
     async fn exchange(&self, role: &Role, method: Method, path: &str, body: String) -> Result<Value, String> {
-        let client = self.client(role);
+        let client = self.client(if method == Method::GET { role.reader_name() } else { role.name() });
         let attempt = async || {
             let node = self.requests.fetch_add(1, Ordering::Relaxed) % self.addresses.len();
             let mut request = Request::builder().method(&method);
@@ -136,11 +144,11 @@ impl Ledger {
         wait_for(ANSWER_TIMEOUT, format!("an answer to {path} {body}"), attempt).await
     }
 
-    fn client(&self, role: &Role) -> https::Client {
+    fn client(&self, name: String) -> https::Client {
         let connect = |name: &String| {
             let folder = self.certificates.folder_of(name);
             https::Client::new(&folder.join("ca.crt"), Some(&KeyPair::of_client(&folder)))
         };
-        self.clients.lock().entry(role.name()).or_insert_with_key(connect).clone()
+        self.clients.lock().entry(name).or_insert_with_key(connect).clone()
     }
 }

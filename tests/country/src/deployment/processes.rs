@@ -135,8 +135,8 @@ impl Processes {
         let Some(systems) = &province.systems else { return };
         let folder = self.folder.join(format!("province-{}", province.code));
         fs::create_dir(&folder).expect("a folder");
-        let certs = ledger.certificates.folder_of(&Role::Province(province.code).name());
 
+        let certs = ledger.certificates.folder_of(&format!("gateway/{}", province.code));
         let config = gateway_settings(&folder, systems, province.code, hospitals).await;
         let nodes = ledger.addresses.join(",");
         for number in 0..GATEWAYS_PER_PROVINCE {
@@ -154,6 +154,7 @@ impl Processes {
         let book = systems.book.clone();
         let url =
             https::serve(&own, Some(&bridge), move |path, call| book::answer(book.clone(), path, call)).await;
+        let certs = ledger.certificates.folder_of(&format!("bridge/{}", province.code));
         let config = folder.join("bridge.toml");
         let settings = format!(
             "province = {}\nmonitor.listen = '127.0.0.1:0'\n[ledger]\nnodes = {:?}\ncerts = {certs:?}\n[book]\n\

@@ -96,7 +96,7 @@ async fn approve_part_payment(country: &mut Country, province: &'static str, lin
     country.tell(format!("province {province} approves the part payment of {part} from {payer} to {payee}"));
 }
 
-/// Runs `gongji statement` with the certificate of a province.
+/// Runs `gongji statement` with the certificate of a province's staff.
 async fn statement_command(country: &Country, province: &'static str, arguments: &[&str]) -> String {
     let certs = country.ledger.certificates.folder_of(&Role::Province(province).name());
     let nodes = country.ledger.addresses.join(",");
