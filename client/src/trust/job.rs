@@ -7,6 +7,8 @@ use std::fmt;
 
 /// The maximum length of a person in the name of a job.
 const MAX_PERSON_CHARS: usize = 32;
+/// The length of the shortest number of an identity card. The ledger records names, and no such number may enter it.
+const IDENTITY_CARD_DIGITS: usize = 15;
 
 /// The agency for which the holder of a name works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -92,7 +94,7 @@ impl Job {
     /// Reads a name, which is split at its first slash.
     pub(super) fn parse(kind: &str, rest: &str) -> Option<Job> {
         let (code, person) = rest.split_once('/').map_or((rest, None), |(code, person)| (code, Some(person)));
-        if person.is_some_and(|person| !is_person(person) || person.len() > MAX_PERSON_CHARS) {
+        if person.is_some_and(|person| !is_login(person)) {
             return None;
         }
         match (kind, Office::parse(code)?, person.map(str::to_owned)) {
@@ -103,6 +105,14 @@ impl Job {
             _ => None,
         }
     }
+}
+
+/// True for a text that may stand for a person in the name of a job.
+fn is_login(person: &str) -> bool {
+    let mut numbers = person.split(|character: char| !character.is_ascii_digit());
+    is_person(person)
+        && person.len() <= MAX_PERSON_CHARS
+        && numbers.all(|digits| digits.len() < IDENTITY_CARD_DIGITS)
 }
 
 impl fmt::Display for Office {

@@ -130,7 +130,7 @@ impl FromStr for Name {
     fn from_str(text: &str) -> Result<Name, String> {
         parse(text).ok_or_else(|| {
             format!(
-                "{text:?} is not a name; names are national, province/32, agency/320500, institution/H41010000001, platform, auditor, operator, operator/32, node/32000001, gateway/32, bridge/32, reader/320500, staff/320500/li.na (a person has at most 32 characters)"
+                "{text:?} is not a name; names are national, province/32, agency/320500, institution/H41010000001, platform, auditor, operator, operator/32, node/32000001, gateway/32, bridge/32, reader/320500, staff/320500/li.na (a person has at most 32 characters, and is no identity number)"
             )
         })
     }
@@ -241,6 +241,7 @@ mod tests {
             "staff/3205/li.na",
             "staff/32/a/b",
             "staff/32/李娜",
+            "staff/32/id000000000000000",
             "staff/320500/a-name-with-thirty-three-letters.",
         ] {
             assert!(text.parse::<Name>().is_err(), "{text:?}");

@@ -23,7 +23,8 @@ pub(super) fn sender_of(identity: &Identity, metadata: &MetadataMap) -> Result<S
     let name = name.ok_or_else(|| Status::unauthenticated("the certificate has no name"))?;
     let staff = staff_in(identity, metadata, proto::STAFF)?;
     let approver = staff_in(identity, metadata, proto::APPROVER)?;
-    if approver.is_some() && approver == staff {
+    if approver.is_some_and(|approver| Some(approver) == staff || identity.is_staff_member(approver.as_str()))
+    {
         return Err(status::bad_field(proto::APPROVER, "must be somebody else than the sender"));
     }
     Ok(Sender { name, serial, staff, approver })
@@ -62,7 +63,9 @@ fn shortened(text: &str) -> Option<Reference> {
 
 fn staff_in(identity: &Identity, metadata: &MetadataMap, key: &str) -> Result<Option<Reference>, Status> {
     let Some(value) = metadata.get(key) else { return Ok(None) };
-    if !identity.may_name_staff() {
+    let is_allowed =
+        if key == proto::APPROVER { identity.may_name_approver() } else { identity.may_name_staff() };
+    if !is_allowed {
         return Err(status::bad_field(key, "is only for the certificates of agencies"));
     }
     let staff = value.to_str().ok().filter(|id| is_staff_id(id)).and_then(Reference::new);

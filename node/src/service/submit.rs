@@ -216,7 +216,7 @@ impl Outcomes {
 impl Submitter {
     pub(super) fn of<T>(shared: &Arc<Shared>, request: &Request<T>) -> Result<Submitter, Status> {
         let origin = Origin::of(request.extensions());
-        let identity = Identity::of(request.extensions())?;
+        let identity = Identity::of(request.extensions())?.within_message(request.metadata());
         let sender = sender_of(&identity, request.metadata())?;
         Ok(Submitter { shared: shared.clone(), origin, identity, sender })
     }

@@ -17,6 +17,7 @@ use std::fmt;
 use std::sync::Arc;
 use tonic::Status;
 use tonic::codegen::http::Extensions;
+use tonic::metadata::MetadataMap;
 
 /// A node's id is its province's code times this number, plus its incarnation.
 pub(crate) const NODES_PER_PROVINCE: u64 = 1_000_000;
@@ -44,13 +45,12 @@ const IS_JOB: NamePredicate = |name| matches!(name, Name::Job(_));
 const IS_GATEWAY: NamePredicate = |name| matches!(name, Name::Job(Job::Gateway(_)));
 const IS_BRIDGE: NamePredicate = |name| matches!(name, Name::Job(Job::Bridge(_)));
 const IS_READER: NamePredicate = |name| matches!(name, Name::Job(Job::Reader { .. }));
+/// The broad names of agencies, which have the rights of all their jobs.
+const IS_AGENCY: NamePredicate = |name| matches!(name, National | Province(_) | Agency(_));
+const IS_AGENCY_OR_STAFF: NamePredicate =
+    |name| IS_AGENCY(name) || matches!(name, Name::Job(Job::Staff { .. }));
 /// The names that both send and read for a party to the ledger.
-const IS_PARTY: NamePredicate = |name| {
-    matches!(
-        name,
-        National | Province(_) | Agency(_) | Institution(_) | Platform | Name::Job(Job::Staff { .. })
-    )
-};
+const IS_PARTY: NamePredicate = |name| IS_AGENCY_OR_STAFF(name) || matches!(name, Institution(_) | Platform);
 
 /// The names that may send transactions.
 const MAY_SUBMIT: NamePredicate = |name| IS_PARTY(name) || IS_GATEWAY(name) || IS_BRIDGE(name);
@@ -239,13 +239,19 @@ impl Identity {
         Err(status::status(Reason::MethodNotYours, &format!("{self} may not call {path} here")))
     }
 
-    /// The identity within a call. If it has a job, only the names count that may call the method. Otherwise, one
-    /// name could open the method, and another one the records.
+    /// The identity within a call. Only the names count that may call the method. Otherwise, one name could open
+    /// the method, and another one the records.
     pub(crate) fn within_method(self, path: &str, node: NodeId) -> Identity {
+        self.narrowed(|name| is_public(path) || may_call(name, path, node))
+    }
+
+    /// Keeps only the names that count, if there are any. A certificate without a job keeps all its names, as in
+    /// the versions that had no jobs.
+    fn narrowed(self, counts: impl Fn(&Name) -> bool) -> Identity {
         match &self {
-            Identity::Named(holder) if holder.names.len() > 1 && self.has_job() && !is_public(path) => {
+            Identity::Named(holder) if holder.names.len() > 1 && self.has_job() && self.has_name(&counts) => {
                 let mut holder = Holder::clone(holder);
-                holder.names.retain(|name| may_call(name, path, node));
+                holder.names.retain(counts);
                 Identity::Named(Arc::new(holder))
             }
             _ => self,
@@ -283,12 +289,34 @@ impl Identity {
 
     /// True if the senders of decisions may be seen. Hospitals and the app do not learn who works at an agency.
     pub(crate) fn sees_senders(&self) -> bool {
-        self.has_name(|name| matches!(name, National | Auditor | Province(_) | Agency(_)))
+        self.has_name(|name| IS_AGENCY_OR_STAFF(name) || IS_READER(name) || *name == Auditor)
     }
 
     /// True if a message may name the members of staff for whom it is sent.
     pub(crate) fn may_name_staff(&self) -> bool {
-        self.has_name(|name| matches!(name, National | Province(_) | Agency(_)))
+        self.has_name(IS_AGENCY)
+    }
+
+    /// True if a message may name the member of staff who has approved it.
+    pub(crate) fn may_name_approver(&self) -> bool {
+        self.has_name(IS_AGENCY_OR_STAFF)
+    }
+
+    /// True if this is the certificate of a member of staff with this id.
+    pub(crate) fn is_staff_member(&self, id: &str) -> bool {
+        let is_same = |name: &Name| matches!(name, Name::Job(Job::Staff { person, .. }) if person == id);
+        self.names().unwrap_or_default().iter().any(is_same)
+    }
+
+    /// The identity of a message. If it names people, only the names count that may do so.
+    pub(crate) fn within_message(self, metadata: &MetadataMap) -> Identity {
+        if metadata.contains_key(proto::STAFF) {
+            self.narrowed(IS_AGENCY)
+        } else if metadata.contains_key(proto::APPROVER) {
+            self.narrowed(IS_AGENCY_OR_STAFF)
+        } else {
+            self
+        }
     }
 
     /// True if all records may be read.

@@ -5,12 +5,15 @@ use crate::nation::{HOSPITAL, Nation, PERSON, name};
 use crate::permissions::{done, is_not_theirs};
 use client::proof::may_sign_call;
 use client::trust::{Keyring, Purpose};
+use client::v1::ledger_client::LedgerClient;
+use client::v1::query_client::QueryClient;
 use client::v1::transaction::Call;
-use client::v1::{DebitAccount, DebitReason, Reason};
-use client::{Caller, Error, InstitutionKind, Insurance, Payee, Side, Yuan};
+use client::v1::{self as pb, DebitAccount, DebitReason, Reason};
+use client::{Caller, Error, InstitutionKind, Insurance, Payee, RequestId, Side, Yuan};
 use node::Node;
 use node::trust::issue::{Authority, DAY, from_now};
 use std::fs;
+use tonic::{Code, Request};
 
 const FOREIGN_HOSPITAL: &str = "H41010000001";
 const STRANGER: &str = "0193f5a0-0000-7000-8000-00000000000a";
@@ -142,6 +145,48 @@ async fn a_job_sends_and_forecasts_only_what_one_of_its_names_may() {
     let reader = nation.client(&node, &["reader/32"]).acting_as(province);
     let sent = reader.call(debit(DebitReason::Returned)).send().await;
     assert!(matches!(sent, Err(Error::Rejected { reason: Some(Reason::MethodNotYours), .. })), "{sent:?}");
+    node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_of_staff_sends_in_her_own_name_and_may_name_an_approver() {
+    let nation = Nation::new();
+    let node = nation.formed().await;
+    pay_in_two_provinces(&nation, &node).await;
+    let send = async |names: &[&str], key: &'static str, id: &str| {
+        let transaction = pb::Transaction {
+            request_id: RequestId::fresh().to_string(),
+            caller: Some((&Caller::province("32")).into()),
+            call: Some(Call::DebitAccount(debit(DebitReason::Returned))),
+            ..Default::default()
+        };
+        let mut request = Request::new(pb::SubmitRequest { transaction: Some(transaction), seal: None });
+        request.metadata_mut().insert(key, id.parse().expect("a value"));
+        let answer = LedgerClient::new(nation.client(&node, names).channel()).submit(request).await;
+        answer.map(|answer| answer.into_inner().result.expect("a result"))
+    };
+    for (names, key, id, code) in [
+        (&["staff/32/li"][..], proto::STAFF, "wang", Code::InvalidArgument),
+        (&["staff/32/li"], proto::APPROVER, "li", Code::InvalidArgument),
+        (&["bridge/32"], proto::STAFF, "wang", Code::InvalidArgument),
+        (&["bridge/32"], proto::APPROVER, "wang", Code::InvalidArgument),
+        (&["staff/32/li", "province/41"], proto::STAFF, "wang", Code::PermissionDenied),
+    ] {
+        let refused = send(names, key, id).await.expect_err(key);
+        assert_eq!(refused.code(), code, "{names:?} with {key}: {refused:?}");
+    }
+
+    let result = send(&["staff/32/li"], proto::APPROVER, "wang").await.expect("allowed");
+    let decision = format!("{}-{}", result.index, result.place);
+    for (text, sees) in
+        [("reader/32", true), ("staff/32/wang", true), ("reader/41", false), ("bridge/32", false)]
+    {
+        let request = pb::GetDecisionRequest { decision: decision.clone(), ..Default::default() };
+        let found = QueryClient::new(nation.client(&node, &[text]).channel()).get_decision(request).await;
+        let sender = found.ok().and_then(|found| found.into_inner().decision?.sender);
+        let expected = sees.then(|| ("staff/32/li".to_owned(), "wang".to_owned()));
+        assert_eq!(sender.map(|sender| (sender.name, sender.approver)), expected, "{text}");
+    }
     node.shutdown().await;
 }
 
