@@ -8,9 +8,9 @@ use client::proof::tree::sha256;
 use client::trust::Name;
 use platform::clock;
 use rcgen::{
-    BasicConstraints, CertificateParams, CertificateRevocationListParams, CertificateSigningRequestParams,
-    DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose,
-    PKCS_ECDSA_P256_SHA256, PublicKeyData, RevokedCertParams, SanType, SerialNumber,
+    BasicConstraints, CertificateParams, CertificateRevocationListParams, DnType, ExtendedKeyUsagePurpose,
+    IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData,
+    RevokedCertParams, SanType, SerialNumber, SubjectPublicKeyInfo,
 };
 use state::files;
 use std::collections::HashSet;
@@ -22,6 +22,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use uuid::Uuid;
+use x509_parser::pem::parse_x509_pem;
+use x509_parser::prelude::{FromDer, X509CertificationRequest};
 
 /// A day, for the validity of certificates.
 pub const DAY: Duration = Duration::from_secs(86_400);
@@ -290,10 +292,17 @@ pub fn request(folder: &Path, file: &str, name: &Name) -> Result<String, IssueEr
 }
 
 /// Reads the public key of a request. The rest of the request is ignored, because its sender can write
-/// anything there. Fails if the file is not a request.
-pub fn read_request_key(path: &Path) -> Result<rcgen::PublicKey, IssueError> {
-    let request = CertificateSigningRequestParams::from_pem(&read(path)?);
-    Ok(request.map_err(failed_at(format!("read {}", path.display())))?.public_key)
+/// anything there. Fails if the file is not a request, or is not signed with its key.
+pub fn read_request_key(path: &Path) -> Result<SubjectPublicKeyInfo, IssueError> {
+    let step = format!("read {}", path.display());
+    let text = read(path)?;
+    let malformed = || failed_at(&step)(rcgen::Error::CouldNotParseCertificationRequest);
+    let (_, pem) = parse_x509_pem(text.as_bytes()).map_err(|_| malformed())?;
+    let (_, request) = X509CertificationRequest::from_der(&pem.contents).map_err(|_| malformed())?;
+    let signed = request.verify_signature().map_err(|_| rcgen::Error::InvalidCertificationRequestSignature);
+    signed.map_err(failed_at(&step))?;
+    SubjectPublicKeyInfo::from_der(request.certification_request_info.subject_pki.raw)
+        .map_err(failed_at(&step))
 }
 
 /// Creates all certificates for a cluster on this machine, unless they exist: one for each node, in a folder
@@ -329,6 +338,20 @@ pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Resul
 mod tests {
     use super::*;
 
+    /// Java's keytool asks for an identifier of the key.
+    #[test]
+    fn the_extensions_of_a_request_are_ignored() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("device.csr");
+        let key = new_key().expect("a key");
+        let mut params = CertificateParams::default();
+        params.custom_extensions =
+            vec![rcgen::CustomExtension::from_oid_content(&[2, 5, 29, 14], vec![4, 1, 7])];
+        let request = params.serialize_request(&key).and_then(|request| request.pem()).expect("a request");
+        fs::write(&path, request).expect("written");
+        assert_eq!(fingerprint(&read_request_key(&path).expect("its key")), fingerprint(&key));
+    }
+
     #[test]
     fn a_key_whose_certificate_was_revoked_gets_no_other() {
         let dir = tempfile::tempdir().expect("a folder");
@@ -339,8 +362,9 @@ mod tests {
             request(dir.path(), file, &name).expect("a key");
             read_request_key(&dir.path().join(format!("{file}.csr"))).expect("its request")
         };
-        let sign =
-            |key: &rcgen::PublicKey| authority.issue(std::slice::from_ref(&name), &[], key, from_now(DAY));
+        let sign = |key: &SubjectPublicKeyInfo| {
+            authority.issue(std::slice::from_ref(&name), &[], key, from_now(DAY))
+        };
         let stolen = ask("stolen");
         sign(&stolen).expect("a certificate");
         sign(&stolen).expect("it is renewed");
