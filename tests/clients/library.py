@@ -40,6 +40,16 @@ LOOSE = [str(LIBRARY / "target/classes")] + [
 HOSPITAL, PATIENT = "H41010000001", "6f9619ff-8b86-4011-b42d-00c04fc96400"
 NODES, RESTORED = [11000001, 32000001, 41000001, 44000001, 65000001], 11000002
 BILLS = 60
+PIN = "271828"
+TOKEN = """name = token
+library = /usr/lib/softhsm/libsofthsm2.so
+slotListIndex = 0
+attributes(generate, CKO_PRIVATE_KEY, *) = {
+  CKA_SIGN = true
+  CKA_SENSITIVE = true
+  CKA_EXTRACTABLE = false
+}
+"""
 # The longest wait for anything, in seconds.
 PATIENCE = 300
 
@@ -191,6 +201,7 @@ def check_page() -> None:
     for page in ("docs/java.md", "docs/zh/java.md"):
         text = (ROOT / page).read_text("utf-8")
         assert program in text, f"{page} has another Pay.java"
+        assert TOKEN in text, f"{page} has another token.cfg"
         assert set(re.findall(r"(?:gongji-client-|<version>)(\d+\.\d+\.\d+)", text)) == {VERSION}, page
     assert JAR.exists(), f"client/java/pom.xml must have the version {VERSION}"
 
@@ -265,6 +276,25 @@ def free_addresses() -> Iterator[str]:
         yield f"127.0.0.1:{port}"
 
 
+def check_device(java: list[str]) -> None:
+    """The key is made in a PKCS #11 token, and certified, with the commands of the page."""
+    Path("tokens").mkdir()
+    Path("softhsm.conf").write_text(f"directories.tokendir = {Path('tokens').resolve()}\n")
+    Path("token.cfg").write_text(TOKEN)
+    os.environ["SOFTHSM2_CONF"] = os.path.abspath("softhsm.conf")
+    run("softhsm2-util", "--init-token", "--free", "--label", "gongji", "--pin", PIN, "--so-pin", PIN)
+    token = ["-keystore", "NONE", "-storetype", "PKCS11", "-addprovider", "SunPKCS11", "-providerarg", "token.cfg"]
+    keytool = ["keytool", *(f"-J{flag}" for flag in QUICK), *token, "-storepass", PIN, "-alias", "gongji"]
+    run(*keytool, "-genkeypair", "-keyalg", "EC", "-groupname", "secp256r1", "-dname", "CN=gongji")
+    run(*keytool, "-certreq", "-file", "token.csr")
+    run(GONGJI, "cert", "sign", "token.csr", f"institution/{HOSPITAL}")
+    run(*keytool, "-importcert", "-noprompt", text=Path("token.crt").read_text() + Path("ca/ca.crt").read_text())
+    Path("authority").mkdir()
+    shutil.copy("ca/ca.crt", "authority")
+    run(*java, "Device", "token.cfg", PIN, "authority")
+    print("a key that cannot leave its token connects and seals", flush=True)
+
+
 def check_restore_and_seals(java: list[str], last: int) -> None:
     free = free_addresses()
     peers, clients = next(free), next(free)
@@ -275,6 +305,7 @@ def check_restore_and_seals(java: list[str], last: int) -> None:
     start(RESTORED, "--seals-from", "1", peers=peers, clients=clients)
     os.environ["GONGJI_ADDR"] = clients
     run(*java, "Scenes", "restored", kept, last + 1)
+    check_device(java)
     examples = run(GONGJI, "submit", "--example", "all")
     path = os.pathsep.join([*LOOSE, "classes"])
     outcomes = run(java[0], *QUICK, "-cp", path, "Verbs", text=examples, GONGJI_CERTS="office").splitlines()
@@ -294,7 +325,8 @@ def main() -> None:
     os.environ["GONGJI_LANG"] = "en"
     with tempfile.TemporaryDirectory(prefix="gongji-java-") as folder, contextlib.chdir(folder):
         javac = ["javac", *(f"-J{flag}" for flag in QUICK), "--release", "8", "-proc:none", "-d", "classes", "-cp"]
-        run(*javac, JAR, LIBRARY / "examples/Pay.java", HERE / "Scenes.java", HERE / "Persons.java")
+        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons")]
+        run(*javac, JAR, LIBRARY / "examples/Pay.java", *programs)
         run(*javac, os.pathsep.join(LOOSE), HERE / "Verbs.java")
         check_jar(java)
         try:

@@ -12,6 +12,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.PrivateKey;
 import java.security.cert.CRL;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.spec.PKCS8EncodedKeySpec;
@@ -20,24 +21,29 @@ import java.util.Base64;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import javax.net.ssl.X509KeyManager;
 
 /** A client's certificate with its key, and the authority of the nodes. The key also makes the seals. */
 public final class Certificates {
     private static final Pattern KEY = Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END");
 
     private final Path folder;
+    /** The name of the pair of files, unless the caller's key manager has the key. */
     private final String name;
+    private final X509KeyManager keys;
     private Identity identity;
     /** The times and lengths of the files when they were last read. */
     private String version;
 
-    private Certificates(Path folder, String name) {
+    private Certificates(Path folder, String name, X509KeyManager keys) {
         this.folder = folder;
         this.name = name;
+        this.keys = keys;
     }
 
     /** Reads a folder with ca.crt and one pair of NAME.crt and NAME.key. Renewed files are used without a restart. */
@@ -56,18 +62,39 @@ public final class Certificates {
 
     /** Reads ca.crt, NAME.crt and NAME.key from a folder with several certificates. */
     public static Certificates in(Path folder, String name) throws IOException {
-        Certificates certificates = new Certificates(folder, name);
-        certificates.version = certificates.versionOfFiles();
-        certificates.identity = certificates.read();
+        return new Certificates(folder, name, null).load();
+    }
+
+    /**
+     * Reads ca.crt from a folder, and asks a key manager for the key and its chain, at each handshake and for each seal.
+     * The key may be one that cannot leave its device.
+     */
+    public static Certificates in(Path folder, X509KeyManager keys) throws IOException {
+        return new Certificates(folder, null, Objects.requireNonNull(keys, "keys")).load();
+    }
+
+    /** Takes a key and its chain from elsewhere, such as a key store. The key may be one that cannot leave its device. */
+    public static Certificates of(PrivateKey key, List<X509Certificate> chain, List<X509Certificate> authorities)
+            throws IOException, GeneralSecurityException {
+        if (chain.isEmpty()) throw new CertificateException("a certificate is missing");
+        String algorithm = chain.get(0).getPublicKey().getAlgorithm();
+        // Bouncy Castle calls its keys ECDSA, and Java's TLS only takes them under the name EC.
+        boolean isMisnamed = !algorithm.equals(key.getAlgorithm()) && "PKCS#8".equals(key.getFormat());
+        PrivateKey usable = isMisnamed ? decode(algorithm, key.getEncoded()) : key;
+        return of(new Identity.Signer(usable, chain.toArray(new X509Certificate[0])), authorities);
+    }
+
+    /** Like {@link #in(Path, X509KeyManager)}, but without files, and so without a list of revoked nodes. */
+    public static Certificates of(X509KeyManager keys, List<X509Certificate> authorities) throws IOException, GeneralSecurityException {
+        Certificates certificates = new Certificates(null, null, keys);
+        certificates.identity = new Identity(keys, authorities, Collections.emptyList());
         return certificates;
     }
 
-    /** Takes a key and its chain from elsewhere, such as a key store. */
-    public static Certificates of(PrivateKey key, List<X509Certificate> chain, List<X509Certificate> authorities)
-            throws IOException, GeneralSecurityException {
-        Certificates certificates = new Certificates(null, null);
-        certificates.identity = new Identity(key, new ArrayList<>(chain), authorities, Collections.emptyList());
-        return certificates;
+    private Certificates load() throws IOException {
+        version = versionOfFiles();
+        identity = read();
+        return this;
     }
 
     /** The newest files that can be used. */
@@ -85,19 +112,25 @@ public final class Certificates {
     }
 
     private String versionOfFiles() {
-        return Stream.of(name + ".crt", name + ".key", "ca.crt", "ca.crl").map(file -> folder.resolve(file).toFile())
+        Stream<String> pair = keys == null ? Stream.of(name + ".crt", name + ".key") : Stream.empty();
+        return Stream.concat(pair, Stream.of("ca.crt", "ca.crl")).map(file -> folder.resolve(file).toFile())
             .map(file -> file.lastModified() + "/" + file.length()).collect(Collectors.joining(" "));
     }
 
     private Identity read() throws IOException {
         try {
-            List<X509Certificate> chain = certificates(name + ".crt");
+            X509KeyManager own = keys == null ? pair() : keys;
             Collection<? extends CRL> revoked = Files.exists(folder.resolve("ca.crl"))
                 ? CertificateFactory.getInstance("X.509").generateCRLs(open("ca.crl")) : Collections.emptyList();
-            return new Identity(key(chain.get(0).getPublicKey().getAlgorithm()), chain, certificates("ca.crt"), revoked);
+            return new Identity(own, certificates("ca.crt"), revoked);
         } catch (IOException | GeneralSecurityException | IllegalArgumentException problem) {
             throw unusable(folder, problem.getMessage(), problem);
         }
+    }
+
+    private X509KeyManager pair() throws IOException, GeneralSecurityException {
+        X509Certificate[] chain = certificates(name + ".crt").toArray(new X509Certificate[0]);
+        return new Identity.Signer(key(chain[0].getPublicKey().getAlgorithm()), chain);
     }
 
     private List<X509Certificate> certificates(String file) throws IOException {
@@ -119,7 +152,11 @@ public final class Certificates {
             throw new IOException("every user of this machine can read " + file + ": give it mode 600, or 640 for a group");
         }
         if (!key.find()) throw new IOException(file + " is not PKCS #8 without a password: `openssl pkcs8 -topk8 -nocrypt` converts it");
-        return KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(Base64.getMimeDecoder().decode(key.group(1))));
+        return decode(algorithm, Base64.getMimeDecoder().decode(key.group(1)));
+    }
+
+    private static PrivateKey decode(String algorithm, byte[] pkcs8) throws GeneralSecurityException {
+        return KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
     }
 
     private byte[] bytes(String file) throws IOException {

@@ -20,14 +20,18 @@ import java.util.Base64;
 final class Seals {
     private Seals() {}
 
-    static SubmitRequest request(Transaction transaction, Identity sender) throws Failure {
+    static SubmitRequest request(Transaction transaction, Identity identity) throws Failure {
         Transaction whole = withDefaults(transaction);
         try {
+            Identity.Signer sender = identity.signer();
             Seal.Builder seal = Seal.newBuilder().setSignature(ByteString.copyFrom(sender.sign(signedText(whole))));
             for (X509Certificate certificate : sender.chain) seal.addCertificates(ByteString.copyFrom(certificate.getEncoded()));
             return SubmitRequest.newBuilder().setTransaction(whole).setSeal(seal).build();
         } catch (GeneralSecurityException unable) {
-            throw new Failure(Failure.UNAUTHENTICATED, "the key cannot seal: " + unable.getMessage(), unable);
+            // A device may come back, so this is tried again like a node that cannot be reached.
+            Failure failure = new Failure(Failure.UNAVAILABLE, "the key cannot seal: " + unable.getMessage(), unable);
+            failure.wasSent = false;
+            throw failure;
         }
     }
 
