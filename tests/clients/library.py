@@ -331,8 +331,8 @@ def main() -> None:
         check_jar(java)
         try:
             nodes = form()
-            run(*java, "Scenes", "calls", "foreign", "revoked", nodes[-1].clients, nodes[-1].process.pid)
-            print("outcomes, threads, a silent node and refused certificates are right", flush=True)
+            run(*java, "Scenes", "calls", "foreign", "revoked", nodes[-1].clients, nodes[-1].process.pid, "office")
+            print("outcomes, threads, clerks, a silent node and refused certificates are right", flush=True)
             # The scenes have paid three times.
             last = check_faults(java, nodes, earlier=3)
             for node in nodes:

@@ -65,6 +65,23 @@ public class Scenes {
         fails(Kind.ABSENT, () -> ledger.getPayment(GetPaymentRequest.newBuilder().setPayment("999999-0").build()));
     }
 
+    /** An agency's desk names its clerk and the approver, and finds them again. */
+    static void desk(Path folder) throws Exception {
+        try (Client office = client(NODES, folder).actingAs(Callers.national())) {
+            Transaction area = office.prepare(RegisterArea.newBuilder().setArea("410300").build());
+            same(true, fails(Kind.MALFORMED, () -> office.sentBy("\u674e").submit(area)).getMessage().contains("gongji-staff"));
+            Result done = expect(Outcome.DONE, office.sentBy("wu.min").approvedBy("he.jun").submit(area)).getResult();
+            String id = done.getIndex() + "-" + done.getPlace();
+            Sender sender = office.getDecision(GetDecisionRequest.newBuilder().setDecision(id).build()).getDecision().getSender();
+            same("national wu.min he.jun", sender.getName() + " " + sender.getStaff() + " " + sender.getApprover());
+            // The client from which the clerk's was made names nobody.
+            expect(Outcome.DONE, office.submit(office.prepare(RegisterArea.newBuilder().setArea("410400").build())));
+            ListDecisionsResponse hers = office.listDecisions(ListDecisionsRequest.newBuilder().setStaff("wu.min").build());
+            same(1, hers.getDecisionsCount());
+            same(id, hers.getDecisions(0).getDecision());
+        }
+    }
+
     static void threads(Client ledger) throws Exception {
         Transaction payment = ledger.prepare(settle("1.00", "threads"));
         ExecutorService threads = Executors.newFixedThreadPool(8);
@@ -194,6 +211,7 @@ public class Scenes {
                 case "calls":
                     outcomes(ledger);
                     threads(ledger);
+                    desk(Paths.get(arguments[5]));
                     memory();
                     refusedCertificate(arguments[1], "certification path|signature|trust anchor");
                     refusedCertificate(arguments[2], "alert|not accepted");

@@ -11,7 +11,11 @@ import gongji.v1.SubmitRequest;
 import gongji.v1.SubmitResponse;
 import gongji.v1.Transaction;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -19,7 +23,7 @@ import java.util.function.Consumer;
  * A client for the nodes of a cluster. Any number of threads may share it.
  *
  * <p>Any node takes every call. If one does not answer, the client goes on at the next, and stays there. The clients
- * that {@link #actingAs}, {@link #within} and {@link #attempting} return share their connections with this one.
+ * that methods such as {@link #actingAs} and {@link #within} return share their connections with this one.
  */
 public final class Client extends Calls implements AutoCloseable {
     /** The most bytes of one transaction. */
@@ -29,12 +33,15 @@ public final class Client extends Calls implements AutoCloseable {
 
     private final Nodes nodes;
     private final Caller caller;
+    /** The metadata that name members of staff in each transaction. */
+    private final Map<String, String> staff;
     private final Duration deadline;
     private final Duration attempt;
 
-    private Client(Nodes nodes, Caller caller, Duration deadline, Duration attempt) {
+    private Client(Nodes nodes, Caller caller, Map<String, String> staff, Duration deadline, Duration attempt) {
         this.nodes = nodes;
         this.caller = caller;
+        this.staff = staff;
         this.deadline = deadline;
         this.attempt = attempt;
     }
@@ -46,22 +53,38 @@ public final class Client extends Calls implements AutoCloseable {
      * @param certificates null only if all addresses begin with http://, for nodes with --insecure on this machine
      */
     public static Client of(String addresses, Certificates certificates) {
-        return new Client(new Nodes(addresses, certificates), null, Duration.ofSeconds(15), Duration.ofSeconds(4));
+        return new Client(new Nodes(addresses, certificates), null, Collections.emptyMap(), Duration.ofSeconds(15), Duration.ofSeconds(4));
     }
 
     /** Returns a client that prepares transactions of this caller. As a person, it also reads for this person. */
     public Client actingAs(Caller caller) {
-        return new Client(nodes, caller, deadline, attempt);
+        return new Client(nodes, caller, staff, deadline, attempt);
+    }
+
+    /** Returns a client whose transactions the ledger records as those of this clerk. Only an agency's certificate may name one. */
+    public Client sentBy(String login) {
+        return naming("gongji-staff", login);
+    }
+
+    /** Returns a client whose transactions the ledger records as approved by this member of staff. */
+    public Client approvedBy(String login) {
+        return naming("gongji-approver", login);
+    }
+
+    private Client naming(String role, String login) {
+        Map<String, String> named = new HashMap<>(staff);
+        named.put(role, Objects.requireNonNull(login, "login"));
+        return new Client(nodes, caller, named, deadline, attempt);
     }
 
     /** Returns a client with another limit for a call with all its attempts. The default is 15 seconds. */
     public Client within(Duration deadline) {
-        return new Client(nodes, caller, limit(deadline), attempt);
+        return new Client(nodes, caller, staff, limit(deadline), attempt);
     }
 
     /** Returns a client with another limit for one attempt, after which the next node is tried. The default is 4 seconds. */
     public Client attempting(Duration attempt) {
-        return new Client(nodes, caller, deadline, limit(attempt));
+        return new Client(nodes, caller, staff, deadline, limit(attempt));
     }
 
     /**
@@ -95,7 +118,7 @@ public final class Client extends Calls implements AutoCloseable {
         SubmitRequest request = sealed
             ? Seals.request(transaction, nodes.certificates.current())
             : SubmitRequest.newBuilder().setTransaction(transaction).build();
-        SubmitResponse response = nodes.ask(node, "/gongji.v1.Ledger/Submit", request, null, SubmitResponse.parser());
+        SubmitResponse response = nodes.ask(node, "/gongji.v1.Ledger/Submit", request, staff, SubmitResponse.parser());
         if (!response.getResult().getRequestId().equals(id)) throw Failure.lost("the answer is not about this transaction");
         return new Answer(response.getResult());
     }
@@ -112,12 +135,12 @@ public final class Client extends Calls implements AutoCloseable {
     /** Follows the events that concern this client's certificate, from a log index on. The ledger begins at 1. */
     public Feed feed(long fromIndex) {
         if (fromIndex < 0) throw new IllegalArgumentException("a log index is never below 0");
-        return new Feed(new FeedConnection(nodes, person(), attempt), Math.max(fromIndex, 1));
+        return new Feed(new FeedConnection(nodes, reader(), attempt), Math.max(fromIndex, 1));
     }
 
     /** Follows the events that come after the first call of {@link Feed#next}. */
     public Feed feedFromNow() {
-        return new Feed(new FeedConnection(nodes, person(), attempt), 0);
+        return new Feed(new FeedConnection(nodes, reader(), attempt), 0);
     }
 
     /** Closes the connections and feeds of this client, and of all that share them. An open connection keeps the JVM alive. */
@@ -134,7 +157,7 @@ public final class Client extends Calls implements AutoCloseable {
     @Override
     <T> T query(String path, Message request, Parser<T> parser) throws LedgerException {
         try {
-            return retry().run(node -> nodes.ask(node, path, request, person(), parser));
+            return retry().run(node -> nodes.ask(node, path, request, reader(), parser));
         } catch (Retry.GivenUp end) {
             throw end.ofQuery();
         }
@@ -143,7 +166,7 @@ public final class Client extends Calls implements AutoCloseable {
     /** No other node can continue a list, so only its beginning is tried again. */
     @Override
     <T> void list(String path, Message request, Parser<T> parser, Consumer<? super T> parts) throws LedgerException {
-        try (Nodes.Stream<T> stream = retry().run(node -> nodes.stream(node, path, request, person(), parser, LIST_SILENCE))) {
+        try (Nodes.Stream<T> stream = retry().run(node -> nodes.stream(node, path, request, reader(), parser, LIST_SILENCE))) {
             for (T part; (part = stream.next()) != null; ) parts.accept(part);
         } catch (Retry.GivenUp end) {
             throw end.ofQuery();
@@ -161,8 +184,10 @@ public final class Client extends Calls implements AutoCloseable {
         return caller;
     }
 
-    private String person() {
-        return caller != null && caller.hasPerson() ? caller.getPerson() : null;
+    /** The metadata that name the person for whom the app reads. */
+    private Map<String, String> reader() {
+        boolean isPerson = caller != null && caller.hasPerson();
+        return isPerson ? Collections.singletonMap("gongji-person", caller.getPerson()) : Collections.emptyMap();
     }
 
     private static Duration limit(Duration time) {

@@ -5,6 +5,7 @@ import com.google.protobuf.Parser;
 import java.io.IOException;
 import java.net.URLDecoder;
 import java.util.Base64;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import okhttp3.Call;
@@ -32,14 +33,14 @@ final class Exchange {
     private Response response;
 
     /** The node learns of the time limit in nanoseconds, unless it is 0. */
-    Exchange(Link link, String path, Message message, String person, long limit) {
+    Exchange(Link link, String path, Message message, Map<String, String> metadata, long limit) {
         Buffer body = new Buffer().writeByte(0).writeInt(message.getSerializedSize()).write(message.toByteArray());
         Request.Builder request = new Request.Builder().url(link.url.resolve(path)).tag(Exchange.class, this)
             .header("te", "trailers").header("accept-encoding", "identity").header("user-agent", "gongji-java")
             .post(RequestBody.create(GRPC, body.readByteString()));
         if (limit > 0) request.header("grpc-timeout", Math.min(limit / 1_000_000 + 1, 99_999_999) + "m");
-        // The node must refuse a wrong id. Without one, the app would get the events of all persons.
-        if (person != null) request.header("gongji-person", person.matches("[!-~]+") ? person : "?");
+        // The node must refuse a wrong value. Without a person, the app would get the events of all persons.
+        metadata.forEach((name, value) -> request.header(name, value.matches("[!-~]+") ? value : "?"));
         address = link.address;
         call = link.http.newCall(request.build());
     }

@@ -3,6 +3,7 @@ package gongji.client;
 import gongji.v1.FeedRequest;
 import gongji.v1.FeedResponse;
 import java.time.Duration;
+import java.util.Map;
 
 /** The stream of a feed at the preferred node. */
 final class FeedConnection implements Feed.Source {
@@ -12,15 +13,15 @@ final class FeedConnection implements Feed.Source {
     private final Nodes nodes;
     /** A feed chooses its node alone, because it also leaves nodes that serve payments well. */
     private int node;
-    private final String person;
+    private final Map<String, String> metadata;
     private final Duration attempt;
     private volatile Nodes.Stream<FeedResponse> stream;
     private volatile boolean isClosed;
     private int silences;
 
-    FeedConnection(Nodes nodes, String person, Duration attempt) {
+    FeedConnection(Nodes nodes, Map<String, String> metadata, Duration attempt) {
         this.nodes = nodes;
-        this.person = person;
+        this.metadata = metadata;
         this.attempt = attempt;
         node = nodes.rota.preferred();
     }
@@ -31,7 +32,7 @@ final class FeedConnection implements Feed.Source {
             if (stream == null) {
                 FeedRequest request = from == 0 ? FeedRequest.getDefaultInstance() : FeedRequest.newBuilder().setFromIndex(from).build();
                 Retry.Turn turn = new Retry.Turn(node, System.nanoTime() + attempt.toNanos(), silences);
-                stream = nodes.stream(turn, "/gongji.v1.Ledger/Feed", request, person, FeedResponse.parser(), SILENCE);
+                stream = nodes.stream(turn, "/gongji.v1.Ledger/Feed", request, metadata, FeedResponse.parser(), SILENCE);
                 silences = 0;
                 if (isClosed) throw Failure.lost("the feed is closed");
             }

@@ -5,7 +5,9 @@ import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
@@ -40,9 +42,9 @@ final class Nodes {
     }
 
     /** Sends a request once, and returns its only answer. */
-    <T> T ask(Retry.Turn turn, String path, Message request, String person, Parser<T> parser) throws Failure {
+    <T> T ask(Retry.Turn turn, String path, Message request, Map<String, String> metadata, Parser<T> parser) throws Failure {
         Link link = links.get(turn.node);
-        Exchange exchange = new Exchange(link, path, request, person, turn.end - System.nanoTime());
+        Exchange exchange = new Exchange(link, path, request, metadata, turn.end - System.nanoTime());
         try {
             return await(turn, link, exchange, () -> exchange.only(parser));
         } finally {
@@ -79,10 +81,10 @@ final class Nodes {
     }
 
     /** Sends a request once, and waits for the first message of its answer. */
-    <T> Stream<T> stream(Retry.Turn turn, String path, Message request, String person, Parser<T> parser, Duration silence)
-            throws Failure {
+    <T> Stream<T> stream(Retry.Turn turn, String path, Message request, Map<String, String> metadata, Parser<T> parser,
+            Duration silence) throws Failure {
         Link link = new Link(links.get(turn.node).address, certificates, silence);
-        Stream<T> stream = new Stream<>(link, new Exchange(link, path, request, person, 0), parser);
+        Stream<T> stream = new Stream<>(link, new Exchange(link, path, request, metadata, 0), parser);
         streams.add(link);
         if (rota.isClosed) link.close();
         try {
@@ -117,7 +119,8 @@ final class Nodes {
                         throw failure;
                     } else if (rota.size > 1 && exchange.wasSent()) {
                         if (probe != null) probe.cancel();
-                        Exchange asked = new Exchange(link, "/grpc.health.v1.Health/Check", Empty.getDefaultInstance(), null, 0);
+                        Exchange asked = new Exchange(link, "/grpc.health.v1.Health/Check", Empty.getDefaultInstance(),
+                            Collections.emptyMap(), 0);
                         probe = asked;
                         THREADS.submit(() -> asked.only(Empty.parser()));
                     }
