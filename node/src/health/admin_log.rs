@@ -21,7 +21,7 @@ use parking_lot::Mutex;
 use platform::clock;
 use platform::fault::Fault;
 use serde_json::{Value, json};
-use signed_end::{EarlierEnd, check_earlier_end, read_secret};
+use signed_end::{ENDS_FOLDER, EarlierEnd, check_earlier_end, read_secret};
 use state::files;
 use std::fs::{self, File, OpenOptions};
 use std::io::Write;
@@ -135,6 +135,7 @@ impl AdminLog {
             let path = day_file(&self.folder, &day);
             sync(&path).map_err(|error| Fault::io("write file", &path, error))?;
             let text = SignedEnd::sign(&secret, &day, number, hash, now);
+            files::make_dir(&self.data_dir.join(ENDS_FOLDER))?;
             files::replace(&latest_end_file(&self.data_dir), text.as_bytes())?;
             tracing::info!(day, line = number, sha256 = hex::encode(hash), "the admin log is signed");
             *signed = Some(hash);

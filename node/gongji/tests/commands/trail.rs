@@ -39,9 +39,9 @@ async fn a_trail_that_was_written_anew_or_cut_off_does_not_fit_its_signed_end() 
     let end = SignedEnd::parse(&signed).expect("a signed end");
     let (lines, _) = admin_log::read(&data).expect("a trail");
     let rewrite = |lines: &[String], end_text: Option<&str>| {
-        fs::remove_dir_all(data.join("trail"))
-            .and_then(|()| fs::create_dir(data.join("trail")))
-            .expect("empty");
+        for folder in ["trail", "trail-ends"].map(|name| data.join(name)) {
+            fs::remove_dir_all(&folder).and_then(|()| fs::create_dir(&folder)).expect("it is empty");
+        }
         fs::write(data.join(format!("trail/{}.jsonl", end.day)), chained(lines)).expect("written");
         if let Some(end_text) = end_text {
             fs::write(&end_file, end_text).expect("written");

@@ -24,7 +24,9 @@ use std::path::{Path, PathBuf};
 
 /// The file in the data directory with the node's secret key. Another key would be another witness.
 pub(crate) const SECRET_FILE: &str = "witness.key";
-/// The extension of signed ends in the trail's folder.
+/// The folder of signed ends in the data directory. That of the trail has only lines, for those who collect it.
+pub(super) const ENDS_FOLDER: &str = "trail-ends";
+/// The extension of their files.
 const EXTENSION: &str = "end";
 /// The separator between the key's name and the day.
 const SEPARATOR: &str = "/trail/";
@@ -107,13 +109,13 @@ pub(super) fn read_secret(data_dir: &Path, origin: &str, node: u64) -> Result<Op
 
 /// The file with the latest signed end.
 pub fn latest_end_file(data_dir: &Path) -> PathBuf {
-    data_dir.join(FOLDER).join(format!("latest.{EXTENSION}"))
+    data_dir.join(ENDS_FOLDER).join(format!("latest.{EXTENSION}"))
 }
 
 /// The files of all signed ends in a data directory: the latest one, and those that the node has set aside.
 /// Fails if the folder cannot be read.
 pub fn end_files(data_dir: &Path) -> Result<Vec<PathBuf>, Fault> {
-    let paths = files::list(&data_dir.join(FOLDER))?.into_iter().map(|(_, path)| path);
+    let paths = files::list(&data_dir.join(ENDS_FOLDER))?.into_iter().map(|(_, path)| path);
     Ok(paths.filter(|path| path.extension().is_some_and(|extension| extension == EXTENSION)).collect())
 }
 
