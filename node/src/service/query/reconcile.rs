@@ -72,11 +72,17 @@ impl QueryCall<'_> {
         let (is_known, parties, message) = match who {
             Reconciler::Institution(code) => {
                 let is_known = reader.institutions.find(code).is_some();
-                (is_known, Parties::institution(code), "the institution is not registered")
+                (
+                    is_known,
+                    Parties::institution(code),
+                    "the institution is not registered, or this certificate may not see its payments",
+                )
             }
-            Reconciler::Area(area) => {
-                (reader.areas.get(area).is_some(), Parties::area(area), "the area is not registered")
-            }
+            Reconciler::Area(area) => (
+                reader.areas.get(area).is_some(),
+                Parties::area(area),
+                "the area is not registered, or this certificate may not see its payments",
+            ),
         };
         if !is_known || !self.viewer.is_party(&reader, &parties) {
             return Err(not_found(message));
