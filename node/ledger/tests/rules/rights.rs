@@ -215,6 +215,7 @@ fn commands() -> Vec<(String, Roles)> {
         ("decline-application application=A".into(), DONORS_AGENCY),
         ("fund-quota relation=R amount=1 reference=F".into(), DONORS_AGENCY),
         (of("replace-id", "new-id=new"), INSURER),
+        ("free-id wrong-id=son".into(), INSURER),
         (of("date-death", "day=2026-03-01"), INSURER),
         (of("revoke-death", ""), INSURER),
         ("track-cancellation payment=P reference=C1 step=sent".into(), &[("hospital", THE_PAYEE)]),
