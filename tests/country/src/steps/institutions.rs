@@ -33,7 +33,10 @@ pub async fn name_wrong_successor(country: &mut Country) -> Option<()> {
     let (index, province) = pick(country);
     let code = country.hospitals[index].code().to_owned();
     let other = format!("{}9", rows::institution(&code));
-    register_code(country, index, &other).await;
+    // The other institution stays in the area of its code, wherever this one has moved.
+    let kind = country.hospitals[index].kind();
+    let fields = json!({"institution": other, "kind": kind, "area": other[1..7], "wallet_open": true});
+    country.demand(&province, "register_institution", fields).await;
     let fields = json!({"institution": code, "successor": other, "file": country.case_number()});
     country.demand(&province, "replace_institution", fields).await;
     till::work_meanwhile(country, None).await;
