@@ -161,13 +161,16 @@ fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<ledger::Ar
 
 /// True if a job includes a transaction of a caller for whom it stands.
 fn is_part_of(job: &Job, transaction: &Transaction) -> bool {
-    let is_own_caller = match job {
+    match job {
+        // Only a bridge's job depends on the call, so no payment is converted here.
         Job::Gateway(_) => true,
-        Job::Bridge(_) => matches!(transaction.caller, Caller::Province(_)),
         Job::Staff { .. } => !matches!(transaction.caller, Caller::Institution(_)),
+        Job::Bridge(_) => {
+            matches!(transaction.caller, Caller::Province(_))
+                && job.includes(&wire::call_to_proto(&transaction.call))
+        }
         _ => false,
-    };
-    is_own_caller && job.includes(&wire::call_to_proto(&transaction.call))
+    }
 }
 
 /// True for methods that change the cluster or export the ledger.
