@@ -1,6 +1,6 @@
 //! Names for one job, which allow a part of what the name of their agency allows.
 
-use super::name::{digits, is_person};
+use super::segment::{digits, is_person};
 use proto::v1::DebitReason;
 use proto::v1::transaction::Call;
 use std::fmt;

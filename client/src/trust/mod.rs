@@ -14,6 +14,7 @@ mod crypto;
 mod job;
 mod keyring;
 mod name;
+mod segment;
 mod sm2;
 mod tls;
 

@@ -1,6 +1,7 @@
 //! Names in certificates.
 
 use super::job::{Job, Office};
+use super::segment::{digits, is_person};
 use crate::caller::Caller;
 use std::fmt;
 use std::str::FromStr;
@@ -134,18 +135,6 @@ impl FromStr for Name {
             )
         })
     }
-}
-
-/// Reads a code with so many digits.
-pub(super) fn digits(text: &str, count: usize) -> Option<u64> {
-    let is_valid =
-        text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit()) && !text.starts_with('0');
-    if is_valid { text.parse().ok() } else { None }
-}
-
-/// True for a text that may stand for a person in a name.
-pub(super) fn is_person(text: &str) -> bool {
-    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
 }
 
 fn parse(text: &str) -> Option<Name> {
