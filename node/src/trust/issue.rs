@@ -305,8 +305,14 @@ pub fn read_request_key(path: &Path) -> Result<SubjectPublicKeyInfo, IssueError>
         .map_err(failed_at(&step))
 }
 
+/// The folder in which [`for_this_machine`] puts the certificates of the demo's parties.
+pub const STORY_FOLDER: &str = "story";
+const STORY_NAMES: [&str; 5] =
+    ["staff/320500/clerk", "staff/410100/clerk", "gateway/41", "platform", "auditor"];
+
 /// Creates all certificates for a cluster on this machine, unless they exist: one for each node, in a folder
-/// with its id, and one for clients that may do everything. The key of the authority is deleted at the end.
+/// with its id, one for clients that may do everything, and one for each job in the demo's story. The key of the
+/// authority is deleted at the end.
 /// `hosts` are more addresses of the nodes. Fails if the folder cannot be written.
 pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Result<(), IssueError> {
     if folder.join("ca.crt").exists() {
@@ -325,6 +331,10 @@ pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Resul
     };
     for node in nodes {
         issue_into(&folder.join(node.to_string()), "node", &[Name::Node(*node)], hosts)?;
+    }
+    for name in STORY_NAMES {
+        let file = name.replace('/', "-");
+        issue_into(&folder.join(STORY_FOLDER), &file, &[name.parse().expect("a well-formed name")], &[])?;
     }
     let provinces = ledger::Province::ALL.into_iter().map(Name::Province);
     let operator = Name::Operator { province: None, person: None };

@@ -16,14 +16,15 @@ use crate::remote::statement::OpenMonth;
 use crate::remote::{audit, statement, status, witnesses};
 use crate::temp_dir::TempDir;
 use anyhow::Result;
-use client::Outcome;
 use client::proof::{Proof, ProofRefused, Proved, WitnessPolicy};
 use client::v1::HandOverRequest;
+use client::{Client, Keyring, Outcome};
 use country::{Family, Plan, TrafficProfile, hospital, month_of};
 use gateway::Gateway;
 use indicatif::ProgressBar;
 use month::LastMonth;
 use narrator::Narrator;
+use node::trust::issue::STORY_FOLDER;
 use page::{KillRequest, StoryPage};
 use provinces::{PROVINCES, Province, node_label};
 use replicas::Replicas;
@@ -168,7 +169,7 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
     last_month.close(&mut cluster, &history, &narrator).await?;
 
     narrator.heading(&tr!("A family's story (amounts in yuan)"));
-    let story = story::tell(&cluster.client(0), seed, &mut narrator).await?;
+    let story = story::tell(&story_client(&cluster)?, seed, &mut narrator).await?;
 
     narrator.heading(&tr!("A load, and the leader killed in the middle"));
     narrator.line(tr!(
@@ -226,6 +227,13 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
         }
     }
     Ok(exit)
+}
+
+/// A client that has a certificate for each job in the story, and takes the one that fits its caller.
+fn story_client(cluster: &Cluster) -> Result<Client, CliError> {
+    let Nodes { addresses, certs } = bench::nodes_of(cluster);
+    let keyring = Keyring::open(certs.expect("the demo has certificates").join(STORY_FOLDER))?;
+    Ok(Client::connect_lazy_with(&keyring, addresses)?)
 }
 
 /// Writes the statement of Jiangsu for a month, and returns its workbook. Fails unless the month is closed.

@@ -144,6 +144,9 @@ impl Family {
                 describe_parts(&settled)
             ),
         );
+        let sender = self.client.decision_record(&stay).await?.value.sender.unwrap_or_default().name;
+        let what = tr!("the ledger names the certificate that has sent it: {sender}", sender);
+        narrator.check(&what, sender == "gateway/41", &sender);
         let mut unused = QUOTA - HOSPITAL_BILL;
         self.check_balances(
             narrator,
