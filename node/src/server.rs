@@ -11,7 +11,7 @@ use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
 use crate::health::last_backup::LastBackup;
-use crate::listener::{self, Budget, ConnectionLimits, RateLimiter, Sessions, TlsIdentity};
+use crate::listener::{self, Budget, ConnectionLimits, GroupQueues, RateLimiter, Sessions, TlsIdentity};
 use crate::notary::Notary;
 use crate::offline::data_dir::{DataDir, Expected};
 use crate::propose::Proposer;
@@ -42,7 +42,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::sync::{Notify, Semaphore, watch};
+use tokio::sync::{Notify, watch};
 
 /// The timeout for the leadership transfer of a leader that stops.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -57,10 +57,8 @@ const MAX_UNDECIDED_TRANSACTIONS: usize = 256 << 10;
 /// The ledger also remembers what it refuses, so a broken program of one hospital could fill all
 /// disks. The largest hospitals need some ten transactions a second.
 const INSTITUTION_RATE: u32 = 200;
-/// The maximum number of open watches. A watch whose client does not read keeps a page of the journal in memory.
-const MAX_WATCHES: usize = 256;
-/// The maximum number of lists of accounts that are read at once. Each keeps the files of a checkpoint on the disk.
-const MAX_ACCOUNT_LISTS: usize = 4;
+/// The memory for long answers, and for all answers that clients have not read.
+const MAX_ANSWER_BYTES: usize = 256 << 20;
 
 /// The settings of a node.
 #[derive(Clone, Debug)]
@@ -228,6 +226,7 @@ impl Node {
         let notary = Arc::new(Notary::start(node, state.clone(), seals.clone())?);
 
         let has_sessions = settings.keyring.is_some() && settings.console.drill.is_none();
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let (stop, stopping) = watch::channel(false);
         let fatal = FatalSignal::default();
         let (promises_sender, promises_checked) = watch::channel(false);
@@ -245,8 +244,8 @@ impl Node {
             last_leader_contact_ms: AtomicU64::new(0),
             undecided: Budget::new(MAX_UNDECIDED_TRANSACTIONS),
             institution_rate: RateLimiter::new(INSTITUTION_RATE),
-            watches: Budget::new(MAX_WATCHES),
-            account_lists: Arc::new(Semaphore::new(MAX_ACCOUNT_LISTS)),
+            answers: Budget::new(MAX_ANSWER_BYTES),
+            journal_readers: AtomicU64::new(0),
             activity: Activity::default(),
             call_times: CallTimes::default(),
             replayed: OnceLock::new(),
@@ -260,7 +259,8 @@ impl Node {
             seals,
             audit_findings: AtomicU64::new(0),
             sessions: has_sessions.then(Sessions::default),
-            journal_lock: tokio::sync::Mutex::default(),
+            journal_reads: GroupQueues::new(1),
+            day_scans: GroupQueues::new(cores.div_ceil(2)),
             stopping,
             fatal: fatal.clone(),
             promises_checked,

@@ -7,7 +7,7 @@ use crate::health::fitness::Progress;
 use crate::health::last_backup::LastBackup;
 use crate::health::last_survey::Surveys;
 use crate::health::scrub_status::ScrubStatus;
-use crate::listener::{Budget, RateLimiter, Sessions};
+use crate::listener::{Budget, GroupQueues, RateLimiter, Sessions};
 use crate::notary::Notary;
 use crate::offline::data_dir::DataDir;
 use crate::propose::Proposer;
@@ -23,7 +23,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::sync::{Notify, Semaphore, watch};
+use tokio::sync::{Notify, watch};
 
 /// The digest index with which a request asks for the digest of the last applied entry.
 pub(crate) const NEWEST_DIGEST: u64 = 0;
@@ -60,10 +60,10 @@ pub(crate) struct Shared {
     pub undecided: Budget,
     /// Limits the transactions of each institution.
     pub institution_rate: RateLimiter,
-    /// Limits the open watches and feeds.
-    pub watches: Budget,
-    /// Limits the lists of accounts that are being read.
-    pub account_lists: Arc<Semaphore>,
+    /// Limits the memory of long answers, and of all answers that clients have not read, in bytes.
+    pub answers: Budget,
+    /// The number of open watches, feeds and reads of the log.
+    pub journal_readers: AtomicU64,
     /// The payments of the last two minutes, as far as somebody has asked.
     pub activity: Activity,
     /// The durations of calls at the ports for nodes, clients and browsers.
@@ -87,8 +87,10 @@ pub(crate) struct Shared {
     pub audit_findings: AtomicU64,
     /// The browsers that have signed in. None if everybody on this machine may use the console.
     pub sessions: Option<Sessions>,
-    /// Held while a part of the journal is read for a watch or a feed.
-    pub journal_lock: tokio::sync::Mutex<()>,
+    /// A client needs its turn here to read a page of the journal for a stream.
+    pub journal_reads: GroupQueues,
+    /// A client needs its turn here to scan some payments of a day.
+    pub day_scans: GroupQueues,
     /// True once the node stops.
     pub stopping: watch::Receiver<bool>,
     /// Reports a fault, which stops the node.

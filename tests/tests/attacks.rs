@@ -152,7 +152,7 @@ fn one_hostile_client_slows_down_nobody_else() {
         let from_the_beginning =
             WatchRequest { from_index: Some(1), with_transactions: true, ..Default::default() };
         let watch =
-            unread_calls(&clients, 300, async |at| LedgerClient::new(at).watch(from_the_beginning).await);
+            unread_calls(&clients, 1_100, async |at| LedgerClient::new(at).watch(from_the_beginning).await);
         let (watches, refused) = target.measure_under("unread watches", watch).await;
         assert!(!watches.is_empty() && refused > 0, "{} watches, {refused} refused", watches.len());
         drop(watches);

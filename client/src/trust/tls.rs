@@ -288,7 +288,7 @@ impl NodeConnector {
             };
             let text = match refused.kind() {
                 io::ErrorKind::UnexpectedEof => format!(
-                    "the node closed the connection: nodes have a port for {}.crt, and another one for nodes",
+                    "the node closed the connection: it has too many, or the port is wrong; nodes have a port for {}.crt, and another one for nodes",
                     pair.file
                 ),
                 _ => format!("the node refuses {}.crt{issuers}: {refused}", pair.file),

@@ -95,7 +95,7 @@ pub(crate) async fn serve(
             std::future::ready(authenticate(&for_cookies, request))
         }))
         .layer(middleware::map_response(with_security_headers));
-    listener::serve(routes, connections, WINDOW_BYTES, stop).await;
+    listener::serve(routes, connections, WINDOW_BYTES, services.response_budgets(), stop).await;
 }
 
 async fn with_security_headers(mut response: Response) -> Response {

@@ -2,8 +2,10 @@
 //!
 //! [`LimitedRoutes`] wraps the gRPC services of a port. It checks that the client's certificate permits the
 //! method, and records administrative calls. It refuses a call as overload if the client has too many open,
-//! or if partly received messages use up their memory budget.
+//! or if partly received messages use up their memory budget. It also refuses a large answer to a query while the
+//! budget for answers has no room.
 
+use super::unread::{ResponseBudgets, SMALL_BYTES, is_submission};
 use super::{Budget, ConnectionInfo, LogThrottle, Origin, Permit};
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
@@ -41,8 +43,10 @@ const FRAME_HEADER_BYTES: usize = 5;
 pub(crate) struct LimitedRoutes {
     routes: Routes,
     calls: Budget,
-    /// The memory for partly received messages, in bytes.
+    /// The memory for partly received messages and unread results, in bytes.
     buffers: Budget,
+    /// The memory for answers, in bytes. None at the port for nodes.
+    answers: Option<Budget>,
     max_message_bytes: usize,
     call_times: CallTimes,
     /// This node, if methods are restricted by identity. None at the port for nodes, whose service
@@ -68,6 +72,7 @@ impl LimitedRoutes {
             routes: routes.prepare(),
             calls: Budget::new(MAX_OPEN_CALLS),
             buffers: Budget::new(max_buffered_bytes),
+            answers: None,
             max_message_bytes,
             call_times,
             node: None,
@@ -122,6 +127,16 @@ impl LimitedRoutes {
         admin_log: Option<Arc<AdminLog>>,
     ) -> LimitedRoutes {
         LimitedRoutes { node: Some(node), removed: Some(removed), admin_log, ..self }
+    }
+
+    /// Refuses large answers while this budget has no room for their client.
+    pub(crate) fn with_answers(self, answers: Budget) -> LimitedRoutes {
+        LimitedRoutes { answers: Some(answers), ..self }
+    }
+
+    /// The budgets that pay for the unread responses of these services.
+    pub(crate) fn response_budgets(&self) -> Option<ResponseBudgets> {
+        Some(ResponseBudgets { results: self.buffers.clone(), answers: self.answers.clone()? })
     }
 
     /// Checks that this node serves calls, and that the client may call the method at this path.
@@ -190,6 +205,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
         };
 
         let buffers = self.buffers.clone();
+        let answers = self.answers.clone();
         let max_message_bytes = self.max_message_bytes;
         let call_times = self.call_times.clone();
         let method = request.uri().clone();
@@ -207,14 +223,37 @@ impl Service<http::Request<Body>> for LimitedRoutes {
                 admin_call.outcome =
                     Some(failure.map_or_else(|| "done".into(), |status| status.message().to_owned()));
             }
-            // The call counts as open until its response is dropped.
-            let hold_permit = move |error| {
+            let admit = move |frame: Frame<Bytes>| {
+                // The call counts as open until its response is dropped.
                 let _permit = &permit;
-                error
+                let is_refused = frame.data_ref().is_some_and(|bytes| bytes.len() > SMALL_BYTES)
+                    && answers.as_ref().is_some_and(|answers| !answers.has_room(origin))
+                    && is_single_answer(method.path());
+                if is_refused { refusal_as_trailers(&answers_full()) } else { frame }
             };
-            Ok(response.map(|body| Body::new(body.map_err(hold_permit))))
+            Ok(response.map(|body| Body::new(body.map_frame(admit))))
         })
     }
+}
+
+/// The error for overload: the budget for answers has no room for a client.
+pub(crate) fn answers_full() -> Status {
+    status::status(Reason::Overloaded, "too many long answers are being read")
+}
+
+/// True if a method answers with one message, and decides no transaction. Streams have reserved their memory.
+fn is_single_answer(path: &str) -> bool {
+    let method = path.trim_start_matches('/').split_once('/').and_then(|(service, name)| {
+        wire::json::POOL.get_service_by_name(service)?.methods().find(|method| method.name() == name)
+    });
+    !is_submission(path) && method.is_some_and(|method| !method.is_server_streaming())
+}
+
+/// Ends a response with an error.
+fn refusal_as_trailers(status: &Status) -> Frame<Bytes> {
+    let mut trailers = http::HeaderMap::new();
+    status.add_header(&mut trailers).expect("the node's own errors are valid headers");
+    Frame::trailers(trailers)
 }
 
 /// An administrative call. It is recorded when it ends, in whatever way.

@@ -42,7 +42,7 @@ pub(crate) struct Connection {
     pub(super) info: ConnectionInfo,
     /// None once the first bytes have arrived.
     pub(super) opening: Option<FirstBytesTimer>,
-    pub(super) _permit: Permit,
+    pub(super) permit: Permit,
 }
 
 impl AsyncRead for Connection {

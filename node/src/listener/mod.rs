@@ -23,36 +23,38 @@
 //!
 //! # Fair shares
 //!
-//! Everything that clients can use up is taken from a `Budget`: connections, calls, watches and memory.
-//! A client may take as much as is still left for all others. So a single client gets at most half, the
-//! next one half of the rest, and capacity always remains for another:
+//! Everything that clients can use up is taken from a `Budget`: connections, calls and memory. Clients come in
+//! groups, such as the institutions or the provinces. A group may take as much as is still left for all others. So
+//! it gets at most half, the next one half of the rest, and capacity always remains for another:
 //!
 //! ```text
-//! budget of 16    first client: at most 8    second: at most 4    third: at most 2 …
+//! budget of 16    first group: at most 8    second: at most 4    third: at most 2 …
 //! ```
 //!
-//! Clients are distinguished by their certificates, or by their addresses if the node was started without
-//! certificates.
+//! Within a group, the same holds for each client. Clients are distinguished by their certificates, or by their
+//! addresses until the handshake has ended, and if the node was started without certificates.
 //!
 //! # Where to read on
 //!
-//! * `budget` has the fair shares and the rate limit.
+//! * `budget` has the fair shares and the rate limit, and `group` the groups.
 //! * `admission` has `LimitedRoutes`, `tls` the handshake, and `connection` the accepted stream.
 //! * `log_throttle` limits repeated log lines, without hiding any client that was refused.
 //! * `sessions` has the browsers that have signed in.
-//! * `http` serves the connections, which speak HTTP/1.1 or HTTP/2.
+//! * `http` serves the connections, which speak HTTP/1.1 or HTTP/2. `unread` counts what they have not written.
 //! * [`crate::trust::identity`] has the table of the methods that each kind of holder may call.
 
 mod admission;
 mod budget;
 mod connection;
+mod group;
 mod http;
 mod log_throttle;
 mod sessions;
 mod tls;
+mod unread;
 
-pub(crate) use admission::LimitedRoutes;
-pub(crate) use budget::{Budget, Origin, Permit, RateLimiter};
+pub(crate) use admission::{LimitedRoutes, answers_full};
+pub(crate) use budget::{Budget, GroupQueues, Origin, Permit, RateLimiter};
 pub(crate) use connection::Connection;
 pub(crate) use http::serve;
 pub(crate) use log_throttle::LogThrottle;
@@ -64,6 +66,7 @@ use crate::trust::identity::Identity;
 use client::trust::Holder;
 use connection::{FIRST_BYTES_TIMEOUT, FirstBytesTimer};
 use futures::Stream;
+use group::Group;
 use log_throttle::RefusalThrottle;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
@@ -76,7 +79,9 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::either::Either;
 
 /// The maximum number of connections from clients, if the process may open enough files.
-const MAX_CLIENT_CONNECTIONS: usize = 4_096;
+const MAX_CLIENT_CONNECTIONS: usize = 8_192;
+/// A node warns if it has room for fewer connections from clients.
+const FEW_CLIENT_CONNECTIONS: usize = 4_096;
 /// The maximum number of connections from other nodes, if the process may open enough files. Each of the 31
 /// other nodes has three.
 const MAX_PEER_CONNECTIONS: usize = 1_024;
@@ -99,7 +104,7 @@ impl ConnectionLimits {
         let files = getrlimit(Resource::Nofile).current;
         let count = files.and_then(|files| usize::try_from(files).ok());
         let limits = ConnectionLimits::within(count.unwrap_or(usize::MAX));
-        if limits.clients < MAX_CLIENT_CONNECTIONS {
+        if limits.clients < FEW_CLIENT_CONNECTIONS {
             tracing::warn!(
                 files,
                 clients = limits.clients,
@@ -215,10 +220,7 @@ impl Acceptor {
             self.count += 1;
             let origin = Origin::new(address.ip(), self.count);
             let Some(permit) = self.budget.try_acquire(origin, 1) else {
-                if let Some(times) = self.overload_throttle.record() {
-                    let from = address.ip();
-                    tracing::warn!(whom = self.port_name, %from, times, "too many connections: new ones are closed");
-                }
+                self.log_overload(origin);
                 continue;
             };
 
@@ -228,7 +230,7 @@ impl Acceptor {
             let Some(tls) = &mut self.tls else {
                 let stream = Either::Left(stream);
                 let info = ConnectionInfo { origin, identity: Identity::Anyone };
-                return Connection { stream, is_http2: false, info, opening, _permit: permit };
+                return Connection { stream, is_http2: false, info, opening, permit };
             };
 
             let handshake = tls.handshake(stream, &self.admin_log);
@@ -241,15 +243,35 @@ impl Acceptor {
                     None => ConnectionInfo { origin, identity: Identity::Nobody },
                 };
                 let stream = Either::Right(Box::new(stream));
-                Ok(Some(Connection { stream, is_http2, info, opening, _permit: permit }))
+                Ok(Some(Connection { stream, is_http2, info, opening, permit }))
             });
         }
+    }
+
+    fn log_overload(&mut self, origin: Origin) {
+        if let Some(times) = self.overload_throttle.record() {
+            let from = origin.address;
+            tracing::warn!(whom = self.port_name, %from, times, "too many connections: new ones are closed");
+        }
+    }
+
+    /// Charges a connection to its certificate instead of its address. Closes it if the holder or its group has too
+    /// many.
+    fn count_by_certificate(&mut self, connection: Connection) -> Option<Connection> {
+        let ConnectionInfo { origin, identity: Identity::Named(_) } = connection.info else {
+            return Some(connection);
+        };
+        let Some(permit) = connection.permit.transfer(origin) else {
+            self.log_overload(origin);
+            return None;
+        };
+        Some(Connection { permit, ..connection })
     }
 
     /// Returns the connection of a finished handshake, or logs why there is none.
     fn finish_handshake(&mut self, finished: Result<Handshake, JoinError>) -> Option<Connection> {
         match finished {
-            Ok(Ok(connection)) => connection,
+            Ok(Ok(connection)) => self.count_by_certificate(connection?),
             Ok(Err(HandshakeError { from, error })) => {
                 let error = error.to_string();
                 if let Some(times) = self.handshake_failures.record(from, &error) {

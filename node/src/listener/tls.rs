@@ -1,16 +1,22 @@
 //! The TLS handshake at a port, which authenticates the other end by its certificate.
 
+use super::Group;
 use super::connection::{FIRST_BYTES_TIMEOUT, SecureStream};
 use crate::health::admin_log::AdminLog;
 use crate::raft::NodeId;
 use client::trust::{Audience, Checked, Holder, KeyUsage, Keyring, Keys, Name, Purpose, server_config};
 use rustls::ServerConfig;
 use std::io;
+use std::os::fd::{AsFd, OwnedFd};
 use std::sync::Arc;
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
+
+/// The kernel's send buffer for a connection of an institution. It would grow to megabytes for each of thousands of
+/// connections that are not read.
+const INSTITUTION_SEND_BUFFER_BYTES: u32 = 64 << 10;
 
 /// The result of a successful TLS handshake.
 pub(super) struct TlsSession {
@@ -71,7 +77,8 @@ impl TlsIdentity {
             let finished = timeout(FIRST_BYTES_TIMEOUT, TlsAcceptor::from(config).accept(stream)).await;
             let stream = finished.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
 
-            let (_, session) = stream.get_ref();
+            let (socket, session) = stream.get_ref();
+            let socket = socket.as_fd().try_clone_to_owned()?;
             let chain = session.peer_certificates().map(<[_]>::to_vec);
             // The certificate of a browser may be for something else.
             let is_trusted = |chain: &Vec<_>| {
@@ -88,7 +95,14 @@ impl TlsIdentity {
             if audience == Audience::Nodes && !matches!(holder.names[..], [Name::Node(_)]) {
                 return Err(io::Error::other(format!("{} is not a node", holder.names[0])));
             }
+            if Group::of(&holder.names) == Some(Group::Institutions) {
+                limit_send_buffer(socket)?;
+            }
             Ok(Some(TlsSession { stream: Either::Right(stream), holder: Some(holder), is_http2 }))
         })
     }
+}
+
+fn limit_send_buffer(socket: OwnedFd) -> io::Result<()> {
+    TcpSocket::from_std_stream(socket.into()).set_send_buffer_size(INSTITUTION_SEND_BUFFER_BYTES)
 }

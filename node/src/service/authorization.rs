@@ -4,6 +4,7 @@
 //! The permissions for methods are in `crate::trust::identity`, and are checked before a call arrives here.
 
 use crate::health::admin_log::LookKind;
+use crate::listener::Origin;
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
 use ::ledger::state::{
@@ -21,6 +22,7 @@ const PERSON_METADATA: &str = proto::PERSON;
 /// The sender of a query, and the person on whose behalf the platform asks.
 #[derive(Clone, Debug)]
 pub(super) struct Viewer {
+    pub(super) origin: Origin,
     identity: Identity,
     person: Option<Person>,
 }
@@ -52,7 +54,7 @@ impl Viewer {
         let identity = Identity::of(request.extensions())?;
         let person = request.metadata().get(PERSON_METADATA).map(|value| value.to_str().unwrap_or_default());
         let person = person.map(|value| wire::person_from_proto(PERSON_METADATA, value)).transpose()?;
-        Ok(Viewer { identity, person })
+        Ok(Viewer { origin: Origin::of(request.extensions()), identity, person })
     }
 
     pub(super) fn identity(&self) -> &Identity {

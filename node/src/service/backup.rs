@@ -1,17 +1,18 @@
 //! Sends backups to operators: the ledger as a file, and the log entries after it.
 
+use super::long_answer::{self, AnswerSender, Kind};
+use super::subscription::JournalReader;
 use super::{check_free_space, fault_status, task_status};
 use crate::listener::{Budget, Origin, Permit};
 use crate::shared::Shared;
-use futures::future::BoxFuture;
-use futures::stream::{self, BoxStream};
-use futures::{FutureExt, StreamExt};
+use futures::stream::BoxStream;
 use parking_lot::Mutex;
 use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::State;
 use state::backup::BackupStream;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -25,12 +26,6 @@ const PAGE_BYTES: usize = 1 << 20;
 /// file on disk until it has been sent.
 pub(super) const MAX_CONCURRENT_BACKUPS: usize = 4;
 
-/// A backup that is being sent. The next chunk is read when the client has taken the last one.
-enum BackupProgress {
-    Opening(BoxFuture<'static, Result<(Box<BackupStream>, Permit), Status>>),
-    Open(Box<BackupStream>, Permit),
-}
-
 /// Sends the state as a backup file, or its changes since a log index.
 pub(super) fn stream_backup(
     shared: &Arc<Shared>,
@@ -39,26 +34,43 @@ pub(super) fn stream_backup(
     origin: Origin,
 ) -> Result<BoxStream<'static, Result<pb::BackupResponse, Status>>, Status> {
     let cluster = require_cluster(shared)?;
-    let permit = backups.try_acquire(origin, 1);
+    let permit = backups.try_acquire(origin.without_group(), 1);
     let permit = permit.ok_or_else(|| status::status(Reason::Overloaded, "other backups are being taken"))?;
+    let owned = shared.clone();
+    long_answer::open(&shared.answers, origin, Kind::Backup, async move |sender| {
+        send_backup(&owned, since, cluster, permit, &sender).await
+    })
+}
+
+/// Writes a backup, and sends it. The next chunk is read when the client has taken the last one.
+async fn send_backup(
+    shared: &Shared,
+    since: Option<u64>,
+    cluster: String,
+    permit: Permit,
+    sender: &AnswerSender<pb::BackupResponse>,
+) -> Result<(), Status> {
     let state = shared.state.clone();
     let node = shared.pool.node();
     // The work continues even if its client has gone, so it holds the permit.
     let open = move || write_backup(&state, since, cluster, node).map(|backup| (Box::new(backup), permit));
-    let progress =
-        BackupProgress::Opening(async { platform::blocking(open).await.map_err(task_status)? }.boxed());
-    let shared = shared.clone();
-    let chunks = stream::try_unfold(progress, move |progress| {
-        let shared = shared.clone();
-        async move {
-            let next = next_chunk(progress).await?;
-            if next.is_none() {
-                shared.last_backup.learn(shared.consensus.time());
-            }
-            Ok(next)
+    let mut opening = pin!(platform::blocking(open));
+    let (mut backup, _permit) = loop {
+        match timeout(KEEP_ALIVE_INTERVAL, &mut opening).await {
+            Ok(opened) => break opened.map_err(task_status)??,
+            Err(_) => sender.send(pb::BackupResponse::default()).await?,
         }
-    });
-    Ok(chunks.boxed())
+    };
+    let total_bytes = backup.bytes();
+    loop {
+        let read = platform::blocking(move || backup.next_chunk().map(|chunk| (backup, chunk)));
+        let chunk;
+        (backup, chunk) = read.await.map_err(task_status)?.map_err(fault_status)?;
+        let Some(chunk) = chunk else { break };
+        sender.send(pb::BackupResponse { piece: chunk.into(), total_bytes }).await?;
+    }
+    shared.last_backup.learn(shared.consensus.time());
+    Ok(())
 }
 
 /// Writes the file of a backup. Refuses one that could fill the disk, because then the node would stop.
@@ -81,23 +93,6 @@ fn write_backup(
         .map_err(fault_status)
 }
 
-async fn next_chunk(
-    progress: BackupProgress,
-) -> Result<Option<(pb::BackupResponse, BackupProgress)>, Status> {
-    let (mut backup, permit) = match progress {
-        BackupProgress::Open(backup, permit) => (backup, permit),
-        BackupProgress::Opening(mut opening) => match timeout(KEEP_ALIVE_INTERVAL, &mut opening).await {
-            Ok(opened) => opened?,
-            Err(_) => return Ok(Some((pb::BackupResponse::default(), BackupProgress::Opening(opening)))),
-        },
-    };
-    let total_bytes = backup.bytes();
-    let read = platform::blocking(move || backup.next_chunk().map(|chunk| (backup, chunk)));
-    let (backup, chunk) = read.await.map_err(task_status)?.map_err(fault_status)?;
-    let response = |chunk: Vec<u8>| pb::BackupResponse { piece: chunk.into(), total_bytes };
-    Ok(chunk.map(|chunk| (response(chunk), BackupProgress::Open(backup, permit))))
-}
-
 /// Sends the log entries from an index on, up to the last one that is applied now.
 pub(super) fn read_log(
     shared: &Arc<Shared>,
@@ -105,31 +100,30 @@ pub(super) fn read_log(
     origin: Origin,
 ) -> Result<BoxStream<'static, Result<pb::ReadLogResponse, Status>>, Status> {
     let cluster = require_cluster(shared)?;
-    let initial = (shared.clone(), from.max(1), shared.admit_subscription(origin)?);
     let applied = shared.state.applied();
     let until = applied.index();
     let digest = hex::encode(applied.digest);
     let first = pb::ReadLogResponse { until, digest, cluster, entries: Vec::new() };
-    let entries = stream::try_unfold(initial, move |(shared, from, permit)| async move {
-        if from > until {
-            return Ok(None);
+    let reader = JournalReader::new(shared, origin);
+    long_answer::open(&shared.answers, origin, Kind::Backup, async move |sender| {
+        sender.send(first).await?;
+        let mut next = from.max(1);
+        while next <= until {
+            let response;
+            (response, next) = read_log_page(&reader, next, until).await?;
+            sender.send(response).await?;
         }
-        // This has a task of its own, so that a client that stops reading cannot keep the journal's lock.
-        let (response, next) =
-            platform::spawn(read_log_page(shared.clone(), from, until)).await.map_err(task_status)??;
-        Ok(Some((response, (shared, next, permit))))
-    });
-    Ok(stream::iter([Ok(first)]).chain(entries).boxed())
+        Ok(())
+    })
 }
 
 /// Returns log entries from an index on, and the next index.
 async fn read_log_page(
-    shared: Arc<Shared>,
+    reader: &JournalReader,
     from: u64,
     until: u64,
 ) -> Result<(pb::ReadLogResponse, u64), Status> {
-    let _guard = shared.journal_lock.lock().await;
-    let page = shared.read_journal(from, PAGE_BYTES, |_, page| Ok(page)).await?;
+    let page = reader.read(from, PAGE_BYTES, |_, page| Ok(page)).await?;
     let entries = page.entries.into_iter().filter(|entry| entry.index <= until);
     let entries =
         entries.map(|entry| pb::LogEntry { index: entry.index, bytes: entry.batch.bytes().clone() });

@@ -144,7 +144,7 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
 
     let waiting = shared.proposer.waiting_bytes() as f64;
     metrics.gauge("proposals_waiting_bytes", "Transactions that wait to be proposed or decided", waiting);
-    metrics.gauge("watches", "Open watches", shared.watches.used() as f64);
+    metrics.gauge("watches", "Open watches", shared.journal_readers.load(Ordering::Relaxed) as f64);
 }
 
 fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {

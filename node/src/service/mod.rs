@@ -35,7 +35,8 @@
 //! A node that is overloaded refuses work with `Reason::Overloaded`, and does not queue it without bound.
 //! Admission control has three stages:
 //!
-//! 1. `listener` limits connections, open calls and buffered bytes, with a fair share for each client.
+//! 1. `listener` limits connections, open calls and buffered bytes, with a fair share for each client and
+//!    each group of clients. `long_answer` does the same for streams, and ends those that are not read.
 //! 2. `submit` applies the rate limit of institutions, and limits the undecided transactions of each client.
 //! 3. [`crate::propose`] has a bounded queue for each lane. If it is full, `submit` sheds the message and
 //!    tells the client when to retry. The SDK turns that into backpressure on its callers.
@@ -67,6 +68,7 @@ pub mod deadline;
 mod disk_space;
 mod feed;
 pub mod ledger;
+mod long_answer;
 pub(crate) mod metrics;
 pub(crate) mod node_status;
 pub mod peer;
@@ -83,7 +85,6 @@ mod watch;
 
 use disk_space::check_free_space;
 
-use crate::listener::{Origin, Permit};
 use crate::read::{Freshness, ReadError};
 use crate::shared::Shared;
 use crate::trust::seal::SealCheck;
@@ -234,12 +235,6 @@ impl Shared {
             convert(&state, page)
         });
         read.await.map_err(task_status)?
-    }
-
-    /// Admits a watch or a feed, unless the client has too many open.
-    fn admit_subscription(&self, origin: Origin) -> Result<Permit, Status> {
-        let permit = self.watches.try_acquire(origin, 1);
-        permit.ok_or_else(|| status::status(Reason::Overloaded, "too many watches are open"))
     }
 
     /// Returns the verifier of seals if messages must be sealed now. The genesis entry needs no seal.

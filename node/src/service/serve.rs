@@ -20,7 +20,7 @@ const CLIENT_WINDOW_BYTES: u32 = 256 << 10;
 const PEER_WINDOW_BYTES: u32 = 4 << 20;
 /// The interval at which health checks learn if the node is ready.
 const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
-/// The memory budget for all partly received messages at a port.
+/// The memory budget for all partly received messages and unread results at a port.
 const MAX_BUFFERED_BYTES: usize = 256 << 20;
 
 /// The service for other nodes.
@@ -40,7 +40,7 @@ pub(crate) async fn serve_peers(shared: Arc<Shared>, connections: impl Stream<It
         MAX_BUFFERED_BYTES,
         times,
     );
-    listener::serve(routes, connections, PEER_WINDOW_BYTES, stop).await;
+    listener::serve(routes, connections, PEER_WINDOW_BYTES, None, stop).await;
 }
 
 /// The services for clients and operators.
@@ -59,6 +59,7 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
     let node = shared.pool.node();
     let admin_log = shared.admin_log.get().cloned();
     let times = shared.call_times.clone();
+    let answers = shared.answers.clone();
     let removed = shared.consensus.removed.subscribe();
     let ledger = LedgerServer::new(LedgerService::new(shared.clone()))
         .max_decoding_message_size(MAX_API_MESSAGE_BYTES);
@@ -70,6 +71,7 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
         .add_service(reflection_alpha);
     LimitedRoutes::new(routes, MAX_API_MESSAGE_BYTES, MAX_BUFFERED_BYTES, times)
         .with_authorization(node, removed, admin_log)
+        .with_answers(answers)
 }
 
 /// Publishes the node's readiness to gRPC health checks, until the node stops.
@@ -100,5 +102,6 @@ pub(crate) async fn serve_clients(
     connections: impl Stream<Item = Connection>,
 ) {
     let stop = until_stop(shared.stopping.clone());
-    listener::serve(ClientRoutes::new(services), connections, CLIENT_WINDOW_BYTES, stop).await;
+    let budgets = services.response_budgets();
+    listener::serve(ClientRoutes::new(services), connections, CLIENT_WINDOW_BYTES, budgets, stop).await;
 }

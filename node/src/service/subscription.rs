@@ -1,14 +1,14 @@
 //! Streams the journal to a subscriber, in the order of the log and without gaps.
 //!
-//! Watches and feeds are both subscriptions, and differ only in their [`StreamEncoder`]. The channel to the
-//! client holds one message, so a slow client gets backpressure and pins only one page in memory.
+//! Watches and feeds are both subscriptions, and differ only in their [`StreamEncoder`]. A slow client gets
+//! backpressure, and pins only one page in memory.
 
 use super::fault_status;
+use super::long_answer::{self, AnswerSender, Kind};
 use crate::health::fitness::CUT_OFF_ELECTION_TIMEOUTS;
 use crate::listener::Origin;
 use crate::offline::backup::Restore;
 use crate::shared::Shared;
-use futures::StreamExt;
 use futures::stream::BoxStream;
 use proto::status;
 use proto::v1::Reason;
@@ -16,10 +16,9 @@ use state::batch::SealedTransactions;
 use state::{JournalPage, JournalRecord, State};
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
-use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 /// The approximate size of the journal pages that are read at a time.
@@ -30,7 +29,7 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 /// Converts pages of the journal to the messages of a stream.
 pub(super) trait StreamEncoder: Send + Sync + 'static {
     /// A message of the stream.
-    type Message: Send + 'static;
+    type Message: prost::Message + 'static;
 
     /// True if the messages of a page carry the next index, so that no heartbeat must follow them.
     const PAGES_REPORT_PROGRESS: bool;
@@ -42,7 +41,36 @@ pub(super) trait StreamEncoder: Send + Sync + 'static {
     fn encode_page(&self, state: &State, page: &JournalPage) -> Result<Vec<Self::Message>, Status>;
 }
 
-type Subscriber<T> = mpsc::Sender<Result<<T as StreamEncoder>::Message, Status>>;
+/// A client that reads the journal. The metrics count it until it is dropped.
+pub(super) struct JournalReader {
+    pub(super) shared: Arc<Shared>,
+    origin: Origin,
+}
+
+impl JournalReader {
+    pub(super) fn new(shared: &Arc<Shared>, origin: Origin) -> JournalReader {
+        shared.journal_readers.fetch_add(1, Ordering::Relaxed);
+        JournalReader { shared: shared.clone(), origin }
+    }
+
+    /// Reads and converts a page of the journal. Only one stream of each group reads at a time, so that
+    /// subscribers that catch up compete with one another, and not with payments or with other groups.
+    pub(super) async fn read<T: Send + 'static>(
+        &self,
+        from: u64,
+        max_bytes: usize,
+        convert: impl FnOnce(&State, JournalPage) -> Result<T, Status> + Send + 'static,
+    ) -> Result<T, Status> {
+        let _turn = self.shared.journal_reads.turn(self.origin).await;
+        self.shared.read_journal(from, max_bytes, convert).await
+    }
+}
+
+impl Drop for JournalReader {
+    fn drop(&mut self) {
+        self.shared.journal_readers.fetch_sub(1, Ordering::Relaxed);
+    }
+}
 
 /// Opens a stream from an index on, or from the next entry. A partitioned node refuses it unless it has
 /// entries to send, so that an export can still save what the node has.
@@ -58,22 +86,14 @@ pub(super) fn open<T: StreamEncoder>(
         return Err(status::status(Reason::NoLeader, ""));
     }
     check_not_rolled_back(shared, from)?;
-    let permit = shared.admit_subscription(origin)?;
-    let (subscriber, messages) = mpsc::channel(1);
-    let shared = shared.clone();
-    platform::spawn(async move {
-        let _permit = permit;
-        let result = tokio::select! {
+    let reader = JournalReader::new(shared, origin);
+    long_answer::open(&shared.answers, origin, Kind::Subscription, async move |subscriber| {
+        tokio::select! {
             biased;
-            result = stream_entries(&shared, Arc::new(encoder), from, &subscriber) => result,
-            status = fail_if_in_future(&shared, from) => Err(status),
-        };
-        if let Err(status) = result {
-            // The client may have gone.
-            subscriber.send(Err(status)).await.ok();
+            result = stream_entries(&reader, Arc::new(encoder), from, subscriber) => result,
+            status = fail_if_in_future(&reader.shared, from) => Err(status),
         }
-    });
-    Ok(ReceiverStream::new(messages).boxed())
+    })
 }
 
 /// Refuses a client that has already seen entries which a restore has rolled back.
@@ -139,35 +159,34 @@ async fn fail_when_partitioned(shared: &Shared) -> Status {
 
 /// Sends every committed entry from `next` on.
 async fn stream_entries<T: StreamEncoder>(
-    shared: &Shared,
+    reader: &JournalReader,
     encoder: Arc<T>,
     mut next: u64,
-    subscriber: &Subscriber<T>,
+    mut subscriber: AnswerSender<T::Message>,
 ) -> Result<(), Status> {
+    let shared = &reader.shared;
     let mut applied = shared.applied.clone();
     let mut partitioned = pin!(fail_when_partitioned(shared));
     // The first message is a heartbeat, so that the client knows at once that the stream works.
     let applied_index = *applied.borrow();
-    send(subscriber, T::heartbeat(applied_index, next)).await?;
+    subscriber.send(T::heartbeat(applied_index, next)).await?;
     loop {
         let applied_index = *applied.borrow_and_update();
         let has_reported_progress = T::PAGES_REPORT_PROGRESS && next <= applied_index;
         while next <= applied_index {
-            let (messages, next_page) = read_page(shared, encoder.clone(), next).await?;
+            let (messages, next_page) = read_page(reader, encoder.clone(), next).await?;
             let is_empty = messages.is_empty();
-            for message in messages {
-                send(subscriber, message).await?;
-            }
+            subscriber.send_page(messages).await?;
             if next_page <= next {
                 break;
             }
             next = next_page;
             if is_empty {
-                send(subscriber, T::heartbeat(applied_index, next)).await?;
+                subscriber.send(T::heartbeat(applied_index, next)).await?;
             }
         }
         if !has_reported_progress {
-            send(subscriber, T::heartbeat(applied_index, next)).await?;
+            subscriber.send(T::heartbeat(applied_index, next)).await?;
         }
         // A partition is checked only here, so a partitioned node first sends all that it has.
         let changed = tokio::select! {
@@ -184,18 +203,12 @@ async fn stream_entries<T: StreamEncoder>(
     }
 }
 
-async fn send<M>(subscriber: &mpsc::Sender<Result<M, Status>>, message: M) -> Result<(), Status> {
-    subscriber.send(Ok(message)).await.map_err(|_| Status::cancelled("the client has gone"))
-}
-
-/// Reads a page of the journal. Returns its messages, and the first index of the next page. Only one stream
-/// reads at a time, so that subscribers that catch up compete with one another and not with payments.
+/// Reads a page of the journal. Returns its messages, and the first index of the next page.
 async fn read_page<T: StreamEncoder>(
-    shared: &Shared,
+    reader: &JournalReader,
     encoder: Arc<T>,
     from: u64,
 ) -> Result<(Vec<T::Message>, u64), Status> {
-    let _guard = shared.journal_lock.lock().await;
     let convert = move |state: &State, page: JournalPage| Ok((encoder.encode_page(state, &page)?, page.next));
-    shared.read_journal(from, PAGE_BYTES, convert).await
+    reader.read(from, PAGE_BYTES, convert).await
 }

@@ -71,7 +71,7 @@ impl QueryCall<'_> {
             Keeper::Area(area) => format!("the accounts of {area}"),
             Keeper::Province(province) => format!("the accounts of {province}"),
         });
-        list::open(self.shared, list)
+        list::open(self.shared, self.viewer.origin, list)
     }
 
     /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing

@@ -2,24 +2,26 @@
 //! totals.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
+use crate::listener::Origin;
 use crate::service::authorization::Parties;
+use crate::service::long_answer::{self, AnswerSender, Kind};
+use crate::service::task_status;
 use crate::shared::Shared;
 use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, page};
-use ::ledger::{Day, Stamp};
-use futures::StreamExt;
+use ::ledger::{Day, Position, Stamp};
 use proto::status;
 use proto::v1::{self as pb, Reason, reconcile_request};
-use tokio::sync::mpsc;
+use std::sync::Arc;
 use tonic::Status;
 use tonic::codegen::BoxStream;
 
 /// The payments and refunds that are scanned under one read lock.
 const ROWS_PER_STEP: usize = 1_000;
+/// The maximum number of rows in a message. Rows take several times their memory there.
+const ROWS_PER_MESSAGE: usize = 250;
 
 /// The largest clock skew between this node and the leader that is assumed.
 const MAX_CLOCK_SKEW_MS: u64 = 60_000;
-
-type ResponseSender = mpsc::Sender<Result<pb::ReconcileResponse, Status>>;
 
 /// A request for a reconciliation.
 #[derive(Clone, Copy)]
@@ -55,15 +57,11 @@ impl QueryCall<'_> {
                 Reconciler::Area(area) => format!("the payments of {area} on {}", request.day),
             });
         }
-        let (sender, receiver) = mpsc::channel(4);
         let shared = self.shared.clone();
-        tokio::spawn(async move {
-            if let Err(status) = send_rows(&shared, query, &sender).await {
-                // The client may have gone.
-                sender.send(Err(status)).await.ok();
-            }
-        });
-        Ok(tokio_stream::wrappers::ReceiverStream::new(receiver).boxed())
+        let origin = self.viewer.origin;
+        long_answer::open(&self.shared.answers, origin, Kind::Reconciliation, async move |sender| {
+            send_rows(&shared, origin, query, &sender).await
+        })
     }
 
     /// Refuses unknown codes and future dates, because an empty result would hide a typing error.
@@ -101,41 +99,71 @@ fn is_over(shared: &Shared, now: Stamp, day: Day) -> bool {
     now >= end || shared.clock.now() >= end_with_skew
 }
 
+/// The result of one step of the scan.
+struct Step {
+    header: pb::ReplyHeader,
+    day_over: bool,
+    page: DayPage,
+}
+
+/// Scans the payments and refunds after a position, outside of the runtime's threads. A day has those of the whole
+/// country, so clients take turns.
+async fn scan(
+    shared: &Arc<Shared>,
+    origin: Origin,
+    query: ReconcileQuery,
+    after: Option<Position>,
+) -> Result<Step, Status> {
+    let _turn = shared.day_scans.turn(origin).await;
+    let shared = shared.clone();
+    let step = platform::blocking(move || {
+        let reader = shared.reader()?;
+        let day_over = is_over(&shared, reader.time(), query.day);
+        let page = page(&reader, query.who, query.day, after, ROWS_PER_STEP);
+        Ok(Step { header: shared.reply_header(&reader), day_over, page })
+    });
+    step.await.map_err(task_status)?
+}
+
 /// Sends the rows of the day step by step, and then the totals.
-async fn send_rows(shared: &Shared, query: ReconcileQuery, sender: &ResponseSender) -> Result<(), Status> {
-    let ReconcileQuery { who, day, totals_only } = query;
+async fn send_rows(
+    shared: &Arc<Shared>,
+    origin: Origin,
+    query: ReconcileQuery,
+    sender: &AnswerSender<pb::ReconcileResponse>,
+) -> Result<(), Status> {
     let mut totals = Totals::new();
     let mut after = None;
     loop {
         if *shared.stopping.borrow() {
             return Err(status::status(Reason::NodeStopping, ""));
         }
+        sender.check_open()?;
         // Entries can be applied between two steps.
-        let (header, day_over, DayPage { rows, next }) = {
-            let reader = shared.reader()?;
-            let day_over = is_over(shared, reader.time(), day);
-            (shared.reply_header(&reader), day_over, page(&reader, who, day, after, ROWS_PER_STEP))
-        };
-
+        let Step { header, day_over, page: DayPage { rows, next } } =
+            scan(shared, origin, query, after).await?;
         for row in &rows {
             totals.entry(row.group).or_default().add(row);
         }
-        let shown: &[ReconcileRow] = if totals_only { &[] } else { &rows };
-        let last = next.is_none();
-        let final_totals =
-            totals.iter().filter(|_| last).map(|(group, total)| wire::total_to_proto(group, total));
-        let response = pb::ReconcileResponse {
+
+        let response = |rows: &[ReconcileRow]| pb::ReconcileResponse {
             header: Some(header),
-            rows: shown.iter().map(wire::reconcile_row_to_proto).collect(),
-            totals: final_totals.collect(),
-            last,
+            rows: rows.iter().map(wire::reconcile_row_to_proto).collect(),
+            totals: Vec::new(),
+            last: false,
             day_over,
         };
-        let has_content = last || !shown.is_empty();
-        let is_client_gone =
-            if has_content { sender.send(Ok(response)).await.is_err() } else { sender.is_closed() };
-        if last || is_client_gone {
-            return Ok(());
+        let shown: &[ReconcileRow] = if query.totals_only { &[] } else { &rows };
+        let mut chunks = shown.chunks(ROWS_PER_MESSAGE);
+        let last_rows = if next.is_none() { chunks.next_back() } else { None };
+        for chunk in chunks {
+            sender.send(response(chunk)).await?;
+        }
+        if next.is_none() {
+            let totals = totals.iter().map(|(group, total)| wire::total_to_proto(group, total)).collect();
+            let last =
+                pb::ReconcileResponse { totals, last: true, ..response(last_rows.unwrap_or_default()) };
+            return sender.send(last).await;
         }
         after = next;
     }

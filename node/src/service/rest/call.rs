@@ -86,7 +86,12 @@ impl ResponseMessages {
             return None;
         }
         self.bytes.advance(FRAME_HEADER_BYTES);
-        Some(self.bytes.split_to(length).freeze())
+        let message = self.bytes.split_to(length).freeze();
+        if self.bytes.is_empty() {
+            // Otherwise, the buffer would keep the size of the largest message.
+            self.bytes = BytesMut::new();
+        }
+        Some(message)
     }
 }
 

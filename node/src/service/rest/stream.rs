@@ -136,11 +136,12 @@ fn watch_event(form: ResponseForm, message: &DynamicMessage) -> String {
 /// in the middle of its JSON, so that no client takes it for complete.
 pub(super) async fn rows(form: ResponseForm, mut messages: ResponseMessages) -> Result<Response, Status> {
     let first = messages.next().await?;
-    let parts = unfold(Some((Ok(first), messages, "{\"rows\":[")), move |state| async move {
-        let (message, mut messages, mut separator) = state?;
-        let message = message.and_then(|message: Option<DynamicMessage>| {
-            message.ok_or_else(|| Status::internal("a list without totals"))
-        });
+    let parts = unfold(Some((first, messages, "{\"rows\":[")), move |state| async move {
+        let (first, mut messages, mut separator) = state?;
+        // No message is read ahead, because a decoded one takes many times its size.
+        let message = if first.is_some() { Ok(first) } else { messages.next().await };
+        let message =
+            message.and_then(|message| message.ok_or_else(|| Status::internal("a list without totals")));
         let (mut message, kind) = match message {
             Ok(message) => (json::write(&message, false), message.descriptor()),
             Err(status) => return Some((Err(io::Error::other(status)), None)),
@@ -152,8 +153,7 @@ pub(super) async fn rows(form: ResponseForm, mut messages: ResponseMessages) -> 
             separator = ",";
         }
         if message["last"] != true {
-            let next = messages.next().await;
-            return Some((Ok(text), Some((next, messages, separator))));
+            return Some((Ok(text), Some((None, messages, separator))));
         }
         if separator != "," {
             text += separator;

@@ -3,29 +3,26 @@
 //! A list must be true at one log index, and may take minutes. So it is read from a read view of a
 //! checkpoint, not from the state in memory, and payments go on meanwhile.
 
+use crate::listener::Origin;
+use crate::service::long_answer::{self, AnswerSender, Kind};
 use crate::service::{fault_status, task_status};
 use crate::shared::{Shared, until_stop};
 use ::ledger::State;
-use futures::StreamExt;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout};
-use tokio_stream::wrappers::ReceiverStream;
+use tokio::time::Instant;
 use tonic::Status;
 use tonic::codegen::BoxStream;
 
 /// The interval of empty keep-alive messages, once the first one is sent.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
-/// The time that a client may take to read one message. Meanwhile, it holds one of the few permits for lists.
-const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A list that is read from the table of persons, step by step.
 pub(super) trait AccountList: Send + 'static {
     type Row: Send + 'static;
-    type Message: Send + 'static;
+    type Message: prost::Message + 'static;
 
     /// Reads what the first message says about the whole list.
     fn begin(&mut self, _state: &State) {}
@@ -43,33 +40,26 @@ pub(super) struct Part<R> {
     pub last: bool,
 }
 
-/// Begins to send a list, unless too many are being read.
-pub(super) fn open<L: AccountList>(shared: &Arc<Shared>, list: L) -> Result<BoxStream<L::Message>, Status> {
-    let permit = shared.account_lists.clone().try_acquire_owned();
-    let permit = permit
-        .map_err(|_| status::status(Reason::Overloaded, "too many lists of accounts are being read"))?;
-
-    let (sender, receiver) = mpsc::channel(1);
-    let shared = shared.clone();
-    platform::spawn(async move {
-        let result = tokio::select! {
-            result = send_parts(&shared, list, &sender) => result,
-            () = until_stop(shared.stopping.clone()) => Err(status::status(Reason::NodeStopping, "")),
-        };
-        drop((permit, shared));
-        if let Err(status) = result {
-            // The client may have gone.
-            sender.send(Err(status)).await.ok();
+/// Begins to send a list, unless the budget has no room for it.
+pub(super) fn open<L: AccountList>(
+    shared: &Arc<Shared>,
+    origin: Origin,
+    list: L,
+) -> Result<BoxStream<L::Message>, Status> {
+    let owned = shared.clone();
+    long_answer::open(&shared.answers, origin, Kind::AccountList, async move |sender| {
+        tokio::select! {
+            result = send_parts(&owned, list, &sender) => result,
+            () = until_stop(owned.stopping.clone()) => Err(status::status(Reason::NodeStopping, "")),
         }
-    });
-    Ok(ReceiverStream::new(receiver).boxed())
+    })
 }
 
 /// Sends the index, then the rows step by step, and then the last message.
 async fn send_parts<L: AccountList>(
     shared: &Shared,
     mut list: L,
-    sender: &mpsc::Sender<Result<L::Message, Status>>,
+    sender: &AnswerSender<L::Message>,
 ) -> Result<(), Status> {
     let state = shared.state.clone();
     let mut view =
@@ -80,7 +70,7 @@ async fn send_parts<L: AccountList>(
         ..shared.reply_header(&shared.reader()?)
     });
     view.read(|state| list.begin(state));
-    send(sender, list.message(Part { header, rows: Vec::new(), last: false })).await?;
+    sender.send(list.message(Part { header, rows: Vec::new(), last: false })).await?;
 
     let persons = view.read(|state| state.persons.len());
     let mut next = 0;
@@ -94,16 +84,9 @@ async fn send_parts<L: AccountList>(
         let rows;
         (view, list, next, rows) = step.await.map_err(task_status)?;
         if !rows.is_empty() || last_sent.elapsed() >= KEEP_ALIVE_INTERVAL {
-            send(sender, list.message(Part { header, rows, last: false })).await?;
+            sender.send(list.message(Part { header, rows, last: false })).await?;
             last_sent = Instant::now();
         }
     }
-    send(sender, list.message(Part { header, rows: Vec::new(), last: true })).await
-}
-
-async fn send<M>(sender: &mpsc::Sender<Result<M, Status>>, message: M) -> Result<(), Status> {
-    match timeout(SEND_TIMEOUT, sender.send(Ok(message))).await {
-        Ok(sent) => sent.map_err(|_| Status::cancelled("the client has gone")),
-        Err(_) => Err(status::status(Reason::AnswerLate, "the list was not read in time")),
-    }
+    sender.send(list.message(Part { header, rows: Vec::new(), last: true })).await
 }
