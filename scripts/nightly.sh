@@ -57,6 +57,8 @@ part storage 10 env GONGJI_TEST_SEED=@seed GONGJI_TEST_IMAGES=20000 GONGJI_TEST_
 part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=50 cargo test --profile nightly --workspace --no-fail-fast fuzz_ -- --nocapture
 part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --profile nightly --workspace --test ledger laws::long -- --nocapture
 part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --profile nightly --workspace --test system year:: -- --nocapture
+part hung-readers 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_HOSPITALS=2000 \
+  cargo test --profile nightly --workspace --test system hung_readers:: -- --nocapture
 part books 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=10 GONGJI_TEST_SKIP_NONE=1 \
   cargo test --profile nightly --workspace --test bridge http_chaos:: -- --nocapture
 part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 GONGJI_TEST_SKIP_NONE=1 \

@@ -18,6 +18,7 @@ mod bad_start;
 mod gateway;
 mod handbook;
 mod hosts;
+mod hung_readers;
 mod kill_leader;
 mod log_reader;
 mod lost_disk;
