@@ -156,7 +156,7 @@ fn one_hostile_client_slows_down_nobody_else() {
         let (watches, refused) = target.measure_under("unread watches", watch).await;
         assert!(!watches.is_empty() && refused > 0, "{} watches, {refused} refused", watches.len());
         drop(watches);
-        let read = unread_calls(&clients, 300, async |at| {
+        let read = unread_calls(&clients, 1_100, async |at| {
             ClusterClient::new(at).read_log(ReadLogRequest { from: 1 }).await
         });
         let (logs, refused) = target.measure_under("unread logs", read).await;

@@ -99,6 +99,15 @@ struct HungConnection {
     unread: Vec<Response<RecvStream>>,
 }
 
+/// What has become of a request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Asked {
+    Begun,
+    Refused,
+    /// The node has closed the connection, because too much of it was unread.
+    Closed,
+}
+
 impl HungConnection {
     async fn open(keyring: &Keyring, address: &str) -> io::Result<HungConnection> {
         let stream = NodeConnector::new(keyring, &Purpose::Read, address, None).connect().await?;
@@ -107,22 +116,41 @@ impl HungConnection {
         Ok(HungConnection { requests, unread: Vec::new() })
     }
 
-    /// Asks for an answer, and leaves it unread. Returns false if the node refuses it as overload.
-    async fn ask(&mut self, (request, body): (Request<()>, Bytes)) -> bool {
-        let (response, mut sent) =
-            self.requests.send_request(request, false).expect("the connection is open");
-        sent.send_data(body, true).expect("the request is sent");
-        let response = within(TIMEOUT, "the beginning of an answer", response).await.expect("a response");
+    /// Asks for an answer, and leaves it unread.
+    async fn ask(&mut self, (request, body): (Request<()>, Bytes)) -> Asked {
+        let response = async {
+            let (response, mut sent) = self.requests.send_request(request, false)?;
+            sent.send_data(body, true)?;
+            response.await
+        };
+        let Ok(response) = within(TIMEOUT, "the beginning of an answer", response).await else {
+            return Asked::Closed;
+        };
         if let Some(status) = Status::from_header_map(response.headers()) {
             assert_eq!(reason_of(&status), Some(Reason::Overloaded), "{status}");
-            return false;
+            return Asked::Refused;
         }
         if response.status() == StatusCode::TOO_MANY_REQUESTS {
-            return false;
+            return Asked::Refused;
         }
         assert_eq!(response.status(), StatusCode::OK);
         self.unread.push(response);
-        true
+        Asked::Begun
+    }
+}
+
+/// Opens feeds until the node refuses one. They take the room that refused pages and timeouts have freed.
+async fn fill(hung: &mut [HungConnection]) {
+    loop {
+        let mut has_begun = false;
+        for connection in &mut *hung {
+            match connection.ask(grpc("Ledger/Feed", &FeedRequest { from_index: None })).await {
+                Asked::Begun => has_begun = true,
+                Asked::Refused => return,
+                Asked::Closed => {}
+            }
+        }
+        assert!(has_begun, "the node has closed all connections");
     }
 }
 
@@ -208,25 +236,17 @@ fn hospitals_that_read_nothing_leave_room_for_everybody_else() {
             connection.ask(grpc("Query/Reconcile", &reconcile)).await;
             connection.ask(get(&format!("/v1/institutions/{busy}/days/{day}"))).await;
         }
-        // Idle feeds take the room that is left, and that which refused pages have freed.
-        let is_full = async |hung: &mut [HungConnection]| {
-            for connection in hung {
-                if !connection.ask(grpc("Ledger/Feed", &FeedRequest { from_index: None })).await {
-                    return true;
-                }
-            }
-            false
-        };
-        while !is_full(&mut hung).await {}
         let mut idle = Vec::new();
         for keyring in keyrings.iter().cycle() {
             let Ok(connection) = HungConnection::open(keyring, &address).await else { break };
             idle.push(connection);
         }
 
+        fill(&mut hung).await;
         let last = pay(&payer, family, 1).await;
-        let bridge = client_of(&format!("province/{}", &family.donor_area[..2]));
+        let bridge = client_of(&format!("bridge/{}", &family.donor_area[..2]));
         for reader in [&bridge, &client_of("platform"), &client_of("auditor")] {
+            fill(&mut hung).await;
             assert!(count_events(reader, last).await > BATCHES * BATCH_PAYMENTS);
         }
         let province = client_of(&format!("province/{}", &family.area[..2]));
@@ -240,6 +260,7 @@ fn hospitals_that_read_nothing_leave_room_for_everybody_else() {
         let mut national = QueryClient::new(client_of("national").channel());
         let page = national.list_movements(movements).await.expect("a large page").into_inner();
         assert_eq!(page.movements.len(), 1_000);
+        fill(&mut hung).await;
         assert!(back_up("log", &address, &operator).await > backups, "the log is archived");
         back_up("save", &address, &operator).await;
         pay(&payer, family, BATCH_PAYMENTS).await;

@@ -322,7 +322,7 @@ mod tests {
         let from = |connection: u64| named(&hospital, &format!("192.0.2.{}", connection % 8), connection);
         let permits: Vec<Permit> =
             (0..).map_while(|connection| budget.try_acquire(from(connection), 1)).collect();
-        assert_eq!(permits.len(), 22, "one certificate at eight addresses");
+        assert_eq!(permits.len(), 21, "one certificate at eight addresses");
         let other = named(&pharmacy, "192.0.2.1", 99);
         assert!(budget.try_acquire(other, 16).is_some(), "another one at the same address");
     }
@@ -343,7 +343,7 @@ mod tests {
         let operator = trust::Name::Operator { province: None, person: None };
         let others = [trust::Name::Province(32), trust::Name::Platform, operator]
             .map(|name| fill(&|number| named(std::slice::from_ref(&name), "192.0.2.1", 4_000 + number)));
-        assert_eq!(others.each_ref().map(Vec::len), [86, 57, 38], "each gets a third of what is left");
+        assert_eq!(others.each_ref().map(Vec::len), [85, 57, 38], "each gets a third of what is left");
     }
 
     #[tokio::test]

@@ -1,6 +1,6 @@
 //! The groups of clients. Each group gets a fair share of every budget, however many certificates it has.
 
-use client::trust::Name;
+use client::trust::{Job, Name};
 
 /// Clients that do the same kind of work. A certificate with several names belongs to the last of their groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,7 +24,9 @@ impl Group {
     pub(crate) fn of(names: &[Name]) -> Option<Group> {
         let group_of = |name: &Name| match name {
             Name::Institution(_) => Some(Group::Institutions),
-            Name::National | Name::Province(_) => Some(Group::Provinces),
+            Name::National | Name::Province(_) | Name::Job(Job::Gateway(_) | Job::Bridge(_)) => {
+                Some(Group::Provinces)
+            }
             Name::Platform => Some(Group::App),
             Name::Operator { .. } => Some(Group::Operators),
             Name::Node(_) => None,
@@ -44,6 +46,10 @@ mod tests {
             ("institution/H41010000001", Some(Group::Institutions)),
             ("agency/320500", Some(Group::Desks)),
             ("auditor", Some(Group::Desks)),
+            ("staff/32/li.na", Some(Group::Desks)),
+            ("reader/32", Some(Group::Desks)),
+            ("gateway/32", Some(Group::Provinces)),
+            ("bridge/32", Some(Group::Provinces)),
             ("national", Some(Group::Provinces)),
             ("province/32", Some(Group::Provinces)),
             ("platform", Some(Group::App)),
