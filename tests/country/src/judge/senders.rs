@@ -52,7 +52,7 @@ pub async fn compare_senders(country: &Country, processes: &mut Processes) {
             );
         }
     }
-    country.tell(format!("the restored cluster knows the senders of {} decisions", exported.len()));
+    eprintln!("the restored cluster knows the senders of {} decisions", exported.len());
 }
 
 fn as_auditor(ledger: &Ledger, nodes: &str, words: &[&str]) -> Invocation {
