@@ -15,8 +15,12 @@ type Senders = BTreeMap<String, Value>;
 /// Replaces the cluster by a restored one, so this comes last.
 pub async fn compare_senders(country: &Country, processes: &mut Processes) {
     let ledger = &country.ledger;
-    let export =
-        as_auditor(ledger, &ledger.addresses.join(","), &["ledger", "export"]).run(&country.clock).await;
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("journal.jsonl").display().to_string();
+    as_auditor(ledger, &ledger.addresses.join(","), &["ledger", "export", "--out", &file])
+        .run(&country.clock)
+        .await;
+    let export = std::fs::read_to_string(file).expect("the export");
     let lines: Vec<Value> = export.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     // The nodes themselves begin the ledger, in an entry before its rules have senders.
     let genesis = &lines[0]["index"];
