@@ -80,12 +80,13 @@ async fn start_node(certificates: &Certificates, hospitals: u64) -> Cluster {
     cluster
 }
 
-/// Pays some fen for a family at its hospital, in one batch. Returns the index of the last payment.
+/// Pays some fen of the donor for a family at its hospital, in one batch. Returns the index of the last payment.
 async fn pay(client: &Client, family: &Family, count: usize) -> u64 {
     let code = hospital(family.area);
     let desk = client.acting_as(Caller::institution(&code));
-    let batch: Vec<_> =
-        (0..count).map(|_| desk.settle(&family.beneficiary, &code, yuan(1)).prepare()).collect();
+    let batch: Vec<_> = (0..count)
+        .map(|_| desk.settle(&family.beneficiary, &code, yuan(1)).quota_first().prepare())
+        .collect();
     let indexes = desk.submit_batch(&batch).await.into_iter().map(|outcome| match outcome {
         Ok(Outcome::Done(receipt)) => receipt.index,
         other => panic!("a payment has failed: {other:?}"),
