@@ -216,9 +216,18 @@ async fn plan(args: &ExportArgs, node: &Connection) -> Result<ExportRange, CliEr
     }
 }
 
+/// The node's status. Areas and institutions may not ask for it, and get the same facts without the digest.
 async fn status(args: &ExportArgs, node: &Connection) -> Result<v1::StatusResponse, CliError> {
     let request = v1::StatusRequest { local: true, digest_index: args.until.unwrap_or(0) };
-    Ok(node.cluster().status(request).await.map_err(node.call_error("export"))?.into_inner())
+    match node.cluster().status(request).await {
+        Err(status) if proto::status::reason_of(&status) == Some(v1::Reason::MethodNotYours) => {}
+        reply => return Ok(reply.map_err(node.call_error("export"))?.into_inner()),
+    }
+    let info = node.cluster().server_info(v1::ServerInfoRequest::default()).await;
+    let v1::ServerInfoResponse { cluster, version, applied_index, .. } =
+        info.map_err(node.call_error("export"))?.into_inner();
+    let nodes = vec![v1::NodeStatus { version, applied_index, ..Default::default() }];
+    Ok(v1::StatusResponse { cluster, nodes, ..Default::default() })
 }
 
 /// The range of the export, by the status of a node.

@@ -184,7 +184,7 @@ enum What {
         /// The name of the certificates: staff/320500/li.na
         #[arg(long, group = "sender")]
         name: Option<String>,
-        /// The serial number of one certificate
+        /// The whole serial number of one certificate
         #[arg(long, group = "sender")]
         serial: Option<String>,
         /// A member of staff whom an agency's program has named as sender or approver
@@ -484,6 +484,10 @@ impl QueryRunner {
         }
         if !request.page_token.is_empty() {
             show::warning(tr!("there are older rows: raise --rows"));
+        } else if listing.records.is_empty() {
+            show::warning(tr!(
+                "a name, a serial number or a login must be given whole, and an agency finds only its own senders"
+            ));
         }
         let with_sender = |decision: &Value| {
             let fields = [decision, &decision["sender"]].into_iter().filter_map(Value::as_object).flatten();

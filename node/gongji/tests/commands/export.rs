@@ -159,6 +159,45 @@ async fn the_senders_signatures_in_an_export_are_checked_with_the_authority_alon
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_clerk_exports_the_own_area_and_finds_the_own_decisions() {
+    const CLERK: &str = "staff/320500/clerk";
+    let dir = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| dir.path().join(name).display().to_string();
+    node::trust::issue::for_this_machine(Path::new(&path("certs")), &[NODE], &[]).expect("certificates");
+    fs::create_dir(path("clerk")).expect("a folder");
+    for file in ["ca.crt", "staff-320500-clerk.crt", "staff-320500-clerk.key"] {
+        fs::copy(path(&format!("certs/story/{file}")), path(&format!("clerk/{file}"))).expect("copied");
+    }
+    let keyring = Some(Keyring::open(path(&format!("certs/{NODE}"))).expect("a keyring"));
+    let node = Node::start(Settings { keyring, ..settings(NODE, Path::new(&path("node"))) })
+        .await
+        .expect("it starts");
+    let run = async |certs: &str, words: &[&str]| {
+        gongji([words, &["--addr", &node.api_address().to_string(), "--certs", &path(certs)]].concat()).await
+    };
+    let member = format!("{NODE}={},{}", node.peer_address(), node.api_address());
+    run("certs", &["cluster", "init", "--voter", &member]).await.done("");
+    let enrol = serde_json::json!({"person": FATHER, "insurance": "INSURANCE_RESIDENT", "area": "320500"});
+    for (certs, call) in [
+        ("certs", serde_json::json!({"caller": {"national": {}}, "register_area": {"area": "320500"}})),
+        ("clerk", serde_json::json!({"caller": {"agency": "320500"}, "enrol_person": enrol})),
+    ] {
+        fs::write(path(&format!("{certs}.jsonl")), format!("{call}\n")).expect("written");
+        run(certs, &["submit", "--file", &path(&format!("{certs}.jsonl"))]).await.done("");
+    }
+
+    run("clerk", &["ledger", "export", "--out", &path("own.jsonl")]).await.done("1 transactions");
+    let (lines, check) = read(Path::new(&path("own.jsonl")));
+    assert_eq!(lines[0]["sender"]["name"], CLERK);
+    assert_eq!(check.get("digest"), None);
+    let serial = lines[0]["sender"]["serial"].as_str().expect("a serial number");
+    run("clerk", &["query", "decisions", "--serial", serial]).await.done("enrol_person");
+    let partial = run("clerk", &["query", "decisions", "--serial", &serial[..8]]).await;
+    assert!(partial.err.contains("must be given whole"), "{}", partial.err);
+    node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_that_cannot_be_says_why() {
     let dir = tempfile::tempdir().expect("a folder");
     let out = dir.path().join("all.jsonl");
