@@ -91,7 +91,8 @@ pub struct Settings {
     pub state: StateSettings,
     /// The clock that stamps entries when the node leads.
     pub clock: Clock,
-    /// The interval at which a leader checks if something has expired.
+    /// The interval at which a leader checks if something has expired. With [`Duration::MAX`], it proposes no tick at all,
+    /// so that a test can write the whole log by itself.
     pub tick_interval: Duration,
     /// The commit from which the program was built, for the node's status.
     pub commit: &'static str,

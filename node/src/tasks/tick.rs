@@ -20,6 +20,10 @@ const CHANGEOVER_INTERVAL: Duration = Duration::from_millis(500);
 /// Runs until the node stops.
 pub(crate) async fn run(shared: Arc<Shared>) {
     let mut stopping = shared.stopping.clone();
+    if shared.tick_interval == Duration::MAX {
+        stopping.wait_for(|stop| *stop).await.ok();
+        return;
+    }
     // The time until the next check for everything that can expire.
     let mut remaining = shared.tick_interval;
     loop {

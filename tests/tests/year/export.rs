@@ -45,7 +45,8 @@ pub fn check(journal: &Path, entries: &[Entry]) -> Aid {
             *aid.entry(text(&line, "stamp")[..7].to_owned()).or_default() += sign * legs.iter().sum::<i128>();
         }
     }
-    assert!(lines.all(|line| line.get("check").is_some()), "the export has more decisions than the history");
+    let further = lines.find(|line| line.get("check").is_none());
+    assert_eq!(further, None, "the export has more decisions than the history");
     aid
 }
 

@@ -92,7 +92,7 @@ async fn start(data_dir: &Path, clock: Clock) -> (Node, u64) {
         state: StateSettings::default(),
         clock,
         // The history has ticks of its own.
-        tick_interval: Duration::from_secs(86_400),
+        tick_interval: Duration::MAX,
         expected: node::offline::data_dir::Expected::New,
         moved: Vec::new(),
         keyring: None,
