@@ -12,8 +12,6 @@
 //! monitoring. Data needs a certificate: the browser's own, or that of a login link (`listener::Sessions`).
 //! From there on, all checks are those of gRPC.
 
-mod files;
-mod gzip;
 mod verify;
 
 pub use verify::page as verify_page;
@@ -31,17 +29,10 @@ use client::trust::Keys;
 use futures::Stream;
 use std::path::PathBuf;
 use std::sync::Arc;
-use tonic::codegen::http::{HeaderValue, StatusCode};
+use tonic::codegen::http::StatusCode;
 
 /// The flow-control window of a connection, in bytes.
 const WINDOW_BYTES: u32 = 256 << 10;
-/// Headers of every response that has none of its own. The page may load and ask only what this port serves,
-/// so nothing that gets into it can send data elsewhere.
-const SECURITY_HEADERS: [(&str, &str); 3] = [
-    ("content-security-policy", "default-src 'self'; frame-ancestors 'none'"),
-    ("x-content-type-options", "nosniff"),
-    ("referrer-policy", "no-referrer"),
-];
 /// The format of the metrics.
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -89,20 +80,13 @@ pub(crate) async fn serve(
         routes = routes.route("/drill", get(async || StatusCode::NO_CONTENT).post(start));
     }
     let routes = routes
-        .fallback(async move |request: Request| files::serve_file(files.as_deref(), &request))
-        .layer(middleware::from_fn(gzip::compress_status))
+        .fallback(async move |request: Request| pages::serve_file(files.as_deref(), "index.html", &request))
+        .layer(middleware::from_fn(pages::compress_status))
         .layer(middleware::map_request(move |request| {
             std::future::ready(authenticate(&for_cookies, request))
         }))
-        .layer(middleware::map_response(with_security_headers));
+        .layer(middleware::map_response(pages::with_security_headers));
     listener::serve(routes, connections, WINDOW_BYTES, services.response_budgets(), stop).await;
-}
-
-async fn with_security_headers(mut response: Response) -> Response {
-    for (name, value) in SECURITY_HEADERS {
-        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
-    }
-    response
 }
 
 /// The page that checks receipts. It has a stricter policy of its own, and its scripts are inside.

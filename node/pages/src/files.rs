@@ -1,20 +1,20 @@
 //! The files of the console's page.
 
-use super::gzip;
+use crate::gzip;
 use axum::extract::Request;
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use std::borrow::Cow;
 use std::path::{Component, Path, PathBuf};
-use tonic::codegen::http::StatusCode;
 
 /// The names and contents of all files in `node/console/`.
 static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/console.rs"));
 
-/// Returns the requested file, compressed if the browser accepts that. `folder` replaces the files in the
-/// program while somebody develops the page.
-pub(super) fn serve_file(folder: Option<&Path>, request: &Request) -> Response {
+/// Returns the requested file, compressed if the browser accepts that. `index` is the file for the path `/`.
+/// `folder` replaces the files in the program while somebody develops the page.
+pub fn serve_file(folder: Option<&Path>, index: &str, request: &Request) -> Response {
     let name = match request.uri().path().trim_start_matches('/') {
-        "" => "index.html",
+        "" => index,
         name => name,
     };
     let Some(bytes) = read(folder, name) else { return StatusCode::NOT_FOUND.into_response() };
@@ -74,7 +74,7 @@ mod tests {
     /// Asks for a file of the program, and returns its encoding and its bytes.
     async fn get(name: &str, accepted: &str) -> (Option<String>, Vec<u8>) {
         let request = Request::builder().uri(format!("/{name}")).header("accept-encoding", accepted);
-        let response = serve_file(None, &request.body(Body::empty()).expect("a request"));
+        let response = serve_file(None, "index.html", &request.body(Body::empty()).expect("a request"));
         let encoding =
             response.headers().get("content-encoding").map(|name| name.to_str().expect("a word").into());
         let bytes = to_bytes(response.into_body(), usize::MAX).await;

@@ -2,20 +2,20 @@
 
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
+use axum::http::{HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use flate2::Compression;
 use flate2::read::GzEncoder;
 use std::io::Read;
-use tonic::codegen::http::{HeaderValue, StatusCode};
 
 /// True if the browser reads compressed answers.
-pub(super) fn is_accepted(request: &Request) -> bool {
+pub(crate) fn is_accepted(request: &Request) -> bool {
     let accepted = request.headers().get("accept-encoding").and_then(|accepted| accepted.to_str().ok());
     accepted.is_some_and(|accepted| accepted.contains("gzip"))
 }
 
-pub(super) fn compress(bytes: &[u8]) -> Vec<u8> {
+pub(crate) fn compress(bytes: &[u8]) -> Vec<u8> {
     let mut compressed = Vec::new();
     GzEncoder::new(bytes, Compression::default())
         .read_to_end(&mut compressed)
@@ -25,7 +25,7 @@ pub(super) fn compress(bytes: &[u8]) -> Vec<u8> {
 
 /// Compresses the status of the cluster. Records of persons stay as they are: the length of a compressed
 /// answer leaks something about its contents, even through TLS.
-pub(super) async fn compress_status(request: Request, next: Next) -> Response {
+pub async fn compress_status(request: Request, next: Next) -> Response {
     if request.uri().path() != "/v1/cluster" || !is_accepted(&request) {
         return next.run(request).await;
     }
