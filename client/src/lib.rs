@@ -68,6 +68,8 @@ mod connector;
 mod endpoints;
 mod error;
 mod feed;
+mod http;
+mod metadata;
 mod operate;
 mod outcome;
 pub mod proof;

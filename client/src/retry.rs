@@ -7,7 +7,7 @@ use crate::connect::Client;
 use crate::connector::ConnectionMark;
 use crate::endpoints::Target;
 use crate::error::{Error, classify};
-use crate::unary::unary;
+use crate::unary::{unary, with_timeout};
 use proto::status;
 use proto::v1::Reason;
 use std::future::Future;
@@ -126,8 +126,11 @@ impl Client {
         let probe_timeout = PROBE_TIMEOUT * (1 << unresponsive_count.min(MAX_PROBE_DOUBLINGS));
         loop {
             if mark.reads() == reads {
-                let probe =
-                    unary::<(), ()>(channel.clone(), "/grpc.health.v1.Health/Check", (), 2 * probe_timeout);
+                let probe = unary::<(), ()>(
+                    channel.clone(),
+                    "/grpc.health.v1.Health/Check",
+                    with_timeout((), 2 * probe_timeout),
+                );
                 if timeout(probe_timeout, Box::pin(probe)).await.is_err() && mark.reads() == reads {
                     return Status::unavailable("the node shows no sign of life");
                 }

@@ -46,7 +46,8 @@ impl Client {
             let [transaction] = transactions;
             let message = EncodedRequest { transaction, seal };
             let response: pb::SubmitResponse =
-                unary(channel, "/gongji.v1.Ledger/Submit", message, timeout).await?;
+                unary(channel, "/gongji.v1.Ledger/Submit", self.staff.add_to(with_timeout(message, timeout)))
+                    .await?;
             match response.result.and_then(|result| outcome::from_proto(request, result)) {
                 Some(result) => Ok(result),
                 None => Err(Status::unknown("the answer is not about this transaction")),
@@ -167,8 +168,12 @@ impl Client {
                 pending.iter().map(|position| batch[*position].bytes.clone()).collect();
             let seal = self.endpoints.seal(&mut transactions);
             let message = EncodedBatch { transactions, seal };
-            let response: EncodedResults =
-                unary(channel, "/gongji.v1.Ledger/SubmitBatch", message, timeout).await?;
+            let response: EncodedResults = unary(
+                channel,
+                "/gongji.v1.Ledger/SubmitBatch",
+                self.staff.add_to(with_timeout(message, timeout)),
+            )
+            .await?;
             let requests = pending.iter().map(|position| batch[*position].request);
             match decode_results(requests, response.results) {
                 Some(result) => Ok(result),
@@ -235,9 +240,9 @@ impl Client {
         self.caller.as_ref()
     }
 
-    /// Builds a query with a timeout, and with the person for whom the platform asks.
+    /// Builds a query with a timeout, and with the person for whom the platform or a desk asks.
     pub(crate) fn request<T>(&self, message: T, timeout: Duration) -> Request<T> {
-        let mut request = with_timeout(message, timeout);
+        let mut request = self.staff.add_to(with_timeout(message, timeout));
         if let Some(Caller::Person(person)) = &self.caller {
             // The node must refuse a wrong id. Without one, the app would get the events of all persons.
             let person = person.parse().unwrap_or(tonic::metadata::MetadataValue::from_static("?"));

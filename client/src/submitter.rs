@@ -209,7 +209,8 @@ impl Driver {
         let mut watchdog =
             pin!(client.wait_until_unresponsive(channel.clone(), mark, self.unresponsive_count));
         let (sender, receiver) = mpsc::channel(MAX_IN_FLIGHT_BATCHES);
-        let mut opening = pin!(open_stream(channel, receiver));
+        let mut opening =
+            pin!(open_stream(channel, client.staff.add_to(Request::new(ReceiverStream::new(receiver)))));
         let mut responses: Option<Streaming<EncodedStreamResults>> = None;
         let mut deadline_timer = interval(DEADLINE_CHECK_INTERVAL);
         deadline_timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -413,13 +414,13 @@ impl Driver {
 /// Opens a stream.
 async fn open_stream(
     channel: Channel,
-    batches: mpsc::Receiver<EncodedStreamBatch>,
+    batches: Request<ReceiverStream<EncodedStreamBatch>>,
 ) -> Result<Streaming<EncodedStreamResults>, Status> {
     let mut grpc = Grpc::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
     let codec = ProstCodec::<EncodedStreamBatch, EncodedStreamResults>::default();
     let path = PathAndQuery::from_static("/gongji.v1.Ledger/SubmitStream");
-    Ok(grpc.streaming(Request::new(ReceiverStream::new(batches)), path, codec).await?.into_inner())
+    Ok(grpc.streaming(batches, path, codec).await?.into_inner())
 }
 
 /// The next answer on an open stream.

@@ -19,8 +19,7 @@ pub(crate) fn with_timeout<T>(message: T, timeout: Duration) -> Request<T> {
 pub(crate) async fn unary<M, R>(
     channel: Channel,
     path: &'static str,
-    message: M,
-    timeout: Duration,
+    request: Request<M>,
 ) -> Result<R, Status>
 where
     M: prost::Message + 'static,
@@ -29,5 +28,5 @@ where
     let mut grpc = Grpc::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
     let codec = ProstCodec::<M, R>::default();
-    Ok(grpc.unary(with_timeout(message, timeout), PathAndQuery::from_static(path), codec).await?.into_inner())
+    Ok(grpc.unary(request, PathAndQuery::from_static(path), codec).await?.into_inner())
 }

@@ -22,6 +22,8 @@ pub const PERSON: &str = "gongji-person";
 pub const STAFF: &str = "gongji-staff";
 /// The metadata key for the member of staff who has approved them.
 pub const APPROVER: &str = "gongji-approver";
+/// The metadata key for the name under which a desk calls, such as `staff/320500/li.na`.
+pub const ON_BEHALF_OF: &str = "gongji-on-behalf-of";
 /// The metadata key for the filter of a watch, in its request and in its response.
 pub const FILTER: &str = "gongji-filter";
 /// The filter that selects decisions by their parties, too. The default selects them by their callers only.

@@ -45,6 +45,9 @@ pub enum Job {
         /// The person's name.
         person: String,
     },
+    /// `desk/32` or `desk/national`: the service for clerks in a browser. It makes each call
+    /// [on behalf of](crate::Client::on_behalf_of) a member of staff, and has no rights of its own.
+    Desk(Office),
 }
 
 impl Office {
@@ -57,7 +60,13 @@ impl Office {
         }
     }
 
-    fn parse(code: &str) -> Option<Office> {
+    /// True for this agency itself, and for the areas of a province. No province is a part of the national agency.
+    pub fn contains(self, other: Office) -> bool {
+        self == other || matches!(self, Office::Province(own) if other.province() == Some(own))
+    }
+
+    /// Reads `national`, or the code of a province or of an area.
+    pub fn parse(code: &str) -> Option<Office> {
         match code.len() {
             2 => Some(Office::Province(u8::try_from(digits(code, 2)?).ok()?)),
             6 => Some(Office::Area(u32::try_from(digits(code, 6)?).ok()?)),
@@ -71,14 +80,14 @@ impl Job {
     pub fn office(&self) -> Office {
         match self {
             Job::Gateway(province) | Job::Bridge(province) => Office::Province(*province),
-            Job::Reader { office, .. } | Job::Staff { office, .. } => *office,
+            Job::Reader { office, .. } | Job::Staff { office, .. } | Job::Desk(office) => *office,
         }
     }
 
     /// True if this call belongs to the job. The caller is checked apart from that.
     pub fn includes(&self, call: &Call) -> bool {
         match (self, call) {
-            (Job::Gateway(_) | Job::Staff { .. }, _) => true,
+            (Job::Gateway(_) | Job::Staff { .. } | Job::Desk(_), _) => true,
             (Job::Bridge(_), Call::DebitAccount(debit)) => debit.reason() == DebitReason::Returned,
             (Job::Bridge(_), call) => matches!(
                 call,
@@ -102,13 +111,15 @@ impl Job {
             ("bridge", Office::Province(province), None) => Some(Job::Bridge(province)),
             ("reader", office, person) if office != Office::National => Some(Job::Reader { office, person }),
             ("staff", office, Some(person)) => Some(Job::Staff { office, person }),
+            ("desk", office @ (Office::National | Office::Province(_)), None) => Some(Job::Desk(office)),
             _ => None,
         }
     }
 }
 
-/// True for a text that may stand for a person in the name of a job.
-fn is_login(person: &str) -> bool {
+/// True for a text that may stand for a member of staff: at most 32 letters, digits, dots, hyphens and underscores, and no
+/// identity number.
+pub fn is_login(person: &str) -> bool {
     let mut numbers = person.split(|character: char| !character.is_ascii_digit());
     is_person(person)
         && person.len() <= MAX_PERSON_CHARS
@@ -134,6 +145,7 @@ impl fmt::Display for Job {
             Job::Reader { office, person: None } => write!(f, "reader/{office}"),
             Job::Reader { office, person: Some(person) } => write!(f, "reader/{office}/{person}"),
             Job::Staff { office, person } => write!(f, "staff/{office}/{person}"),
+            Job::Desk(office) => write!(f, "desk/{office}"),
         }
     }
 }

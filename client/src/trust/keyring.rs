@@ -106,32 +106,32 @@ impl Purpose {
     /// Ranks a certificate for this purpose. The lowest rank fits best: it is that of the name with the most rights.
     fn rank(&self, pair: &CertificateKeyPair) -> usize {
         // The jobs of people read all that their agency reads. Those of programs do not.
-        let is_desk = |name: &Name| matches!(name, Name::Job(Job::Staff { .. } | Job::Reader { .. }));
+        let is_personal = |name: &Name| matches!(name, Name::Job(Job::Staff { .. } | Job::Reader { .. }));
         let rank = |order: &[&dyn Fn(&Name) -> bool]| {
             order.iter().position(|fits| pair.names.iter().any(*fits)).unwrap_or(order.len())
         };
         match self {
             Purpose::Caller(caller) => rank(&[
                 &|name| name.speaks_for(caller) && !matches!(name, Name::Job(_)),
-                &|name| name.speaks_for(caller) && is_desk(name),
+                &|name| name.speaks_for(caller) && is_personal(name),
                 &|name| name.speaks_for(caller),
                 // It can still read for the caller.
-                &|name| name.contains(caller) && is_desk(name),
+                &|name| name.contains(caller) && is_personal(name),
             ]),
             Purpose::Node(node) => rank(&[&|name| *name == Name::Node(*node)]),
             Purpose::Operate => rank(&[
                 &|name| matches!(name, Name::Operator { province: None, .. }),
                 &|name| matches!(name, Name::Operator { .. }),
                 &|name| matches!(name, Name::National | Name::Auditor | Name::Province(_)),
-                &|name| is_desk(name) && name.office() == Some(Office::National),
-                &|name| is_desk(name) && matches!(name.office(), Some(Office::Province(_))),
+                &|name| is_personal(name) && name.office() == Some(Office::National),
+                &|name| is_personal(name) && matches!(name.office(), Some(Office::Province(_))),
             ]),
             Purpose::Read => rank(&[
                 &|name| *name == Name::Auditor || name.office() == Some(Office::National),
                 &|name| matches!(name, Name::Province(_)),
-                &|name| is_desk(name) && matches!(name.office(), Some(Office::Province(_))),
+                &|name| is_personal(name) && matches!(name.office(), Some(Office::Province(_))),
                 &|name| matches!(name, Name::Agency(_) | Name::Institution(_)),
-                &is_desk,
+                &is_personal,
                 &|name| matches!(name, Name::Job(_)),
             ]),
         }

@@ -21,7 +21,7 @@ mod tls;
 pub use authorities::{Authorities, CertificateRefused, Holder, is_revocation_list, ledger_of};
 pub use checked::Checked;
 pub use crypto::random_secret;
-pub use job::{Job, Office};
+pub use job::{Job, Office, is_login};
 pub use keyring::{CertificateKeyPair, Keyring, Keys, Purpose};
 pub use name::Name;
 pub(crate) use tls::CONNECT_TIMEOUT;

@@ -178,8 +178,13 @@ impl Service<http::Request<Body>> for LimitedRoutes {
 
     fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
         let origin = Origin::of(request.extensions());
-        let identity =
-            request.extensions().get::<ConnectionInfo>().map(|connection| connection.identity.clone());
+        let connection = request.extensions().get::<ConnectionInfo>();
+        let represented = request.headers().get(proto::ON_BEHALF_OF);
+        let identity = connection.map(|connection| connection.identity.clone().on_behalf_of(represented));
+        let identity = match identity.transpose() {
+            Ok(identity) => identity,
+            Err(refused) => return Box::pin(std::future::ready(Ok(refused.into_http()))),
+        };
 
         let path = request.uri().path();
         let mut admin_call = self.begin_admin_call(identity.as_ref(), origin, path);

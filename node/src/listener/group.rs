@@ -7,7 +7,7 @@ use client::trust::{Job, Name};
 pub(crate) enum Group {
     /// Hospitals and pharmacies.
     Institutions,
-    /// The agencies of areas, members of staff, readers and auditors.
+    /// The agencies of areas, members of staff and their desks, readers and auditors.
     Desks,
     /// The nation and the provinces, with their gateways and bridges.
     Provinces,

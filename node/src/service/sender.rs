@@ -2,16 +2,13 @@
 
 use crate::trust::identity::Identity;
 use ::ledger::{Reference, Sender, Senders};
+use client::trust::is_login;
 use proto::{status, v1 as pb};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
 /// The longest name and serial number that are recorded whole.
 const MAX_RECORDED_BYTES: usize = 64;
-/// The longest id of a member of staff.
-const MAX_STAFF_BYTES: usize = 32;
-/// The length of the shortest number of an identity card. No such number may enter the ledger.
-const IDENTITY_CARD_DIGITS: usize = 15;
 
 /// The sender of a call: the holder of the certificate, and the members of staff that the metadata name.
 pub(super) fn sender_of(identity: &Identity, metadata: &MetadataMap) -> Result<Sender, Status> {
@@ -68,13 +65,7 @@ fn staff_in(identity: &Identity, metadata: &MetadataMap, key: &str) -> Result<Op
     if !is_allowed {
         return Err(status::bad_field(key, "is only for the certificates of agencies"));
     }
-    let staff = value.to_str().ok().filter(|id| is_staff_id(id)).and_then(Reference::new);
+    let staff = value.to_str().ok().filter(|id| is_login(id)).and_then(Reference::new);
     let problem = "must be a login of at most 32 letters, digits, dots, hyphens and underscores, and no identity number";
     staff.map(Some).ok_or_else(|| status::bad_field(key, problem))
-}
-
-fn is_staff_id(id: &str) -> bool {
-    let is_plain = id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
-    let mut numbers = id.split(|character: char| !character.is_ascii_digit());
-    is_plain && id.len() <= MAX_STAFF_BYTES && numbers.all(|digits| digits.len() < IDENTITY_CARD_DIGITS)
 }

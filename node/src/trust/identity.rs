@@ -15,12 +15,15 @@ use proto::status;
 use proto::v1::Reason;
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 use tonic::Status;
-use tonic::codegen::http::Extensions;
+use tonic::codegen::http::{Extensions, HeaderValue};
 use tonic::metadata::MetadataMap;
 
 /// A node's id is its province's code times this number, plus its incarnation.
 pub(crate) const NODES_PER_PROVINCE: u64 = 1_000_000;
+
+const CENTURY: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// The code of the province to which a node belongs.
 pub(crate) fn province_code(node: NodeId) -> u64 {
@@ -61,8 +64,9 @@ const MAY_READ_OR_BRIDGE: NamePredicate = |name| MAY_READ(name) || IS_BRIDGE(nam
 /// The names that may see the status of the nodes.
 const MAY_MONITOR: NamePredicate =
     |name| MAY_AUDIT(name) || MAY_READ(name) && matches!(name.office(), Some(Office::Province(_)));
-const MAY_AUDIT: NamePredicate =
-    |name| matches!(name, Auditor | Operator { .. }) || name.office() == Some(Office::National);
+const MAY_AUDIT: NamePredicate = |name| {
+    matches!(name, Auditor | Operator { .. }) || MAY_READ(name) && name.office() == Some(Office::National)
+};
 const MAY_OPERATE: NamePredicate = |name| matches!(name, Operator { .. });
 /// Only operators of all nodes may change the membership.
 const MAY_CHANGE_MEMBERS: NamePredicate = |name| matches!(name, Operator { province: None, .. });
@@ -229,6 +233,30 @@ impl Identity {
     /// True if one of the names satisfies the predicate. Without certificates, everything is allowed.
     fn has_name(&self, predicate: impl Fn(&Name) -> bool) -> bool {
         self.names().is_none_or(|names| names.iter().any(predicate))
+    }
+
+    /// The identity under which a desk calls: the member of staff or the reader whom the header names, with the desk's
+    /// certificate. From here on, the call has exactly that person's rights, and is recorded with that name.
+    pub(crate) fn on_behalf_of(self, header: Option<&HeaderValue>) -> Result<Identity, Status> {
+        let Some(header) = header else { return Ok(self) };
+        let job = match header.to_str().unwrap_or_default().parse() {
+            Ok(Name::Job(job @ (Job::Staff { .. } | Job::Reader { person: Some(_), .. }))) => job,
+            _ => {
+                return Err(status::bad_field(
+                    proto::ON_BEHALF_OF,
+                    "must be a name such as staff/320500/li.na",
+                ));
+            }
+        };
+        if !self.has_name(|name| matches!(name, Name::Job(Job::Desk(own)) if own.contains(job.office()))) {
+            return Err(status::status(Reason::CallerNotYours, &format!("{self} is not the desk of {job}")));
+        }
+        let names = vec![Name::Job(job)];
+        Ok(Identity::Named(Arc::new(match self {
+            Identity::Named(desk) => Holder { names, ..Holder::clone(&desk) },
+            // Without certificates, nothing ends.
+            _ => Holder { names, serial: String::new(), until: clock::time_of_day() + CENTURY },
+        })))
     }
 
     /// Checks that this identity may call a method of a node.

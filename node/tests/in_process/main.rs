@@ -5,6 +5,7 @@ mod batch_results;
 mod console;
 mod corrections;
 mod counter;
+mod desks;
 mod donors;
 mod family;
 mod feed;

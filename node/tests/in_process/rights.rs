@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use tonic::transport::Channel;
 
 /// One name of each kind. The node belongs to province 32.
-const NAMES: [&str; 17] = [
+const NAMES: [&str; 19] = [
     "national",
     "staff/national/li.na",
     "auditor",
@@ -26,6 +26,8 @@ const NAMES: [&str; 17] = [
     "reader/32",
     "gateway/32",
     "bridge/32",
+    "desk/32",
+    "desk/national",
     "agency/320500",
     "staff/320500/li.na",
     "reader/320500",

@@ -162,6 +162,9 @@ fn rights_of(name: &Name) -> String {
                 "sends the agency's own transactions, but none of an institution, and reads what the agency reads"
             )
         }
+        Name::Job(Job::Desk(_)) => {
+            tr!("acts on behalf of the agency's members of staff, and never for itself")
+        }
         Name::Job(_) => "docs/rights.md".to_owned(),
     }
 }

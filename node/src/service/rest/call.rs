@@ -43,7 +43,7 @@ pub(super) async fn call(
     if !method.is_server_streaming() {
         headers.insert("grpc-timeout", http::HeaderValue::from_static(GRPC_TIMEOUT));
     }
-    for name in [proto::PERSON, proto::FILTER, proto::STAFF, proto::APPROVER] {
+    for name in [proto::PERSON, proto::FILTER, proto::STAFF, proto::APPROVER, proto::ON_BEHALF_OF] {
         if let Some(value) = http_request.headers.get(name) {
             headers.insert(name, value.clone());
         }
