@@ -1,0 +1,1 @@
+//! The service through which clerks work in a browser.
