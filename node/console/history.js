@@ -27,9 +27,10 @@ export const quotaWords = ({ direct, limit, used, held, expires_at: until }) =>
  * @param {*} title
  * @param {Array<string|false>} lines
  * @param {*} figure
+ * @param {*} [actions]
  */
-const row = (title, lines, figure) =>
-  h('tr', h('td', title, lines.map(line => line && h('p.muted', line))), h('td.number', figure));
+const row = (title, lines, figure, actions) =>
+  h('tr', h('td', title, lines.map(line => line && h('p.muted', line)), actions), h('td.number', figure));
 
 /** @param {Message} payment */
 const when = ({ payment, at }) => h('a', { href: `#/payment/${payment}`, title: second(at) }, minute(at));
@@ -52,8 +53,8 @@ function payment(one) {
 const aid = (one, donor) => /** @type {Message[]} */ (one.legs).filter(leg => leg.donor === donor).map(leg =>
   row([when(one), ' ', link(one.beneficiary)], [where(one)], [money(leg.amount), refunded({ ...leg, reversed: one.reversed })]));
 
-/** @type {(one: Message, person: string, given: Message[]) => Element} A relation in any state, seen from one of its parties. */
-function relation(one, person, given) {
+/** @type {(one: Message, person: string, given: Message[], actions: *) => Element} A relation, seen from one of its parties. */
+function relation(one, person, given, actions) {
   const obstacle = given.find(source => source.relation.relation === one.relation)?.obstacle;
   const gives = one.donor === person, isActive = one.state === 'RELATION_STATE_ACTIVE';
   const title = gives ? t('overview.to', { kin: word('kin', one.kinship) }) : t('overview.from', { kin: donorOf(one) });
@@ -64,7 +65,7 @@ function relation(one, person, given) {
   return row([title, ' ', link(gives ? one.beneficiary : one.donor)],
     [!isActive && word('relation', one.state, values), isAgreed && sums + returned,
       obstacle && t('overview.stopped', { why: obstacleWords(obstacle) }), relationId(one)],
-    isActive && (one.direct ? t('quota.direct') : t('overview.unused', { amount: money(one.unused) })));
+    isActive && (one.direct ? t('quota.direct') : t('overview.unused', { amount: money(one.unused) })), actions);
 }
 
 /** @param {Message} one */
@@ -114,9 +115,10 @@ async function list(title, path, rowOf, head) {
  * All lists of a person.
  * @param {string} person The present id.
  * @param {Message[]} given The person's relations as a donor, with their obstacles.
+ * @param {(relation: Message) => *} actionsOf What can be done with a relation.
  */
-export async function histories(person, given) {
-  const of = `/v1/persons/${person}`, related = (/** @type {Message} */ one) => relation(one, person, given);
+export async function histories(person, given, actionsOf) {
+  const of = `/v1/persons/${person}`, related = (/** @type {Message} */ one) => relation(one, person, given, actionsOf(one));
   const head = h('tr', ['time', 'place', 'amount', 'own', 'family', 'cash'].map((key, at) =>
     h(at > 1 ? 'th.number' : 'th', t(`column.${key}`))));
   const [paid, ...others] = await Promise.all([

@@ -189,7 +189,7 @@ async function choose(what) {
 addEventListener('hashchange', route);
 // A click anywhere in a row opens its link.
 addEventListener('click', ({ target }) => {
-  const row = target.closest('tr'), link = row && !target.closest('a, input') && row.querySelector('a');
+  const row = target.closest('tr'), link = row && !target.closest('a, input, button, form') && row.querySelector('a');
   if (link && !String(getSelection())) link.click();
 });
 addEventListener('keydown', event => {

@@ -10,8 +10,17 @@ import { isInstitution, isPerson } from './target.js';
 import { plain } from './typed.js';
 import { day, donorOf, fen, money, t, word } from './words.js';
 
+/** @typedef {{[field: string]: any}} Message A message of the API. */
+/** @typedef {{person: Message, spendable: Message}} Records What the page of a person has loaded. */
+/**
+ * What can be done on the page. Each function returns what `h` takes as children. The console itself has none.
+ * @typedef {Object} Actions
+ * @property {(records: Records) => *} [ofPerson] Stands below the page's first sentence.
+ * @property {(relation: Message, records: Records) => *} [ofRelation] Stands in the row of a relation in any state.
+ */
+
 /** The sources of a payment in the order in which they are used. */
-function order({ sources }, account) {
+function order({ sources }, account, actionsOf) {
   const whole = ({ relation, amount }) => fen(relation && !relation.direct ? relation.limit : amount);
   const widest = Math.max(1, ...sources.map(whole));
   const row = (source, at) => {
@@ -23,7 +32,7 @@ function order({ sources }, account) {
     return h('li', h('i.order', String(at + 1)),
       h('div', h('b', title), h('span.muted', relation ? link(relation.donor) : area(account.area))),
       h('strong', money(amount)), strip, obstacle && h('p.why', obstacleWords(obstacle)),
-      relation && h('p.muted', quotaWords(relation), t('comma'), relationId(relation)));
+      relation && h('p.muted', quotaWords(relation), t('comma'), relationId(relation)), relation && actionsOf(relation));
   };
   return section(t('person.order'), h('ol.order', sources.map(row),
     h('li', h('i.order', String(sources.length + 1)),
@@ -65,14 +74,21 @@ const sums = ({ account, returning }) => !account ? [] : [
   ...['credited', 'debited', 'paid_out'].map(key => fen(account[key]) > 0 && [t(`overview.${key}`), money(account[key])]),
 ];
 
-export async function personPage([given, code = '']) {
+/**
+ * @param {string[]} address The person's id, and the institution that would send the bill.
+ * @param {*} [_frame]
+ * @param {Actions} [actions]
+ */
+export async function personPage([given, code = ''], _frame, { ofPerson, ofRelation } = {}) {
   if (!given) return lookup('person');
   const found = isPerson(given) && await find(`/v1/persons/${given}`);
   if (!found) return lookup('person', given);
   const { person } = found, id = person.person, institution = isInstitution(code) ? code : '';
   const { header, spendable } = await get(`/v1/persons/${id}/spendable?institution=${institution}`);
-  const lists = await histories(id, spendable.given);
-  return h('div.person', sentence(person, spendable, institution), h('div.records', order(spendable, person.account), lists),
+  const records = { person, spendable }, actionsOf = relation => ofRelation?.(relation, records);
+  const lists = await histories(id, spendable.given, actionsOf);
+  return h('div.person', sentence(person, spendable, institution),
+    h('div.records', ofPerson?.(records), order(spendable, person.account, actionsOf), lists),
     h('aside', another(t('person.another')),
       section(t('person.id'), h('p.whole', h('code', id), copyButton(id))),
       facts([[t('person.insured'), area(person.area)],
