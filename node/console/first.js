@@ -21,8 +21,9 @@
   document.head.append(Object.assign(document.createElement('link'), texts));
 
   const control = new AbortController(), headers = { accept: 'application/vnd.gongji+json' };
-  const paths = ['/v1/server', '/v1/cluster?local=true'];
-  if (/^(#\/?(nation)?)?$/.test(location.hash)) paths.push('/v1/cluster');
+  const isDesk = 'desk' in document.documentElement.dataset;
+  const paths = isDesk ? ['/desk/me'] : ['/v1/server', '/v1/cluster?local=true'];
+  if (!isDesk && /^(#\/?(nation)?)?$/.test(location.hash)) paths.push('/v1/cluster');
   setTimeout(() => control.abort(), 10_000);
   /** The responses by their paths, for server.js. */
   Object.assign(window, { early: new Map(paths.map(path => {

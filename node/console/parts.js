@@ -3,6 +3,9 @@ import { h, mark, put } from './dom.js';
 import { now, own } from './server.js';
 import { clock, count, fen, money, nodeName, t, textOf } from './words.js';
 
+/** What the desk changes in the console's pages: it shows no commands, and it finds a person by a card. */
+export const site = { hasCommands: true, findCard: /** @type {?(number: string) => void} */ (null) };
+
 /** A section with its heading. */
 export const section = (title, ...rest) => h('section', h('h2', title), ...rest);
 
@@ -49,8 +52,9 @@ export function copyButton(text) {
 /** The option with the address of a node, for commands. */
 export const addr = ({ member } = own.node) => member ? ` --addr ${member.api_address}` : '';
 
-/** The command for the same content. Each page ends with one. */
+/** The command for the same content. Each page of the console ends with one. */
 export function command(line, word = t('command')) {
+  if (!site.hasCommands) return '';
   return h('footer.command', h('span.muted', word), h('code', line), copyButton(line), h('span.keys', t('keys')));
 }
 

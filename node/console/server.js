@@ -10,20 +10,25 @@ export class Problem extends Error {
   constructor(status, error = {}) {
     super(error.message || '');
     this.status = status;
+    this.error = /** @type {{[field: string]: any}} */ (error);
     this.reason = (error.reason || '').replace('REASON_', '');
   }
 }
 
 /** Asks for a path. Fails with a `Problem`. */
-export async function get(path) {
+export const get = path => request(path);
+
+/** The same with further options of `fetch`. */
+export async function request(path, options = {}) {
   const control = new AbortController();
   const timer = setTimeout(() => control.abort(), PATIENCE_MS);
   try {
-    const headers = { accept: 'application/vnd.gongji+json' };
+    const headers = { accept: 'application/vnd.gongji+json', ...options.headers };
     const early = window.early.get(path);
     window.early.delete(path);
-    const response = await (early || fetch(path, { signal: control.signal, cache: 'no-store', headers }));
-    const body = await response.json();
+    const response = await (early || fetch(path, { ...options, signal: control.signal, cache: 'no-store', headers }));
+    // A proxy refuses with a page of its own.
+    const body = await response.json().catch(() => [401, 403].includes(response.status) ? {} : Promise.reject());
     if (response.ok) return body;
     throw new Problem(response.status, body.error);
   } catch (problem) {

@@ -1,5 +1,6 @@
 // Tells where a text leads that somebody types or pastes: to provinces, a month, a payment or a person.
 import { areas } from './areas.js';
+import { site } from './parts.js';
 import { placeOf, places } from './provinces.js';
 import { now } from './server.js';
 import { amountOf, plain } from './typed.js';
@@ -30,6 +31,7 @@ const MONTHS = [/(?<!\d)(?:(20\d\d) ?年 ?)?(\d\d?) ?月份?/, /(?<![\w./-])(20\
 const DAYS = [/^(20\d\d)[年/.-](\d\d?)[月/.-](\d\d?)日?(?: [\d:]+)?$/, /^()(\d\d?)月(\d\d?)日?$/];
 /** The number of an identity card, with its date of birth. It must get into no address. */
 const IDENTITY = /(?<![a-z\d])\d{6}(?:(?:19|20)\d\d[01]\d[0-3]\d{4}[\dx]|\d\d[01]\d[0-3]\d{4})(?![a-z\d])/;
+const isCard = text => [plain(text), plain(text).replace(/ /g, '')].some(form => IDENTITY.test(form.toLowerCase()));
 
 /** True for a day of the calendar: `2026-10-03`. */
 export const isDay = text => /^\d{4}-\d\d-\d\d$/.test(text) && (new Date(text).toJSON() || '').startsWith(text);
@@ -87,7 +89,7 @@ const LABEL =
 export function target(text) {
   const given = plain(text), small = given.toLowerCase();
   if (!given) return null;
-  if ([small, small.replace(/ /g, '')].some(form => IDENTITY.test(form))) return { word: t('overview.identity') };
+  if (isCard(text)) return { word: t('overview.identity') };
   const day = dayIn(small);
   if (day) return { href: `#/payment/day/${day}`, word: t('daily.of', { day }) };
   const found = position(small);
@@ -115,6 +117,10 @@ export function target(text) {
 
 /** Goes where a text leads. Returns what to say if it leads nowhere. */
 export function follow(text) {
+  if (site.findCard && isCard(text)) {
+    site.findCard(text);
+    return '';
+  }
   const found = target(text);
   if (found && found.href) location.hash = found.href;
   if (found) return found.href ? '' : found.word;

@@ -7,9 +7,21 @@ const texts = {};
 /** The choices of the reader. */
 export const settings = { lang: /** @type {'zh'|'en'} */ ('zh'), theme: 'light' };
 
+/** How the paths of the files with texts begin. A later file adds to the groups of the earlier ones. */
+export const catalogues = ['./'];
+
+async function load(lang) {
+  const all = {};
+  for (const file of await Promise.all(catalogues.map(begin => import(`${begin}${lang}.js`)))) {
+    for (const [key, found] of Object.entries(file[lang]))
+      all[key] = typeof found === 'string' ? found : { ...all[key], ...found };
+  }
+  return all;
+}
+
 /** Chooses a language, and loads its texts. */
 export async function speak(lang) {
-  texts[lang] = texts[lang] || (await import(`./${lang}.js`))[lang];
+  texts[lang] = texts[lang] || await load(lang);
   settings.lang = lang;
 }
 
@@ -113,7 +125,7 @@ export function monthsUntil(last, number) {
 }
 
 /** The relationship of the beneficiary to the donor, seen from the other side. */
-const inverse = { PARENT: 'CHILD', CHILD: 'PARENT',
+export const inverse = { PARENT: 'CHILD', CHILD: 'PARENT',
   PATERNAL_GRANDPARENT: 'SONS_CHILD', SONS_CHILD: 'PATERNAL_GRANDPARENT',
   MATERNAL_GRANDPARENT: 'DAUGHTERS_CHILD', DAUGHTERS_CHILD: 'MATERNAL_GRANDPARENT' };
 /** The donor of a relation, as a relative of the beneficiary. */

@@ -11,7 +11,7 @@ import { zh } from '../../node/console/zh.js';
 import { words as story } from '../../node/gongji/src/demo/page/words.js';
 
 const read = path => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
-const names = readdirSync(new URL('../../node/console/', import.meta.url));
+const names = readdirSync(new URL('../../node/console/', import.meta.url)).filter(name => name !== 'desk');
 const files = new Map(names.map(name => [name, read(`node/console/${name}`)]));
 const code = [...files]
   .filter(([name]) => name.endsWith('.js') && !['zh.js', 'en.js'].includes(name))
