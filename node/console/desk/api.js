@@ -1,0 +1,70 @@
+// Asks the desk that serves this page. The ledger's records come through ../server.js, as in the console.
+import { get, request } from '../server.js';
+
+/** @typedef {{[field: string]: any}} Message A message of the ledger's API. */
+/** @typedef {{login: string, name?: string}} Clerk */
+/** @typedef {{transaction: Message, forecast?: Message, result?: Message}} Step */
+/** @typedef {'send'|'approve'|'reject'|'withdraw'} Action */
+/**
+ * One piece of work.
+ * @typedef {Object} Item
+ * @property {string} id
+ * @property {'draft'|'waiting'|'unknown'|'done'|'refused'|'partly_done'|'rejected'|'withdrawn'|'outdated'} state
+ * @property {boolean} needs_approval
+ * @property {string} office
+ * @property {Clerk} maker
+ * @property {string} made_at
+ * @property {Clerk} [checker]
+ * @property {string} [checked_at]
+ * @property {string} [note]
+ * @property {string} [checker_note]
+ * @property {Action[]} may
+ * @property {Step[]} steps
+ */
+
+/** Who is signed in. `office` is an area, a province or `national`, and `inbox` the number of items to approve. */
+export const me = {
+  login: '', name: '', office: '', roles: /** @type {string[]} */ ([]), desk: '', has_person_key: false, inbox: 0,
+};
+
+/** @param {...string} roles True if whoever is signed in has one of them. */
+export const worksAs = (...roles) => roles.some(role => me.roles.includes(role));
+
+/** Asks who is signed in. After a change of shift, nothing of the last person's work stays in the page. */
+export async function askWho() {
+  const found = await get('/desk/me');
+  if (me.login && found.login !== me.login) location.reload();
+  Object.assign(me, found);
+}
+
+/**
+ * @param {string} path
+ * @param {object} body
+ * @returns {Promise<any>}
+ */
+const post = (path, body) => request(path, {
+  method: 'POST', headers: { 'content-type': 'application/json', 'gongji-desk': '1' }, body: JSON.stringify(body),
+});
+
+/**
+ * Returns the id of the person who has a document.
+ * @param {{type: string, number: string, allow_odd?: boolean}} card
+ * @returns {Promise<{person: string, is_odd: boolean}>}
+ */
+export const identify = card => post('/desk/identify', card);
+
+/**
+ * Has work checked and forecast. Nothing is sent to the ledger.
+ * @param {{transactions: Message[], note?: string}} work
+ * @returns {Promise<Item>}
+ */
+export const draft = work => post('/desk/items', work);
+
+/** @type {(id: string) => Promise<Item>} */
+export const itemOf = id => get(`/desk/items/${encodeURIComponent(id)}`);
+
+/** @type {(query: string) => Promise<Item[]>} Lists items: `list=inbox`, `list=mine` or `list=open&month=2026-10`. */
+export const itemsOf = async query => (await get(`/desk/items?${query}`)).items;
+
+/** @type {(id: string, action: Action, body: object) => Promise<Item>} May be repeated without a second effect. */
+export const act = (id, action, body) => post(`/desk/items/${encodeURIComponent(id)}/${action}`, body);

@@ -1,0 +1,77 @@
+// Binds a relative, also one who is new to the ledger.
+import { area, areas } from '../areas.js';
+import { h } from '../dom.js';
+import { inverse, t } from '../words.js';
+import { me } from './api.js';
+import { cardField } from './card.js';
+import { choiceField, Mistake, selectField } from './fields.js';
+import { reasonOf } from './refusals.js';
+import { isInsured } from './tasks.js';
+
+/** @typedef {import('./api.js').Message} Message */
+/** @typedef {import('./fields.js').Field} Field */
+/** @typedef {import('./form.js').Values} Values */
+
+const KINSHIPS = ['PARENT', 'SPOUSE', 'CHILD', 'SIBLING', 'PATERNAL_GRANDPARENT', 'MATERNAL_GRANDPARENT', 'SONS_CHILD', 'DAUGHTERS_CHILD'];
+
+/** @type {(name: string, value?: string) => Field} Each name begins with its code, so that typing the code chooses it. */
+function areaField(name, value) {
+  const options = [...areas.keys()].map(code => ({ value: code, label: `${code} ${area(code)}` }));
+  return selectField({ name, label: t('bind.area'), hint: t('bind.area.hint'), value, options });
+}
+
+/**
+ * The insurance of a party whom the ledger does not know. It is out of view until the ledger has said so.
+ * @param {'self'|'relative'} party
+ */
+function enrolment(party) {
+  const insurance = choiceField({ name: `${party}-insurance`, label: t('person.insurance'),
+    options: ['RESIDENT', 'EMPLOYEE'].map(kind => ({ value: `INSURANCE_${kind}`, label: t(`insurance.${kind}`) })) });
+  const place = areaField(`${party}-area`, party === 'self' && areas.has(me.office) ? me.office : undefined);
+  const element = h('fieldset.group', { hidden: true }, h('legend', t(`bind.${party}.insured`)), insurance.element, place.element);
+  return { name: party, element, read: () => ({ insurance: insurance.read(), area: place.read() }), arrange() {
+    if (element.querySelector('input:checked')) element.hidden = false;
+  } };
+}
+
+/** @type {(id: string, values: Values) => Message} */
+function binding(id, { direction, card, kinship, self, relative }) {
+  if (card === id) throw new Mistake('card', t('refusal.SAME_PERSON'));
+  const gives = direction === 'gives', seenByDonor = gives ? kinship : /** @type {Values} */ (inverse)[kinship] || kinship;
+  const parties = { donor: gives ? id : card, beneficiary: gives ? card : id, kinship: `KINSHIP_${seenByDonor}` };
+  if (!self && !relative) return { propose_relation: parties };
+  return { enrol_and_propose: { ...parties, donor_enrolment: gives ? self : relative, beneficiary_enrolment: gives ? relative : self } };
+}
+
+/** @type {import('./tasks.js').Task['work']} */
+function work({ id, person }) {
+  const directions = person?.insurance === 'INSURANCE_RESIDENT' ? ['gets'] : ['gives', 'gets'];
+  const direction = choiceField({ name: 'direction', label: t('bind.direction'), value: 'gives',
+    options: directions.map(value => ({ value, label: t(`bind.${value}`) })) });
+  const card = cardField({ name: 'card', label: t('bind.card') });
+  const kinship = selectField({ name: 'kinship', label: t('bind.kinship'),
+    options: KINSHIPS.map(value => ({ value, label: t(`kin.${value}`) })) });
+  const self = enrolment('self'), relative = enrolment('relative');
+  // What was said about one relative's insurance is not true of the next one.
+  card.element.addEventListener('input', () => {
+    relative.element.querySelectorAll('input').forEach((/** @type {HTMLInputElement} */ input) => { input.checked = false; });
+    relative.element.querySelector('select').value = '';
+    relative.element.hidden = true;
+  });
+
+  /** @type {import('./work.js').Work['refused']} */
+  function refused(forecast, values) {
+    const unknown = String(forecast.hint?.unknown_party || ''), own = values.direction === 'gives' ? 'DONOR' : 'BENEFICIARY';
+    if (reasonOf(forecast) !== 'PERSON_UNKNOWN' || !unknown) return undefined;
+    const isSelf = unknown.endsWith(own) || unknown.endsWith('BOTH');
+    if (isSelf) self.element.hidden = false;
+    if (!unknown.endsWith(own)) relative.element.hidden = false;
+    return new Mistake(isSelf ? 'self-insurance' : 'relative-insurance', t(isSelf ? 'bind.self.unknown' : 'bind.relative.unknown'));
+  }
+  return { fields: [direction, card, kinship, self, relative], transactions: values => [binding(id, values)], refused,
+    fieldOf: { DONOR_NOT_ELIGIBLE: 'direction', KINSHIP_OUT_OF_SCOPE: 'kinship', KINSHIP_CONTRADICTS: 'kinship',
+      RELATION_EXISTS: 'card', SAME_PERSON: 'card', PERSON_DECEASED: 'card', AREA_UNKNOWN: 'relative-area', AREA_MERGED: 'relative-area' } };
+}
+
+/** @type {import('./tasks.js').Task} */
+export const bindTask = { applies: subject => subject.person ? isInsured(subject) : me.office !== 'national', work };

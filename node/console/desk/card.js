@@ -1,0 +1,77 @@
+// The field for an identity document. Its number goes into the body of one request, and nowhere else.
+import { h } from '../dom.js';
+import { Problem } from '../server.js';
+import { isPerson } from '../target.js';
+import { plain } from '../typed.js';
+import { t } from '../words.js';
+import { identify, me } from './api.js';
+import { checkField, Mistake, selectField, textField } from './fields.js';
+import { troubleWords } from './refusals.js';
+
+/** The platform's codes of the documents that can be chosen by name. Any other code can be typed. */
+const TYPES = ['01', '990201'];
+/** What may be wrong with the number of a real person. */
+const ODD = ['CHECK_DIGIT', 'BIRTH_DATE', 'LENGTH'];
+
+/** @type {Map<string, string>} The masked numbers of the latest persons, by their ids. They are only in memory. */
+const masks = new Map();
+const MASKS_KEPT = 50;
+
+/** @type {(person: string, number: string) => void} */
+function remember(person, number) {
+  const text = plain(number).replace(/ /g, '').toUpperCase(), [head, tail] = text.length < 15 ? [1, 2] : [3, 4];
+  masks.delete(person);
+  masks.set(person, text.slice(0, head) + '*'.repeat(Math.max(0, text.length - head - tail)) + text.slice(-tail));
+  if (masks.size > MASKS_KEPT) masks.delete([...masks.keys()][0]);
+}
+
+/** @param {string} person The number by which a person was found on this page, masked. Empty if there was none. */
+export const maskOf = person => masks.get(person) || '';
+
+/** @type {(field: string, text: string) => string} */
+function typeCode(field, text) {
+  if (!/^\d{1,6}$/.test(plain(text))) throw new Mistake(field, t('card.code.wrong'));
+  return plain(text);
+}
+
+/**
+ * A document's number and type. Its value is the person's id, which may also be typed instead.
+ * @param {{name: string, label: string, value?: string}} naming
+ * @returns {import('./fields.js').Field}
+ */
+export function cardField({ name, label, value }) {
+  const number = textField({ name, label: me.has_person_key ? label : t('person.id'), value, attributes: { class: 'card' } });
+  const type = selectField({ name: `${name}-type`, label: t('card.type'), value: TYPES[0],
+    options: [...TYPES, 'other'].map(code => ({ value: code, label: t(`document.${code}`) })) });
+  const code = textField({ name: `${name}-code`, label: t('card.code'), hint: t('card.code.hint'), attributes: { class: 'short' },
+    parse: text => typeCode(`${name}-code`, text) });
+  const odd = checkField({ name: `${name}-odd`, label: t('card.odd') });
+  type.element.hidden = !me.has_person_key;
+  const element = h('div.document', number.element, type.element, code.element, odd.element);
+  const exception = /** @type {HTMLInputElement} */ (odd.element.querySelector('input'));
+
+  // The exception is made for one number, and not for whatever is typed after it.
+  number.element.addEventListener('input', () => {
+    exception.checked = false;
+  });
+  function arrange() {
+    code.element.hidden = type.read() !== 'other';
+    odd.element.hidden = !exception.checked && !odd.element.contains(document.activeElement);
+  }
+  async function read() {
+    const text = number.read();
+    if (isPerson(plain(text))) return plain(text).toLowerCase();
+    if (!me.has_person_key) throw new Mistake(name, t('card.keyless'));
+    const card = { type: type.read() === 'other' ? code.read() : type.read(), number: text, allow_odd: odd.read() };
+    try {
+      const { person } = await identify(card);
+      remember(person, text);
+      return person;
+    } catch (problem) {
+      if (!(problem instanceof Problem) || problem.error.field !== 'number') throw problem;
+      odd.element.hidden = !ODD.includes(problem.reason);
+      throw new Mistake(name, troubleWords(problem));
+    }
+  }
+  return { name, element, read, arrange };
+}

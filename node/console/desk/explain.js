@@ -1,0 +1,49 @@
+// Puts an item into words: before it is sent, for its approver, and on its slip.
+import { h } from '../dom.js';
+import { facts } from '../parts.js';
+import { t } from '../words.js';
+import { counterVerbs } from './counter-words.js';
+import { clearingVerbs } from './month-item.js';
+import { verbOf } from './steps.js';
+
+/** @typedef {import('./api.js').Item} Item */
+/**
+ * @typedef {Object} Explanation
+ * @property {Array<string|false>} will What will happen, in whole sentences. They are shown until the item is decided.
+ * @property {Array<any[]|false>} facts Terms and values: for whom, and which amounts. They are always shown.
+ * @property {Element|false} [details] Follows the facts, such as a table of lines.
+ * @property {Array<string|false>} [notes] What the slip says below the facts.
+ * @property {{href: string, label: string}[]} [next] What to do when it is done, the likeliest first.
+ * @property {{href: string, label: string}} [back] The page of the item's subject.
+ * @property {string} [headline] Stands for "done" if that would promise too much.
+ * @property {boolean} [isPending] True while the slip waits for something. It is then explained again and again.
+ * @property {boolean} [isInVain] True if it was done, but has come to nothing since.
+ * @property {string[]} [persons] Whom it concerns. An approver can compare their cards, and they sign the slip.
+ */
+/**
+ * The words for the items that begin with one verb. Its name is the text `verb.NAME`.
+ * @typedef {Object} Verb
+ * @property {(item: Item) => string} subject A few words for lists. It asks nobody.
+ * @property {(item: Item) => Explanation | Promise<Explanation>} explain
+ * @property {(item: Item) => string} [title] Stands for the verb's name.
+ */
+
+/** @type {Record<string, Verb>} */
+const verbs = { ...counterVerbs, ...clearingVerbs };
+
+/** @param {Item} item */
+const wordsOf = item => verbs[verbOf(item.steps[0])];
+
+/** @param {Item} item */
+export const titleOf = item => wordsOf(item).title?.(item) || t(`verb.${verbOf(item.steps[0])}`);
+
+/** @param {Item} item */
+export const subjectOf = item => wordsOf(item).subject(item);
+
+/** @param {Item} item */
+export const explain = async item => wordsOf(item).explain(item);
+
+/** @type {(item: Item, words: Explanation) => HTMLElement} What will happen. The maker and the approver read the same. */
+export const preview = (item, words) => h('div.preview', { tabindex: -1, role: 'group', 'aria-label': t('form.will') },
+  h('h2', t('form.will')), h('ul', words.will.filter(Boolean).map(sentence => h('li', sentence))), facts(words.facts), words.details,
+  item.state === 'draft' && h('p.muted', t(item.needs_approval ? 'form.eyes' : 'form.once')));

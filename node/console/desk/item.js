@@ -1,0 +1,145 @@
+// 业务单: an item before it is decided, and its outcome. Loading this page never sends anything by itself.
+import { h, put } from '../dom.js';
+import { answer, facts, section } from '../parts.js';
+import { Problem } from '../server.js';
+import { t } from '../words.js';
+import { itemOf, me, worksAs } from './api.js';
+import { cardField } from './card.js';
+import { explain, preview, titleOf } from './explain.js';
+import { Mistake, noteField } from './fields.js';
+import { mistakeOf, plainForm } from './form.js';
+import { clerkName } from './names.js';
+import { order, orders } from './orders.js';
+import { refusalWords } from './refusals.js';
+import { exactly, record, slip } from './slip.js';
+
+/** @typedef {import('./api.js').Item} Item */
+/** @typedef {import('./explain.js').Explanation} Explanation */
+
+/** The first and the longest pause between two questions about an open item. */
+const FIRST_PAUSE_MS = 500, LONGEST_PAUSE_MS = 10_000;
+const OPEN = ['draft', 'waiting', 'unknown'];
+
+/** @type {Map<string, Problem>} Why the desk has refused an order, until the item's page has said so. */
+const refusedOrders = new Map();
+
+/**
+ * Asks for an item. While the desk has not answered an order, the order is repeated, and the outcome is unknown.
+ * @param {string} id
+ * @returns {Promise<Item>}
+ */
+async function fetchItem(id) {
+  const given = orders.get(id);
+  if (!given) return itemOf(id);
+  const asked = given.answer || given.repeat();
+  given.answer = null;
+  try {
+    const item = await asked;
+    orders.delete(id);
+    return item;
+  } catch (problem) {
+    if (!(problem instanceof Problem)) throw problem;
+    if (!problem.status || problem.status >= 500) return { ...given.item, state: 'unknown', may: [] };
+    orders.delete(id);
+    refusedOrders.set(id, problem);
+    return itemOf(id);
+  }
+}
+
+/** @type {(item: Item, words: Explanation, frame: import('../frame.js').Frame) => void} Shows the page anew when it has changed. */
+function watch(item, words, { live, again }) {
+  let timer = 0, isOver = false;
+  /** @param {number} pause */
+  async function ask(pause) {
+    const latest = document.hidden && item.state !== 'unknown' ? item : await fetchItem(item.id).catch(() => item);
+    const isNew = latest.state !== item.state || words.isPending && !document.hidden && latest.state === 'done' && !(await explain(latest)).isPending;
+    if (isOver) return;
+    if (isNew) again(0);
+    else timer = window.setTimeout(ask, pause, Math.min(pause * 1.3, LONGEST_PAUSE_MS));
+  }
+  timer = window.setTimeout(ask, FIRST_PAUSE_MS, FIRST_PAUSE_MS);
+  live(() => {
+    isOver = true;
+    clearTimeout(timer);
+  });
+}
+
+/** @param {Item} item Why steps are refused: each reason once. */
+const reasons = ({ steps }) => [...new Set(steps.map(step => step.result || step.forecast)
+  .flatMap(result => result && result.outcome !== 'OUTCOME_DONE' ? [refusalWords(result)] : []))].join(t('reader.gap'));
+
+/** @type {(item: Item, words: Explanation) => Element} */
+function headline(item, words) {
+  const { state, steps, checker } = item, what = titleOf(item);
+  if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isInVain ? 'down' : 'well');
+  const done = steps.filter(step => step.result?.outcome === 'OUTCOME_DONE').length;
+  const values = { what, done, count: steps.length, checker: checker && clerkName(checker), why: reasons(item) };
+  const isOwn = item.maker.login === me.login;
+  const more = state !== 'waiting' ? state : item.may.includes('approve') ? 'review' : isOwn && worksAs('approver') ? 'own' : state;
+  return answer(t(`item.${state}`, values), t(`item.${more}.more`, values), ['refused', 'partly_done'].includes(state) ? 'down' : 'well');
+}
+
+/** @param {string[]} persons The ledger has no names, so an approver compares the card on the papers with the item's ids. */
+function comparison(persons) {
+  const verdict = h('output');
+  const form = plainForm({ key: 'compare', fields: [cardField({ name: 'card', label: t('card.number') })],
+    end: h('p.buttons', h('button', t('item.compare')), verdict), changed: () => put(verdict, ''), submit({ card }) {
+      if (!persons.includes(card)) throw new Mistake('card', t('item.compare.no'));
+      put(verdict, t('item.compare.yes', { id: card.slice(0, 8) }));
+    } });
+  return section(t('item.compare.title'), form);
+}
+
+/** @param {Item} item */
+function rejection(item) {
+  const form = plainForm({ key: 'reject', fields: [noteField({ label: t('item.why'), isOptional: false })],
+    end: h('p.buttons', h('button', t('item.reject'))), submit: ({ note }) => order(item, 'reject', { note }) });
+  return h('section.reject', { 'aria-label': t('item.reject') }, form);
+}
+
+/** @type {(item: Item, words: Explanation) => any[]} What will happen, and what the reader can do about it. */
+function review(item, words) {
+  /** @type {(action: import('./api.js').Action, tag: string, word: string) => any} */
+  const button = (action, tag, word) =>
+    item.may.includes(action) && h(tag, { type: 'button', onclick: () => order(item, action) }, t(word));
+  return [preview(item, words), exactly(item, item.may.includes('approve')),
+    h('p.buttons', button('send', 'button.primary', item.needs_approval ? 'form.submit' : 'form.confirm'),
+      button('approve', 'button.primary', 'item.approve'), item.state === 'waiting' && button('withdraw', 'button', 'item.withdraw')),
+    item.may.includes('reject') && rejection(item)];
+}
+
+/** @type {(item: Item, words: Explanation) => Element} Where the work goes on. */
+function onward(item, words) {
+  const isOwn = item.maker.login === me.login, hasSlip = item.state === 'done' || item.state === 'partly_done';
+  const links = [...isOwn && item.state === 'done' && words.next || [],
+    isOwn && words.persons && { href: '#/counter', label: t('next.counter') },
+    !isOwn && worksAs('approver') && { href: '#/inbox', label: t('next.inbox') }, words.back];
+  return h('p.buttons.onward', hasSlip && h('button.primary', { type: 'button', onclick: () => print() }, t('slip.print')),
+    links.map(link => link && h('a.button', { href: link.href }, link.label)));
+}
+
+/** @type {(item: Item, words: Explanation) => any[]} */
+function body(item, words) {
+  if (item.state === 'done' || item.state === 'partly_done') return [h('div.paper', onward(item, words), slip(item, words), exactly(item, false))];
+  const mayCompare = item.may.includes('approve') && me.has_person_key && words.persons;
+  const aside = h('aside', section(t('item.record'), record(item)), mayCompare && comparison(mayCompare));
+  if (item.state === 'draft' || item.state === 'waiting') return [h('div.paper', review(item, words), onward(item, words)), aside];
+  // The forecast of an item that was not done says nothing true.
+  return [h('div.paper', onward(item, words), h('div.preview', h('h2', t('item.asked')), facts(words.facts), words.details),
+    exactly(item, false)), aside];
+}
+
+/** @type {import('../frame.js').Page} */
+export async function itemPage([id = ''], frame) {
+  const item = await fetchItem(id).catch(problem => [400, 404].includes(problem.status) ? null : Promise.reject(problem));
+  if (!item) {
+    return h('div.lookup', answer(t('item.missing'), t('item.missing.more')), h('p.links', h('a', { href: '#/' }, t('reader.home'))));
+  }
+  const isForecastTrue = OPEN.includes(item.state) && item.state !== 'unknown';
+  const words = await explain(isForecastTrue ? item : { ...item, steps: item.steps.map(step => ({ ...step, forecast: undefined })) });
+  const refusal = refusedOrders.has(id) && mistakeOf(refusedOrders.get(id));
+  refusedOrders.delete(id);
+  if (OPEN.includes(item.state) || item.state === 'done' && words.isPending) watch(item, words, frame);
+  return h('div.item', { 'data-stage': item.state }, headline(item, words),
+    refusal && h('p.error.foot', { role: 'alert' }, refusal.message, ' ', refusal.link), body(item, words));
+}

@@ -1,0 +1,2 @@
+// The month's end in Chinese. month-en.js has the same keys.
+export const zh = {};

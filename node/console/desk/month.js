@@ -1,0 +1,2 @@
+// 月结: the month's end.
+export { monthsPage as monthPage } from '../months.js';

@@ -1,0 +1,104 @@
+// The console's page of a person, with the forms of the counter.
+import { h } from '../dom.js';
+import { answer } from '../parts.js';
+import { personPage } from '../person.js';
+import { isPerson } from '../target.js';
+import { t } from '../words.js';
+import { me, worksAs } from './api.js';
+import { bindTask } from './bind.js';
+import { maskOf } from './card.js';
+import { counterPage } from './counter.js';
+import { correctionTasks } from './corrections.js';
+import { mistakeOf } from './form.js';
+import { officeName } from './names.js';
+import { premiumTask } from './premium.js';
+import { relationTasks } from './relations.js';
+import { served } from './tasks.js';
+import { focusForm, workForm } from './work.js';
+
+/** @typedef {import('./api.js').Message} Message */
+/** @typedef {import('./tasks.js').Task} Task */
+/** @typedef {import('./tasks.js').Subject} Subject */
+
+/** @type {Record<string, Task>} By their names in addresses, in the order of their buttons. */
+const tasks = { bind: bindTask, ...relationTasks, premium: premiumTask, ...correctionTasks };
+
+/** @type {(task: Task, subject: Subject) => boolean} */
+const isOffered = (task, subject) => worksAs('counter') && task.applies(subject) &&
+  (!task.fits || subject.relations.some(relation => task.fits?.(relation, subject)));
+
+/** The buttons of the tasks, and the place of the open form. Its name is in the address, so that a link can open it. */
+function workplace() {
+  const buttons = h('div.tasks'), place = h('div');
+  let turn = 0;
+
+  /** @type {(subject: Subject, name: string, chosen?: string) => void} */
+  const note = (subject, name, chosen) => {
+    if (element.isConnected) history.replaceState(null, '', ['#/person', subject.id, name, chosen].filter(Boolean).join('/'));
+    for (const button of buttons.querySelectorAll('button')) button.setAttribute('aria-expanded', String(button.name === name));
+  };
+  /** @type {(subject: Subject, name: string, chosen?: string) => Promise<void>} */
+  async function open(subject, name, chosen) {
+    const task = tasks[name], mine = ++turn, close = () => {
+      note(subject, '');
+      place.replaceChildren();
+      buttons.querySelector(`[name=${name}]`)?.focus();
+    };
+    const relations = subject.relations.filter(relation => task.fits?.(relation, subject));
+    note(subject, name, chosen);
+    try {
+      const work = await task.work({ ...subject, relations }, chosen);
+      if (mine !== turn) return;
+      place.replaceChildren(workForm({ key: `${name}/${chosen || ''}`, title: t(`task.${name}`), close, ...work }));
+      focusForm(place);
+    } catch (failure) {
+      place.replaceChildren(h('p.error', { role: 'alert' }, mistakeOf(failure).message));
+    }
+  }
+  /** @type {(subject: Subject, opened: string, chosen?: string) => Promise<void>} */
+  async function offer(subject, opened, chosen) {
+    const offered = Object.keys(tasks).filter(name => isOffered(tasks[name], subject));
+    const group = (/** @type {boolean} */ isRare) => offered.filter(name => !!tasks[name].isRare === isRare).map(name =>
+      h(isRare ? 'button.link' : 'button', { type: 'button', name, 'aria-expanded': 'false', onclick: () => open(subject, name) },
+        t(`task.${name}`)));
+    buttons.append(h('p.buttons', group(false)), h('p.rare', group(true)));
+    element.hidden = !offered.length;
+    if (offered.includes(opened)) await open(subject, opened, chosen);
+  }
+  const element = h('section.work', { 'aria-label': t('task') }, buttons, place);
+  return { element, open, offer };
+}
+
+/** @type {(id: string, work: Element) => Element} The ledger does not tell an unknown person from one of another area. */
+const unknownPage = (id, work) => h('div.counter',
+  answer(t('stranger.title'), maskOf(id) && t('stranger.card', { number: maskOf(id) })),
+  h('section', h('ul.advice', h('li', t('stranger.typo')), me.office !== 'national' &&
+    h('li', t('stranger.elsewhere', { office: officeName(me.office) })), h('li', t(worksAs('counter') ? 'stranger.bind' : 'stranger.new'))),
+  h('p.links', h('a', { href: '#/counter' }, t('stranger.again')))), work);
+
+/** @type {import('../frame.js').Page} The address has the id, then an institution, or a task and its relation. */
+export async function deskPersonPage([id, name, chosen], frame) {
+  if (!isPerson(id || '')) return counterPage();
+  const work = workplace();
+  /** @type {Subject} */
+  const subject = { id, person: null, relations: [] };
+  /** @type {(relation: Message, records: {person: Message}) => any} */
+  const ofRelation = (relation, { person }) => {
+    const known = Object.assign(subject, { id: person.person, person });
+    if (!known.relations.some(one => one.relation === relation.relation)) known.relations.push(relation);
+    const fitting = Object.keys(tasks).filter(task => isOffered(tasks[task], known) && tasks[task].fits?.(relation, known));
+    return fitting.length > 0 && h('p.rare', fitting.map(task =>
+      h('button.link', { type: 'button', onclick: () => work.open(known, task, relation.relation) }, t(`task.${task}`))));
+  };
+  /** @param {{person: Message}} records */
+  const ofPerson = ({ person }) => {
+    Object.assign(subject, { id: person.person, person });
+    return work.element;
+  };
+  const page = await personPage([id, name], frame, { ofPerson, ofRelation });
+  served.person = subject.id;
+  await work.offer(subject, name, chosen);
+  if (!subject.person) return unknownPage(id, work.element);
+  if (maskOf(id)) page.querySelector('.whole')?.after(h('p.muted', t('stranger.card', { number: maskOf(id) })));
+  return page;
+}

@@ -1,0 +1,47 @@
+// Pays a yearly premium. The form offers what the person's area has a tariff for.
+import { get, now } from '../server.js';
+import { day, money, t } from '../words.js';
+import { amountField, choiceField, Mistake } from './fields.js';
+import { chosenIn, isInsured } from './tasks.js';
+
+/** @typedef {{premium: string, year: number, exactly?: string}} Offer */
+
+/** @param {import('./api.js').Message} person Returns the premiums of the next year and of this one. */
+async function offersFor({ area, insurance }) {
+  const present = Number(day(now()).slice(0, 4));
+  const premiums = insurance === 'INSURANCE_RESIDENT' ? ['PREMIUM_RESIDENT', 'PREMIUM_CARE'] : ['PREMIUM_CARE'];
+  const found = await Promise.all(premiums.flatMap(premium => [present + 1, present].map(async year => {
+    const { current } = await get(`/v1/areas/${area}/tariffs/${premium}/${year}`);
+    const isOffered = current ? !current.not_offered : premium === 'PREMIUM_RESIDENT';
+    return isOffered ? [/** @type {Offer} */ ({ premium, year, exactly: current?.exactly })] : [];
+  })));
+  return found.flat();
+}
+
+/** @param {import('./api.js').Message} offer */
+export const premiumName = ({ premium, year }) => t(`premium.${premium.replace('PREMIUM_', '')}`, { year });
+
+/** @type {import('./tasks.js').Task['work']} */
+async function work({ id, person }) {
+  const offers = await offersFor(person || {});
+  if (!offers.length) throw new Mistake('', t('premium.none'));
+  const choice = choiceField({ name: 'offer', label: t('premium.which'), options: offers.map((offer, at) => ({ value: String(at),
+    label: premiumName(offer), hint: offer.exactly ? t('premium.tariff', { amount: money(offer.exactly) }) : t('premium.any') })) });
+  const amount = amountField({ name: 'amount', label: t('premium.amount') });
+  return {
+    fields: [choice, amount],
+    changed(form) {
+      const at = chosenIn(form, 'offer');
+      amount.element.hidden = !at || !!offers[Number(at)].exactly;
+    },
+    transactions(values) {
+      const { premium, year, exactly } = offers[values.offer];
+      return [{ pay_premium: { beneficiary: id, premium, year, amount: exactly || values.amount } }];
+    },
+    fieldOf: { PREMIUM_PAID: 'offer', PREMIUM_NOT_OFFERED: 'offer', PREMIUM_NOT_ELIGIBLE: 'offer', PREMIUM_YEAR_NOT_OPEN: 'offer',
+      PREMIUM_DIFFERS: 'amount', AMOUNT_OVERFLOW: 'amount' },
+  };
+}
+
+/** @type {import('./tasks.js').Task} */
+export const premiumTask = { applies: isInsured, work };
