@@ -11,7 +11,7 @@ import { troubleWords } from './refusals.js';
 /** The platform's codes of the documents that can be chosen by name. Any other code can be typed. */
 const TYPES = ['01', '990201'];
 /** What may be wrong with the number of a real person. */
-const ODD = ['CHECK_DIGIT', 'BIRTH_DATE', 'LENGTH'];
+const ODD = ['CHECK_DIGIT', 'BIRTH_DATE', 'FORM'];
 
 /** @type {Map<string, string>} The masked numbers of the latest persons, by their ids. They are only in memory. */
 const masks = new Map();

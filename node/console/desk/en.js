@@ -40,6 +40,9 @@ export const en = {
   },
   // Refusals whose words in the catalogue are meant for programs, or for another situation.
   refusal: {
+    CHECK_DIGIT: 'The check digit does not fit, so a digit is probably mistyped. Compare the number with the card.',
+    BIRTH_DATE: 'The number has no valid date of birth. Compare it with the card.',
+    FORM: "An identity card's number has 18 digits, or 15 on an old card. For another document, choose its kind.",
     SAME_PERSON: "That is the person's own number. Type the relative's.", DATE_IN_FUTURE: 'The day cannot be after today.',
     NOT_PERMITTED: 'Your office may not do this. It is for the agency that insures the person concerned.',
     WALLET_INACTIVE: "The wallet of a person concerned is not open. That person, or that person's agency, opens it first.",

@@ -77,9 +77,9 @@ function trouble(problem) {
 /** @type {(main: Element, isNew: boolean) => void} The focus goes where the work goes on, or else to the headline. */
 function shown(main, isNew) {
   refreshWho();
-  if (!isNew && document.activeElement !== document.body) return;
   const headline = main.querySelector('h1');
   headline?.setAttribute('tabindex', '-1');
+  if (!isNew && document.activeElement !== document.body) return;
   if (isNew) scrollTo(0, 0);
   /** @type {?HTMLElement} */ (main.querySelector('[data-focus]') || headline)?.focus({ preventScroll: !isNew });
 }

@@ -33,6 +33,8 @@ export const zh = {
   hint: { at_most: '最多可填 {amount} 元', exactly: '应为 {amount} 元', missing: '还差 {amount} 元', from: '{day} 起可以办理' },
   // Refusals whose words in the catalogue are meant for programs, or for another situation.
   refusal: {
+    CHECK_DIGIT: '号码的校验位不符，可能输错了一位。请对照证件重新输入。', BIRTH_DATE: '号码中的出生日期无效。请对照证件重新输入。',
+    FORM: '居民身份证号码应为 18 位（旧证 15 位）。其他证件请先选择证件类型。',
     SAME_PERSON: '这是参保人本人的证件号码，请填写亲属的证件号码。', DATE_IN_FUTURE: '日期不能晚于今天。',
     NOT_PERMITTED: '本单位无权办理此项业务，请到有关参保人的参保地经办机构办理。',
     WALLET_INACTIVE: '有关参保人的医保钱包未开通，请先由其参保地经办机构或本人开通。',
