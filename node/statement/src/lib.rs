@@ -21,7 +21,7 @@
 //!
 //! [`data`] has everything of limited size, and the movements are written one by one as they are read. [`summary`] and
 //! [`check`] build the small pages, and [`details`] builds the page of movements. No incomplete file ever appears.
-//! [`diff`] compares two statements, and [`marks`] reads what people have marked in a workbook.
+//! [`read`] gets all of it from the nodes. [`diff`] compares two statements, and [`marks`] reads what people have marked in a workbook.
 
 // Every module uses `tr!`.
 #[macro_use]
@@ -32,6 +32,7 @@ pub mod data;
 pub mod details;
 pub mod diff;
 pub mod marks;
+pub mod read;
 pub mod summary;
 
 mod forms;
@@ -159,6 +160,18 @@ impl StatementWriter {
         }
         Ok(Report { files, moved_aside, items, across, inside, counterparties: counterparties.len(), totals })
     }
+}
+
+/// Writes the payment order of a closed month as a workbook of its own, for the bank. Returns the name of its file.
+pub fn write_order(data: &StatementData, dir: &Path) -> Result<String, CliError> {
+    let name = format!("{}-order.xlsx", data.file_stem());
+    let path = dir.join(&name);
+    let order = forms::order(data, &summary::pairs(data));
+    let mut draft = Draft::create(dir, name.clone())?;
+    catch_workbook_errors(&path, || workbook::write_alone(&mut draft, data, &order))?;
+    draft.finish()?;
+    draft.part.rename(&path)?;
+    Ok(name)
 }
 
 /// Writes a small page as a csv file.

@@ -51,17 +51,7 @@ pub fn write<R: Read>(
     details: Details<R>,
     trailing_forms: &[Form],
 ) -> Result<()> {
-    let mut book = Workbook::new();
-    // The workbook gets the time of the month, not the current time, so that the same statement has
-    // the same bytes.
-    let created = ExcelDateTime::from_ymd(data.month.year, data.month.month, 1)?;
-    let title = format!("跨省共济清算对账单 {}", subject(data));
-    book.set_properties(
-        &DocProperties::new().set_title(title).set_author("gongji").set_creation_datetime(&created),
-    );
-    // The default size of cells in a Chinese Excel.
-    let plain = Format::new().set_font_name(FONT).set_font_size(11).set_align(FormatAlign::VerticalCenter);
-    book.set_default_format(&plain, 18, 72)?;
+    let mut book = empty_book(data, "跨省共济清算对账单")?;
     let styles = Styles::new();
     for form in forms {
         write_form(book.add_worksheet(), data, &styles, form)?;
@@ -88,6 +78,28 @@ pub fn write<R: Read>(
         write_form(book.add_worksheet(), data, &styles, form)?;
     }
     Ok(book.save_to_writer(out)?)
+}
+
+/// Writes a workbook with a single sheet.
+pub fn write_alone(out: impl Write + Send, data: &StatementData, form: &Form) -> Result<()> {
+    let mut book = empty_book(data, form.title)?;
+    write_form(book.add_worksheet(), data, &Styles::new(), form)?;
+    Ok(book.save_to_writer(out)?)
+}
+
+fn empty_book(data: &StatementData, title: &str) -> Result<Workbook> {
+    let mut book = Workbook::new();
+    // The workbook gets the time of the month, not the current time, so that the same statement has
+    // the same bytes.
+    let created = ExcelDateTime::from_ymd(data.month.year, data.month.month, 1)?;
+    let title = format!("{title} {}", subject(data));
+    book.set_properties(
+        &DocProperties::new().set_title(title).set_author("gongji").set_creation_datetime(&created),
+    );
+    // The default size of cells in a Chinese Excel.
+    let plain = Format::new().set_font_name(FONT).set_font_size(11).set_align(FormatAlign::VerticalCenter);
+    book.set_default_format(&plain, 18, 72)?;
+    Ok(book)
 }
 
 /// The owner and the month: `广东省　2026年10月`.
