@@ -158,6 +158,7 @@ pub const LINES: &[Column] = &[
     column("尚需归还预付金", "left to the fund", ColumnType::Money, 11),
     column("预付金垫付", "advanced", ColumnType::Money, 11),
     column("异议内容", "reasons of disputes", ColumnType::Remarks, 28),
+    column("待确认的撤回", "recall", ColumnType::Money, 13),
 ];
 
 /// The columns of a statement's payment order, which has a row for each other province and direction.

@@ -195,6 +195,8 @@ pub struct ClearingLine {
     pub advanced: i128,
     /// The amount that the payer has paid.
     pub paid: i128,
+    /// The amount that the payer's province wants to take back. It counts as paid until the payee's confirms that.
+    pub recall: i128,
     pub disputes: u64,
 }
 
@@ -255,6 +257,7 @@ impl ClearingLine {
             payee_confirmed: line.payee_confirmed,
             advanced: yuan::parse(&line.advanced)?,
             paid: yuan::parse(&line.paid)?,
+            recall: line.recall.as_deref().map_or(Some(0), yuan::parse)?,
             disputes: line.disputes.len() as u64,
         })
     }

@@ -170,8 +170,18 @@ fn cover_notes(data: &StatementData, across: &[&AreaPair]) -> Vec<String> {
         ));
         let day = LocalTime::of(closed.at).day;
         notes.push(format!("应收金额为预付金垫付、已收、未收之和。净额为应收减应付。关账日期：{day}。"));
+        notes.extend(recall_note(&closed.lines));
     }
     notes
+}
+
+/// The note on recalls that wait for the payee, if there are any. The signed figures still count them as paid.
+fn recall_note(lines: &[ClearingLine]) -> Option<String> {
+    let fen: i128 = lines.iter().map(|line| line.recall).sum();
+    let amount = yuan::format_grouped(fen);
+    (fen != 0).then(|| {
+        format!("付方已申请撤回付款 {amount} 元，收方确认前仍计为已付，详见对账单的“{LINES_SHEET}”表。")
+    })
 }
 
 /// The columns of the sheet of pairs.
@@ -277,7 +287,8 @@ pub fn lines(data: &StatementData, pairs: &[AreaPair]) -> Form {
         row.extend(identity_cells(data));
         row.extend([text(line.payer.to_string()), text(line.payee.to_string()), Cell::Blank]);
         row.extend(parts(std::slice::from_ref(line)));
-        row.extend(data.disputes(line).map(|description| text(description.to_owned())));
+        row.push(data.disputes(line).map_or(Cell::Blank, |description| text(description.to_owned())));
+        row.push(Cell::Money(line.recall));
         row
     };
     let total = |(direction, lines): (&Direction, &Vec<ClearingLine>)| {
@@ -285,6 +296,7 @@ pub fn lines(data: &StatementData, pairs: &[AreaPair]) -> Form {
         row.extend(amounts(lines));
         row.resize(LINES.iter().take_while(|column| column.en != "left to the payee").count(), Cell::Blank);
         row.extend(parts(lines));
+        row.extend([Cell::Blank, sum(lines, |line| line.recall)]);
         row
     };
     let sheet =
@@ -335,7 +347,7 @@ pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
         totals.push([vec![total_label(*direction), Cell::Blank], amounts(*direction, lines)].concat());
     }
     let payable = groups.get(&Direction::Payable).map_or(&[][..], Vec::as_slice);
-    let notes = vec![
+    let mut notes = vec![
         format!(
             "应付合计中付给收方（大写）：{}",
             yuan::format_capitals(due(payable, ClearingLine::due_to_payee))
@@ -347,6 +359,7 @@ pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
         "付给收方、归还预付金两栏只含双方已确认的清算项。“已付款”表示这两栏都已付清。".to_owned(),
         format!("“确认”适用于该行的全部清算项，但不含有异议的和已在“{LINES_SHEET}”表中另行标记的。"),
     ];
+    notes.extend(data.closed.as_ref().and_then(|closed| recall_note(&closed.lines)));
     let sheet = Sheet { name: ORDER_SHEET, columns: ORDER, rows };
     Form {
         totals, notes, marks: &[Mark::Confirm, Mark::Pay], ..Form::new("跨省共济清算付款单", sheet)

@@ -295,6 +295,33 @@ fn the_workbook_has_chinese_sheets_with_text_ids_and_the_same_sums() {
 }
 
 #[test]
+fn the_payment_order_alone_is_the_sheet_of_the_workbook() {
+    let (stage, _, dir) = jiangsu();
+    let name = crate::write_order(&facts(&stage.state, 32), dir.path()).expect("the order is written");
+    assert_eq!(name, "gongji-2026-10-32-order.xlsx");
+    let order = shown(&mut workbook(&dir, &name));
+    assert!(order.starts_with("# 付款单\n") && order.contains("河南省"), "{order}");
+    assert!(shown(&mut workbook(&dir, "gongji-2026-10-32.xlsx")).ends_with(&order));
+}
+
+#[test]
+fn a_recall_that_waits_is_in_the_sheets_of_both_sides() {
+    let recall = "recall-clearing month=2026-10 payer=suzhou payee=zhengzhou amount=5000 file=YB-9";
+    let stage = stage(&[STORY, CLOSE, recall]);
+    let dir = tempfile::tempdir().expect("a folder");
+    for province in [32, 41] {
+        assert!(build(&stage.state, province, dir.path()).agrees());
+        let mut book = workbook(&dir, &format!("gongji-2026-10-{province}.xlsx"));
+        let lines = book.worksheet_range("清算").expect("the lines");
+        let mut recalls = column(&lines, "待确认的撤回");
+        recalls.retain(|cell| **cell != Data::Empty);
+        assert_eq!(recalls, [&Data::Float(50.0); 2], "the line and its total");
+        let notes = shown(&mut book).matches("付方已申请撤回付款 50.00 元").count();
+        assert_eq!(notes, 2, "on both sheets that are signed");
+    }
+}
+
+#[test]
 fn details_beyond_what_a_sheet_takes_are_in_the_csv_only() {
     let stage = stage(&[STORY, CLOSE]);
     let dir = tempfile::tempdir().expect("a folder");

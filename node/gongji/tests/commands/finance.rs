@@ -251,6 +251,8 @@ async fn a_recalled_payment_is_booked_again_with_the_same_reference() {
         let confirmation = ConfirmRecall { month, payer, payee, amount };
         let ConfirmRecall { month, payer, payee, amount } = confirmation.clone();
         cluster.done(jiangsu.call(RecallClearing { month, payer, payee, amount, file: "YB-9".into() })).await;
+        let query = ["query", "clearing", &confirmation.month, "--province", "41"];
+        secured.run("41", &query).await.done("Recalls that wait for the payee's confirmation");
         cluster.done(henan.call(confirmation)).await;
     };
     let paid = [("处理", "已付款"), ("异议案号或银行流水号", "GH-1")];

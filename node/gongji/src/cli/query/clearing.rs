@@ -10,7 +10,7 @@ pub fn month(text: &str) -> Result<String, String> {
     spreadsheet::text::parse_month(text).ok_or_else(|| tr!("write {}", tr!("month such as 2026-10")))
 }
 
-/// The lines with what is left for the payee and for the fund, and below them their disputes.
+/// The lines with what is left for the payee and for the fund, and below them their disputes and waiting recalls.
 pub fn table(lines: &[Value]) -> String {
     if lines.is_empty() {
         return tr!("none");
@@ -31,10 +31,16 @@ pub fn table(lines: &[Value]) -> String {
     }
     let headings =
         ["payer", "payee", "amount", "payer_confirmed", "payee_confirmed", "advanced", "paid", "outstanding"];
-    let text = show::rows(&rows, &[&headings[..], &["to the payee", "to the fund"]].concat());
-    if disputes.is_empty() {
-        return text;
+    let mut tables = vec![show::rows(&rows, &[&headings[..], &["to the payee", "to the fund"]].concat())];
+    if !disputes.is_empty() {
+        let headings = ["payer", "payee", "province", "reason", "file", "at"];
+        tables.push(format!("{}\n{}", tr!("Disputes:"), show::rows(&disputes, &headings)));
     }
-    let headings = ["payer", "payee", "province", "reason", "file", "at"];
-    format!("{text}\n\n{}\n{}", tr!("Disputes:"), show::rows(&disputes, &headings))
+    rows.retain(|row| row["recall"].is_string());
+    if !rows.is_empty() {
+        let title = tr!("Recalls that wait for the payee's confirmation, and still count as paid:");
+        let headings = ["payer", "payee", "paid", "recall"];
+        tables.push(format!("{title}\n{}", show::rows(&rows, &headings)));
+    }
+    tables.join("\n\n")
 }
