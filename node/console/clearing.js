@@ -7,7 +7,7 @@ import { fen } from './words.js';
  * @typedef {object} Line gongji.v1.ProvinceLine with amounts in fen: the lines between the areas of two provinces.
  * @property {import('./provinces.js').Place} from The payer.
  * @property {import('./provinces.js').Place} to The payee.
- * @property {'open'|'paid'|'due'|'disputed'|'unconfirmed'|'none'} state
+ * @property {'open'|'recall'|'paid'|'due'|'disputed'|'unconfirmed'|'none'} state
  */
 
 function stateOf(line, closed) {
@@ -28,6 +28,13 @@ export async function clearingOf(month, closed) {
     const whole = { ...line, ...sums, from: placeOf(line.payer), to: placeOf(line.payee) };
     return { ...whole, state: stateOf(whole, closed) };
   }) };
+}
+
+/** Marks the pairs in which a recall waits. Only the lines between their areas tell that. */
+export function withRecalls(lines, details) {
+  const recalled = details.filter(one => one.recall);
+  const waits = ({ from, to }) => recalled.some(({ payer, payee }) => placeOf(payer) === from && placeOf(payee) === to);
+  return lines.map(line => waits(line) ? { ...line, state: 'recall' } : line);
 }
 
 /** The line of a pair. Without one, nothing is owed. */

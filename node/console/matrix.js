@@ -17,9 +17,9 @@ function cell({ from, to, amount, state }, top) {
   const shade = 0.05 + 0.95 * (Math.max(0, amount) / top) ** 0.42;
   return [
     h('rect.cell', { x, y, width: CELL - 1, height: CELL - 1, 'fill-opacity': shade.toFixed(2) }),
-    ['due', 'unconfirmed', 'disputed'].includes(state) && h('circle.plate', { ...middle, r: 6.5 }),
+    ['due', 'unconfirmed', 'recall', 'disputed'].includes(state) && h('circle.plate', { ...middle, r: 6.5 }),
     state === 'due' && h('circle.due', { ...middle, r: 2.5 }),
-    state === 'unconfirmed' && h('circle.unconfirmed', { ...middle, r: 3 }),
+    ['unconfirmed', 'recall'].includes(state) && h('circle.unconfirmed', { ...middle, r: 3 }),
     state === 'disputed' && h('path.disputed', { d: `M${x + 5.5} ${y + 5.5}l7 7m0 -7l-7 7` }),
   ];
 }

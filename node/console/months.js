@@ -1,12 +1,15 @@
 // 清算: who owes whom, and what is left to do?
-import { clearingOf, largest, lineOf } from './clearing.js';
+import { cityPage } from './city.js';
+import { clearingOf, largest, lineOf, withRecalls } from './clearing.js';
 import { h } from './dom.js';
+import { linesOf, linesWhere } from './lines.js';
 import { lineRow, list, matrix } from './matrix.js';
-import { addr, answer, asOf, badge, bar, command, copyButton, facts, section } from './parts.js';
+import { addr, answer, asOf, badge, command, copyButton, facts, section } from './parts.js';
 import { pair } from './pair.js';
+import { balance, balances, remarkList } from './progress.js';
 import { placeOf } from './provinces.js';
-import { find, get, now, ownProvince } from './server.js';
-import { about, fen, money, monthAt, monthName, monthShort, monthsUntil, nameOf, sum, t, yuan } from './words.js';
+import { find, get, hasRole, now, own, ownProvince } from './server.js';
+import { about, fen, money, monthAt, monthName, monthShort, monthsUntil, nameOf, sum, t } from './words.js';
 
 /** The pauses before a month is asked for again: while it is being closed, and while it is being paid. */
 const CLOSING_MS = 4000, PAYING_MS = 60_000;
@@ -44,16 +47,9 @@ function strip(known, open, provinces) {
 /** The thing that a province must do about a line, if any. */
 function todo(line, home) {
   const confirmed = line.from === home ? line.payer_confirmed : line.payee_confirmed;
+  if (line.state === 'recall') return line.to === home ? line.state : null;
   if (line.state === 'disputed' || line.state === 'due' && line.from === home) return line.state;
   return line.state === 'unconfirmed' && confirmed < line.lines ? 'unconfirmed' : null;
-}
-
-/** A sum, and how much of it is paid. `done` is the word for that, or empty before the month is closed. */
-function balance(word, done, lines) {
-  const paid = sum(lines, 'paid'), left = sum(lines, 'outstanding');
-  return h('div.balance', h('span', word), h('b', yuan(sum(lines))), done && [
-    bar([{ kind: 'own', value: paid }, { kind: 'rest', value: left }]),
-    h('p.muted', t('months.left', { done, paid: yuan(paid), left: yuan(left) }))]);
 }
 
 /** The prepayment fund (预付金), if the province has one. */
@@ -68,7 +64,7 @@ function fundBox(fund) {
 }
 
 /** A month of a province: what is left to do, then whom it owes most. */
-function province({ month, closed: isClosed, lines, home }, fund) {
+function province({ month, closed: isClosed, lines, details, home }, fund) {
   const name = nameOf(home), isOwn = home.code === ownProvince();
   const owed = lines.filter(line => line.from === home), due = lines.filter(line => line.to === home);
   const row = line => lineRow(line, link(month, line),
@@ -76,13 +72,15 @@ function province({ month, closed: isClosed, lines, home }, fund) {
   const rows = (title, found) => found.length > 0 &&
     section(title, h('table', h('tbody', largest(found, LISTED).map(row))));
   const tasks = [...owed, ...due].filter(line => todo(line, home)), open = isClosed ? '' : 'open';
+  const remarked = remarkList(details);
   const statement = `gongji statement build ${month} --province ${home.code} --out statements` +
     `${open && ' --open'}${addr()}`;
   return [
     !isOwn && h('p.back', h('a', { href: `#/months/${month}` }, t('pair.back'))),
-    section(t('months.home', { name }), balance(t('months.owes'), isClosed && t('line.paid'), owed),
-      balance(t('months.gets'), isClosed && t('months.got'), due)),
+    section(t('months.home', { name }), isClosed ? balances(details, home.code)
+      : [balance(t('months.owes'), sum(owed)), balance(t('months.gets'), sum(due))]),
     tasks.length ? rows(t('months.todo', { name, count: tasks.length }), tasks) : rows(t('months.most'), owed),
+    remarked && section(t('months.remarks'), remarked),
     fundBox(fund),
     isOwn && section(t('months.statement'), h('div.next',
       h('span.muted', t('months.files', { file: `gongji-${month}-${home.code}${open && '-open'}.xlsx` })),
@@ -91,7 +89,7 @@ function province({ month, closed: isClosed, lines, home }, fund) {
 }
 
 /** The answer for the province, or for a pair of provinces. */
-function sentence({ month, closed: isClosed, lines, home }, chosen) {
+function sentence({ month, closed: isClosed, lines, details, home }, chosen) {
   const when = monthName(month);
   if (chosen) {
     const { from, to, amount, state } = lineOf(lines, ...chosen);
@@ -101,8 +99,9 @@ function sentence({ month, closed: isClosed, lines, home }, chosen) {
   if (!sum(lines)) return answer(t('flow.none', { when }));
   const of = key => about(sum(lines.filter(line => line[key] === home)));
   const left = sum(lines, 'outstanding'), values = { total: about(sum(lines)), left: about(left) };
+  const progress = left ? 'months.clearing' : sum(details, 'recall') ? 'months.recalled' : 'months.cleared';
   return answer(t('months.first', { when, name: nameOf(home), owes: of('from'), gets: of('to') }),
-    t(isClosed ? left ? 'months.clearing' : 'months.cleared' : 'months.open', values));
+    t(isClosed ? progress : 'months.open', values));
 }
 
 /** The arguments of `gongji query` for what the page shows. */
@@ -110,6 +109,13 @@ function question({ month, closed: isClosed, home }, chosen) {
   const filter = chosen && ` --payer ${chosen[0].code} --payee ${chosen[1].code}`;
   if (isClosed) return `clearing ${month}${filter || ` --province ${home.code}`}`;
   return filter ? `obligations ${month}${filter}` : `positions ${month}`;
+}
+
+/** The lines between areas that the page shows: those of a pair of provinces, or else those of one province. */
+async function detailsOf(month, home, chosen) {
+  if (!chosen) return linesOf(month, home.code);
+  const owed = (from, to) => linesWhere(month, `payer_province=${from.code}&payee_province=${to.code}`);
+  return (await Promise.all([owed(chosen[0], chosen[1]), owed(chosen[1], chosen[0])])).flat();
 }
 
 export async function monthsPage([given, payer, payee], { again }) {
@@ -127,11 +133,19 @@ export async function monthsPage([given, payer, payee], { again }) {
       strip(known, month, provinces), command(`gongji query period ${month}${addr()}`));
   }
 
-  const [{ header, lines }, reply] = await Promise.all([clearingOf(month, isClosed),
+  if (!hasRole('national', 'auditor', 'province')) {
+    const [, code] = own.names.find(([role]) => role === 'agency');
+    again(PAYING_MS);
+    return cityPage({ month, closed: isClosed, code }, strip(known, month, []));
+  }
+
+  const [{ header, lines: sums }, details, reply] = await Promise.all([clearingOf(month, isClosed),
+    isClosed ? detailsOf(month, home, chosen) : [],
     home.code === ownProvince() && find(`/v1/provinces/${home.code}/fund?month=${month}`)]);
-  const view = { month, closed: isClosed, lines, home };
+  const lines = withRecalls(sums, details);
+  const view = { month, closed: isClosed, lines, details, home };
   const listed = first && !chosen ? lines.filter(({ from, to }) => from === home || to === home) : lines;
-  if (!isClosed || sum(lines, 'outstanding')) again(PAYING_MS);
+  if (!isClosed || sum(lines, 'outstanding') || sum(details, 'recall')) again(PAYING_MS);
   const go = ([from, to]) => { location.hash = link(month, { from, to }); };
   return h('div.months', sentence(view, chosen), strip(known, month, provinces),
     h('section.sheet', h('div.scroll', matrix(lines, chosen, home, go)),

@@ -1,11 +1,12 @@
 // Two provinces in a month: both directions, and how far each has come.
-import { city } from './areas.js';
 import { lineOf } from './clearing.js';
 import { h } from './dom.js';
+import { totalOf } from './lines.js';
 import { bar, facts, section } from './parts.js';
+import { payeeWords, payerWords, remarkList } from './progress.js';
 import { placeOf } from './provinces.js';
 import { getAll } from './server.js';
-import { day, fen, money, nameOf, sum, t, word, yuan } from './words.js';
+import { fen, nameOf, sum, t, word, yuan } from './words.js';
 
 /** The uses of money, with the colours of their parts. */
 const USES = [['USE_INSTITUTION', 'first'], ['USE_PHARMACY', 'second'], ['USE_RESIDENT_PREMIUM', 'third'],
@@ -18,26 +19,20 @@ function ladder(line, closed) {
     part('step.closed', closed ? line.lines : 0),
     part('step.confirmed', line.payer_confirmed, { name: nameOf(line.from) }),
     part('step.confirmed', line.payee_confirmed, { name: nameOf(line.to) }),
-    part('step.paid', closed && line.outstanding === 0 ? line.lines : 0),
+    part('step.paid', line.state === 'paid' ? line.lines : 0),
   ];
   return h('ol.ladder', steps.map(({ name, done, all }) => h('li', { 'data-done': all > 0 && done === all },
     done === all ? `✓ ${name}` : done ? `${name} ${done}/${all}` : `○ ${name}`)));
 }
 
-/** The disputes of a line between two areas, each with its reason and its case number. */
-const disputes = ({ payer, payee, amount, disputes: all }) => all.map(({ at, province, reason, file }) =>
-  h('li', `${city(payer)} → ${city(payee)} ${money(amount)}`, h('p.muted',
-    t('dispute', { day: day(at), name: nameOf(placeOf(province)), reason: word('dispute', reason), file }))));
-
 /** One direction. The payee has what the payer's fund has advanced, so that part goes back to the fund. */
-async function side(month, line, closed) {
-  const filter = `payer_province=${line.from.code}&payee_province=${line.to.code}`;
-  const lines = closed && line.lines ? await getAll(`/v1/months/${month}/clearing?${filter}`, 'lines') : [];
-  const [advanced, refilled] = ['advanced', 'refilled'].map(key => sum(lines, one => fen(one[key])));
+function side(line, details) {
+  const lines = details.filter(one => placeOf(one.payer) === line.from), total = totalOf(lines);
+  const said = (place, words) => h('p.muted', t('pair.side', { name: nameOf(place), words }));
   return h('section.side', h('h2', t('pair.owes', { from: nameOf(line.from), to: nameOf(line.to) })),
-    h('strong.figure', yuan(line.amount)), line.lines > 0 && ladder(line, closed),
-    advanced > 0 && h('p.muted', t('advanced', { advanced: yuan(advanced), refilled: yuan(refilled) })),
-    line.disputed > 0 && [h('p.muted', t('pair.disputes', { count: line.disputed })), h('ul.disputes', lines.map(disputes))]);
+    h('strong.figure', yuan(line.amount)), line.lines > 0 && ladder(line, line.state !== 'open'),
+    lines.length > 0 && [said(line.from, payerWords(total)), said(line.to, payeeWords(total))],
+    line.disputed > 0 && h('p.muted', t('pair.disputes', { count: line.disputed })), remarkList(lines));
 }
 
 /** The payer's sums by use, from the obligations of its areas. */
@@ -52,11 +47,11 @@ async function byUse(month, from, to) {
 }
 
 /** The details of a pair, for the side of the page. */
-export async function pair({ month, closed, lines }, [from, to]) {
+export async function pair({ month, lines, details }, [from, to]) {
   const there = lineOf(lines, from, to), back = lineOf(lines, to, from), net = there.amount - back.amount;
   return [
     h('p.back', h('a', { href: `#/months/${month}` }, t('pair.back'))),
-    await Promise.all([there, back].map(line => side(month, line, closed))),
+    [there, back].map(line => side(line, details)),
     section(t('pair.net'), h('p', net === 0 ? t('pair.even')
       : [t('pair.pays', { name: nameOf(net > 0 ? from : to) }), h('b', yuan(Math.abs(net)))])),
     await byUse(month, from, to),

@@ -114,19 +114,32 @@ export const zh = {
   // 清算
   months: {
     all: '月份', first: '{when}，{name}应付 {owes}，应收 {gets}', open: '尚未关账，数据仍会变动。',
-    clearing: '各省之间共 {total}，其中 {left}尚未支付。', cleared: '各省之间共 {total}，均已付清。',
+    clearing: '各省之间共 {total}，付款方尚未支付 {left}。', cleared: '各省之间共 {total}，均已付清。',
+    recalled: '各省之间共 {total}，均已付款，但有撤回申请待确认。',
     closing: '{when}正在关账', 'closing.more': '数秒后显示数据。', matrix: '32 省应付应收，方向键移动，回车打开',
     read: '行为付款省，列为收款省', shade: '颜色越深，金额越大', list: '以表格显示，共 {count} 对省', pair: '付款方 → 收款方',
-    home: '{name}与各省', owes: '应付', gets: '应收', got: '已收', left: '{done} {paid}，未付 {left}',
+    home: '{name}与各省', owes: '应付', gets: '应收', remarks: '异议与撤回申请',
     todo: '{name}待办 {count} 项', most: '应付最多', to: '应付{name}', from: '应收{name}', statement: '对账单',
     files: '生成 {file} 和 csv 文件',
   },
-  line: { open: '未关账', none: '无往来', paid: '已付', due: '待付款', unconfirmed: '待确认', disputed: '有异议' },
+  line: {
+    open: '未关账', none: '无往来', paid: '已付', due: '待付款', unconfirmed: '待确认', disputed: '有异议', recall: '撤回待确认',
+  },
+  progress: {
+    payer: '已付 {paid}，未付 {outstanding}',
+    'payer.fund': '已付 {paid}，未付 {outstanding}，其中付给收方 {toPayee}，归还预付金 {toFund}',
+    payee: '已收 {received}，未收 {toPayee}', 'payee.fund': '预付金垫付 {advanced}，已收 {received}，未收 {toPayee}',
+    recall: '{from}申请撤回付款 {amount} 元，待{to}确认，确认前仍计为已付',
+  },
+  city: {
+    closed: '已关账。确认和付款由省级经办机构办理。', home: '{name}与其他统筹区', other: '对方统筹区', unpaid: '未付', awaited: '未收',
+  },
   fund: { '': '预付金', balance: '余额', of: '{balance} / {size}', used: '本月占用',
     none: '未设预付金，本省不适用预付金用完即停付的规则。' },
   pair: {
     first: '{when}，{from}应付{to} {amount}', none: '该月无往来。', paid: '双方已确认，已付清。',
     due: '双方已确认，待{from}付款。', unconfirmed: '双方尚未全部确认。', disputed: '有异议，请先核对明细。',
+    recall: '{from}申请撤回付款，待{to}确认。', side: '{name}：{words}',
     back: '← 全部', owes: '{from}应付{to}', disputes: '{count} 项曾有异议', net: '净额', pays: '{name}净应付 ',
     even: '双方持平', uses: '{name}应付，按用途',
   },
@@ -252,7 +265,6 @@ export const zh = {
     undone: '撤销退费 {amount} 元', less: '因退费，{payer}应付{payee}减少 {amount} 元', missing: '另有较早的退费未列出',
     'missing.more': '退费计入其发生的月份，以下清算金额未扣除这些退费。',
   },
-  advanced: '其中预付金已垫付 {advanced} 元，应归还预付金，不再付给收款方；已归还 {refilled} 元。',
   dispute: {
     '': '{day} {name}提出异议：{reason}，案号 {file}', SUM_DIFFERS: '金额不符', SETTLEMENT_UNKNOWN: '没有该笔结算',
     COUNTED_TWICE: '重复计算', OTHER: '其他',

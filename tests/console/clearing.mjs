@@ -64,6 +64,23 @@ function lines(month) {
   );
 }
 
+/** gongji.v1.ClearingLine: the whole amount of two provinces, between their capitals. */
+const areaLine = (month, line) => ({
+  month,
+  payer: `${line.payer}0100`,
+  payee: `${line.payee}0100`,
+  amount: yuan(line.amount),
+  payer_confirmed: line.payer_confirmed === line.lines,
+  payee_confirmed: line.payee_confirmed === line.lines,
+  advanced: '0.00',
+  paid: yuan(line.paid),
+  refilled: '0.00',
+  outstanding: yuan(line.outstanding),
+  disputes: line.disputed
+    ? [{ at: closedAt(month), province: line.payee, reason: 'DISPUTE_REASON_SUM_DIFFERS', file: 'QS-2026-3' }]
+    : [],
+});
+
 /** Answers for `/v1/months/{month}` and what lies below it. Returns null if there is no such record. */
 export function months(scene, [month, list], query) {
   const found = lines(month),
@@ -137,26 +154,12 @@ export function months(scene, [month, list], query) {
     };
   }
   if (list === 'clearing') {
+    const wanted = line =>
+      query.has('province') ? [line.payer, line.payee].includes(query.get('province')) : line === pair;
     return {
       header: header(),
       next_page_token: '',
-      lines: closed_at
-        ? [
-            {
-              month,
-              payer: '320500',
-              payee: '410100',
-              amount: '812340.50',
-              payer_confirmed: true,
-              payee_confirmed: true,
-              advanced: '0.00',
-              paid: '0.00',
-              refilled: '0.00',
-              outstanding: '812340.50',
-              disputes: [],
-            },
-          ]
-        : [],
+      lines: closed_at ? found.filter(wanted).map(line => areaLine(month, line)) : [],
     };
   }
   return null;

@@ -20,7 +20,7 @@ const DAY_MS = 86_400_000;
 const ALL = 'nation flow months payment person node proof';
 /** The certificates, with the pages that they show. The node is that of Jiangsu. */
 const ROLES = {
-  national: ALL, auditor: ALL, 'province/32': ALL, 'province/41': ALL, 'agency/320500': 'payment person proof',
+  national: ALL, auditor: ALL, 'province/32': ALL, 'province/41': ALL, 'agency/320500': 'months payment person proof',
   [`institution/${HOSPITAL}`]: 'payment proof', operator: 'nation node proof',
 };
 
@@ -230,10 +230,37 @@ test('a province clears its own month on the node of another, and reads a disput
     await visit('months');
     assert.match(await title(), /Henan owes ¥0\.00 and is owed ¥650\.00/);
     await visit(`months/${MONTH}/32/41`);
-    assert.match(await text('aside'), /advanced 400\.00[^]*Disputed by Jiangsu .*counted twice, case QS-77-3/);
+    assert.match(await text('aside'), /Advanced by the fund 400\.00[^]*Disputed by Jiangsu .*counted twice, case QS-77-3/);
     await visit(`payment/${aided}`);
     assert.match(await text('.life'), /250\.00 refunded[^]*Counted in[^]*owes Zhengzhou 650\.00 yuan[^]*250\.00 yuan less/);
   }));
+
+test('after an advance, a part payment and its recall, each side reads the figures of its signed sheet', async () => {
+  const line = { month: MONTH, payer: '320500', payee: '410100' }, jiangsu = { caller: { province: '32' } };
+  submit(...['32', '41'].map(province => ({ caller: { province }, confirm_clearing: { ...line, amount: '650.00' } })),
+    { ...jiangsu, pay_clearing: { ...line, amount: '150.00' } });
+  await as('province/41', async ({ page, visit, text }) => {
+    await visit(`months/${MONTH}`);
+    assert.match(await text('aside'), /650\.00\s+Advanced by the fund 400\.00, received 0\.00, awaited 250\.00/);
+    submit({ ...jiangsu, pay_clearing: { ...line, amount: '500.00' } },
+      { ...jiangsu, recall_clearing: { ...line, amount: '500.00', file: 'YB-9' } });
+    await page.reload();
+    await page.getByText('1 thing for Henan to do').waitFor();
+    assert.match(await text('aside'), /received 250\.00, awaited 0\.00[^]*Recall waits[^]*Jiangsu asks to recall 500\.00/);
+    await visit(`months/${MONTH}/32/41`);
+    assert.match(await text('.answer'), /Jiangsu asks to recall a payment; Henan has yet to confirm that/);
+  });
+  submit({ caller: { province: '41' }, confirm_recall: { ...line, amount: '500.00' } });
+  await as('agency/320500', async ({ visit, text, title }) => {
+    await visit('months');
+    assert.match(await title(), /Suzhou owes ¥650\.00 and is owed ¥0\.00/);
+    assert.match(await text('aside'), /Paid 150\.00, outstanding 500\.00: 250\.00 to the payee, 250\.00 back to the fund/);
+    assert.match(await text('.records'), /Zhengzhou, Henan\s+Disputed by Jiangsu .*case QS-77-3/);
+    // The refund of 250.00 is larger than the month's payment of 31.50, so Zhengzhou owes.
+    await visit(`months/${dayAt(SECOND).slice(0, 7)}`);
+    assert.match(await title(), /Suzhou owes ¥0\.00 and is owed ¥218\.50/);
+  });
+});
 
 test('a hospital lists its payments by day and state, saves them and a receipt, and searches', () =>
   as(`institution/${HOSPITAL}`, async ({ page, visit, text, title }) => {
