@@ -18,9 +18,11 @@ const pages = {
 };
 /** The roles for which each page has something to show. */
 const WIDE = ['national', 'auditor', 'province'], WATCHING = [...WIDE, 'operator'];
-const readers = { nation: WATCHING, flow: WIDE, months: WIDE, payment: [...WIDE, 'agency', 'institution'],
+const readers = { nation: WATCHING, flow: WIDE, months: [...WIDE, 'agency'], payment: [...WIDE, 'agency', 'institution'],
   person: [...WIDE, 'agency'], node: WATCHING };
 const tabs = Object.keys(pages), isOpen = name => !readers[name] || hasRole(...readers[name]);
+/** A city begins with its payments, although it also has a clearing. */
+const home = () => tabs.find(name => name !== 'months' && isOpen(name));
 
 const time = h('time'), date = h('span.date'), place = h('span');
 function tick() {
@@ -47,5 +49,5 @@ function trouble(problem) {
 }
 
 setInterval(tick, 1000);
-start({ pages, tabs, isOpen, trouble, hasKeys: true, home: () => tabs.find(isOpen), meet: () => meet().then(tick),
+start({ pages, tabs, isOpen, trouble, hasKeys: true, home, meet: () => meet().then(tick),
   instead: name => !own.cluster && name !== 'proof' && unformed(), status: () => h('span.here', date, time, place) });

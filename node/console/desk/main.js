@@ -38,8 +38,8 @@ const tabs = ['counter', 'month', 'inbox', 'mine', 'payment', 'months', 'flow'];
 const isWide = () => !/^\d{6}$/.test(me.office);
 /** @type {Record<string, () => boolean>} */
 const rights = {
-  month: () => worksAs('finance', 'approver'), inbox: () => worksAs('approver'), mine: () => worksAs('counter', 'finance'),
-  months: isWide, flow: isWide,
+  month: () => worksAs('finance', 'approver', 'viewer'), inbox: () => worksAs('approver'), mine: () => worksAs('counter', 'finance'),
+  months: () => isWide() || worksAs('finance', 'approver', 'viewer'), flow: isWide,
 };
 /** @param {string} name */
 const isOpen = name => !!me.login && (rights[name]?.() ?? true);

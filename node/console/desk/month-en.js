@@ -1,2 +1,113 @@
-// The month's end in English. month-zh.js has the same keys.
-export const en = {};
+// The English texts of the month's end.
+export const en = {
+  verb: {
+    confirm_clearing: 'Confirm clearing lines', dispute_clearing: 'Dispute a line', pay_clearing: 'Mark a payment',
+    recall_clearing: 'Recall a payment', confirm_recall: 'Confirm a recall', close_period: 'Close the month',
+  },
+  act: {
+    confirm: 'Confirm', dispute: 'Dispute', pay: 'Mark as paid', recall: 'Recall', withdraw: 'Withdraw the recall',
+    accept: 'Confirm the recall',
+  },
+  month: {
+    name: '{name} {year}', unclosed: '{month} open', colon: ': ', back: '← Back', onward: "Back to the month's end",
+    state: '{state}: {count}', held: '{count} in an open item', confirmed: 'Confirmed',
+    'confirmed.payer': 'The payer has confirmed', 'confirmed.payee': 'The payee has confirmed',
+    'item.waiting': 'Waits for approval', 'item.unknown': 'Sent, outcome unknown',
+    lines: '{count} clearing {count:line|lines}. Amounts are in yuan.', together: 'For the whole province:',
+    line: 'The line has {amount} yuan: {paid} paid, {outstanding} outstanding.',
+    nothing: 'There is nothing to do here. It is done already, or it is in an open item.',
+    city: 'The clearing of {name}', 'city.more': "The province's office confirms and pays these lines.",
+    legend: 'Amounts are in yuan, as in the statement and the payment order. "To the payee" and "Back to the fund" count only ' +
+      'lines that both sides have confirmed. Open a province to confirm, dispute, pay in part or recall single lines.',
+    'legend.city': 'Amounts are in yuan, as in the statement and the payment order. "To the payee" and "Back to the fund" count ' +
+      'only lines that both sides have confirmed. Open a province to see its lines.',
+    'legend.nation': 'Amounts are in yuan, for lines between provinces. "Outstanding" includes what must go back to a prepayment ' +
+      'fund. Open a province to see whom it owes.',
+  },
+  unclosed: {
+    running: 'This month is not over. The nation can close it from the first day of the next month. Statements, confirmations ' +
+      'and payments follow then.',
+    over: 'This month is over, and waits for the nation to close it. Statements, confirmations and payments follow then.',
+    later: 'This month is not closed. Months are closed in order, and {next} comes first.',
+    closing: 'This month is being closed. The page shows it as soon as that is done.', figures: 'See the preliminary figures',
+  },
+  todo: {
+    count: "{count} {count:thing|things} to do for the month's end", none: "Nothing to do for the month's end", ours: 'To do',
+    theirs: 'Waiting for others', reading: 'Checking the other months…', read: 'All closed months are checked.',
+    failed: 'Some months could not be checked, so the list may be incomplete. {cause}',
+    approve: 'Review "{title}" by {maker}: {subject}', item: '"{title}" waits for our approver: {subject}',
+    unknown: '"{title}" is sent, and its outcome is unknown: {subject}',
+    close: 'The month is over, and can be closed', over: 'The nation has yet to close the month', closing: 'The month is being closed',
+    accept: 'The payer asks us to confirm the recall of {count} {count:payment|payments}, {amount} yuan',
+    confirm: 'Check the statement, and confirm {count} {count:line|lines} of {amount} yuan',
+    disputed: 'Look into {count} disputed {count:line|lines} of {amount} yuan, and confirm {count:it|each by itself}',
+    pay: 'Pay {count} {count:line|lines} of {amount} yuan by the payment order, then mark {count:it|them}',
+    recalled: 'The other side has yet to confirm our recall of {count} {count:payment|payments}, {amount} yuan',
+    unconfirmed: 'The other side has yet to confirm {count} {count:line|lines} of {amount} yuan',
+    unpaid: 'The other side has yet to pay us {amount} yuan for {count} {count:line|lines}',
+    'unconfirmed.nation': 'Yet to confirm: {names}', 'unpaid.nation': 'Yet to pay {amount} yuan: {names}',
+  },
+  go: { look: 'Show', approve: 'Review', confirm: 'Confirm all', handle: 'Open' },
+  listed: {
+    accept: 'Recalls for us to confirm', confirm: 'Lines for us to confirm', disputed: 'Disputed lines', pay: 'Lines for us to pay',
+    recalled: 'Our recalls that wait', unconfirmed: 'Lines for the other side to confirm', unpaid: 'Lines for the other side to pay',
+  },
+  direction: { payable: 'Payable', receivable: 'Receivable', inside: 'Between areas of the province' },
+  group: {
+    payable: 'Payable to {name}', receivable: 'Receivable from {name}', inside: 'Inside {name}', all: 'All lines',
+    'total.payable': 'Total payable', 'total.receivable': 'Total receivable',
+  },
+  column: {
+    province: 'Province', own: 'Province', line: 'Payer → payee', lines: 'Lines', amount: 'Amount', advanced: 'Advanced by the fund',
+    paid: 'Paid', outstanding: 'Outstanding', received: 'Received', awaited: 'Awaited', unconfirmed: 'Not yet confirmed',
+    toPayee: 'To the payee', toFund: 'Back to the fund', leftToPayee: 'Left for the payee', leftToFund: 'Left for the fund',
+    payable: 'Payable', receivable: 'Receivable', confirmed: 'Lines it has confirmed', disputed: 'Lines ever disputed',
+    state: 'State', actions: 'Actions', total: 'Total',
+  },
+  download: {
+    statement: 'Download the statement', order: 'Download the payment order', all: 'Download all files, with csv',
+    busy: 'The file is being written. A large month can take some minutes…', saved: 'Downloaded {name}',
+    failed: 'Nothing was downloaded. {cause}',
+  },
+  ask: {
+    paid: 'Amount paid, in yuan', 'paid.hint': 'For a part payment, enter what was paid. It goes to the prepayment fund first.',
+    'paid.most': 'At most the outstanding {amount} yuan can be paid.',
+    recalled: 'Amount to recall, in yuan', 'recalled.hint': 'All that was paid, or a part of it.',
+    'recalled.most': 'At most the {amount} yuan that were paid can be recalled.',
+    reference: "Bank's reference", 'reference.hint': "It stays at the desk as the item's note. The ledger does not store it.",
+    reason: 'Reason',
+    whole: 'When the bank has paid, mark the {count} {count:line|lines} that both sides have confirmed as paid in full: {amount} yuan.',
+  },
+  omitted: {
+    disputed: 'This leaves out {count} disputed {count:line|lines}. Confirm {count:it by itself|each by itself}.',
+    unconfirmed: 'This leaves out {count} {count:line|lines} that not both sides have confirmed.',
+    held: 'This leaves out {count} {count:line|lines} in other open items.',
+    later: 'An item takes 2,000 lines at most. Go on with the other {count} after this one.',
+  },
+  effect: {
+    confirm: 'The province confirms that {count} clearing {count:line has|lines have} the right amount.',
+    'confirm.more': 'A confirmation cannot be undone. When both sides have confirmed a line, its payer can pay it.',
+    dispute: 'The province disputes {count} clearing {count:line|lines}. Both sides see the reason and the case number.',
+    'dispute.more': 'A dispute cannot be undone, and changes no amount. The line can still be confirmed and paid, and the error ' +
+      'is corrected in a later month.',
+    pay: 'A payment of {amount} yuan is recorded for {count} clearing {count:line|lines}.',
+    'pay.fund': 'Of it, {toPayee} go to the payee, and {toFund} back to the prepayment fund.',
+    'pay.part': 'It is a part payment: {left} yuan stay outstanding.',
+    'pay.more': "A mark records a payment, and moves no money. A wrong one can be recalled only with the payee's confirmation.",
+    recall: 'The province asks to recall {amount} yuan that were marked as paid.',
+    'recall.more': 'The amount counts as paid until the payee confirms the recall. Then it is outstanding again.',
+    withdraw: 'The province withdraws the recall that the payee has not confirmed yet.', 'withdraw.more': 'What was paid stays paid.',
+    accept: 'The province confirms that the payer recalls {amount} yuan, which are then outstanding again.',
+    'accept.more': 'The payer then owes {left} yuan. A recall corrects the record, and moves no money.',
+    close: '{month} is closed. What the areas owe each other becomes clearing lines, which the provinces confirm and pay.',
+    'close.fund': "Each province's prepayment fund advances its lines to other provinces, as far as its balance allows.",
+    'close.more': "This cannot be undone. The month's amounts never change again, and errors are corrected in later months.",
+  },
+  entry: {
+    month: 'Month', file: 'case {file}', all: 'Show all {count} lines',
+    refused: '{count} {count:line was|lines were} refused, and {count:counts|count} in no total', mixed: 'Clearing',
+    part: 'Mark a part payment', many: '{names}, {count} lines', amount: '{amount} yuan', across: 'Owed between provinces',
+    total: 'Lines, also inside provinces', closed: '{count}, with {amount} yuan',
+    asked: 'The recall is asked for, and waits for the payee',
+  },
+};

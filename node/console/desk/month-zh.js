@@ -1,2 +1,89 @@
-// The month's end in Chinese. month-en.js has the same keys.
-export const zh = {};
+// The Chinese texts of the month's end.
+export const zh = {
+  verb: {
+    confirm_clearing: '确认清算项', dispute_clearing: '提出异议', pay_clearing: '标记付款', recall_clearing: '申请撤回付款',
+    confirm_recall: '同意撤回付款', close_period: '关账',
+  },
+  act: {
+    confirm: '确认', dispute: '提出异议', pay: '标记付款', recall: '撤回付款', withdraw: '取消撤回申请', accept: '同意撤回',
+  },
+  month: {
+    name: '{year} 年 {name}', unclosed: '{month} 未关账', colon: '：', back: '← 返回', onward: '返回月结',
+    state: '{state} {count} 项', held: '{count} 项已提交，待办结', confirmed: '已确认',
+    'confirmed.payer': '付方已确认', 'confirmed.payee': '收方已确认', 'item.waiting': '已提交，待复核', 'item.unknown': '已发送，结果未知',
+    lines: '共 {count} 项清算项，金额单位为元。', together: '整省办理：',
+    line: '清算金额 {amount} 元，已付 {paid} 元，未付 {outstanding} 元。',
+    nothing: '没有可办理的清算项：已办理完毕，或已列入尚未办结的业务单。',
+    city: '{name}的清算', 'city.more': '确认和付款由省级经办机构办理。',
+    legend: '单位：元。各栏与对账单、付款单一致，“付给收方”和“归还预付金”只含双方已确认的清算项。点击省份可逐项确认、提出异议、标记部分付款或撤回付款。',
+    'legend.city': '单位：元。各栏与对账单、付款单一致，“付给收方”和“归还预付金”只含双方已确认的清算项。点击省份可查看各清算项。',
+    'legend.nation': '单位：元。只含跨省清算项。“未付”含尚需归还预付金的部分。点击省份可查看其与各省的往来。',
+  },
+  unclosed: {
+    running: '该月尚未结束，次月 1 日起可由国家经办机构关账。关账后方可下载对账单、确认和付款。',
+    over: '该月已结束，待国家经办机构关账。关账后方可下载对账单、确认和付款。',
+    later: '该月尚未关账。关账按月份顺序进行，须先完成 {next}的关账。', closing: '该月正在关账，完成后页面将自动更新。',
+    figures: '查看关账前的数据',
+  },
+  todo: {
+    count: '月结有 {count} 项待办', none: '月结暂无待办', ours: '待办', theirs: '等待他人办理',
+    reading: '正在检查其他月份……', read: '已检查全部已关账的月份。', failed: '部分月份未能检查，待办可能不全。{cause}',
+    approve: '复核{maker}提交的“{title}”：{subject}', item: '“{title}”待本单位复核：{subject}',
+    unknown: '“{title}”已发送，结果未知：{subject}',
+    close: '该月已结束，可以关账', over: '待国家经办机构关账', closing: '正在关账',
+    accept: '付方申请撤回 {count} 项付款，共 {amount} 元，待本方同意',
+    confirm: '核对对账单后确认 {count} 项清算项，共 {amount} 元',
+    disputed: '{count} 项清算项有异议，共 {amount} 元，须核实后逐项确认',
+    pay: '按付款单支付 {count} 项清算项，共 {amount} 元，付款后标记',
+    recalled: '本方申请撤回 {count} 项付款，共 {amount} 元，待对方同意',
+    unconfirmed: '{count} 项清算项待对方确认，共 {amount} 元', unpaid: '{count} 项清算项待对方付款，未收 {amount} 元',
+    'unconfirmed.nation': '{names}尚未确认完毕', 'unpaid.nation': '{names}尚未付清，未付 {amount} 元',
+  },
+  go: { look: '查看', approve: '复核', confirm: '全部确认', handle: '办理' },
+  listed: {
+    accept: '待本方同意的撤回申请', confirm: '待本方确认', disputed: '有异议的清算项', pay: '待本方付款', recalled: '待对方同意的撤回申请',
+    unconfirmed: '待对方确认', unpaid: '待对方付款',
+  },
+  direction: { payable: '应付', receivable: '应收', inside: '省内各地区之间' },
+  group: {
+    payable: '应付{name}', receivable: '应收{name}', inside: '{name}省内', all: '全部清算项', 'total.payable': '应付合计',
+    'total.receivable': '应收合计',
+  },
+  column: {
+    province: '对方省份', own: '省份', line: '付方 → 收方', lines: '清算项数', amount: '金额', advanced: '预付金垫付', paid: '已付',
+    outstanding: '未付', received: '已收', awaited: '未收', unconfirmed: '待双方确认', toPayee: '付给收方', toFund: '归还预付金',
+    leftToPayee: '尚需付给收方', leftToFund: '尚需归还预付金', payable: '应付', receivable: '应收', confirmed: '本省已确认项数',
+    disputed: '曾有异议项数', state: '状态', actions: '办理', total: '合计',
+  },
+  download: {
+    statement: '下载对账单', order: '下载付款单', all: '下载全部文件（含 csv）', busy: '正在生成，明细较多时需要数分钟……',
+    saved: '已下载 {name}', failed: '下载未成功。{cause}',
+  },
+  ask: {
+    paid: '本次付款金额（元）', 'paid.hint': '部分付款请改为实付金额。款项先归还预付金，其余付给收方。', 'paid.most': '不得超过未付金额 {amount} 元。',
+    recalled: '撤回金额（元）', 'recalled.hint': '可撤回全部或部分已付金额。', 'recalled.most': '不得超过已付金额 {amount} 元。',
+    reference: '银行流水号', 'reference.hint': '作为业务单的备注保存在经办台，不写入账本。', reason: '异议原因',
+    whole: '银行付款后，将双方已确认的 {count} 项清算项标记为付清，共 {amount} 元。',
+  },
+  omitted: {
+    disputed: '不含有异议的 {count} 项，请逐项确认。', unconfirmed: '不含尚未经双方确认的 {count} 项。',
+    held: '不含已列入其他业务单的 {count} 项。', later: '一张业务单最多含 2,000 项，其余 {count} 项请在提交后继续办理。',
+  },
+  effect: {
+    confirm: '本省确认以下 {count} 项清算项的金额无误。', 'confirm.more': '确认后不能撤销。双方均确认后，付方即可付款。',
+    dispute: '本省对以下 {count} 项清算项提出异议，双方均可看到原因和案号。',
+    'dispute.more': '异议不能撤销，也不改变金额。该清算项仍可确认和付款，差错在以后的月份更正。',
+    pay: '为以下 {count} 项清算项记录付款，共 {amount} 元。', 'pay.fund': '其中付给收方 {toPayee} 元，归还预付金 {toFund} 元。',
+    'pay.part': '本次为部分付款，付款后尚有 {left} 元未付。', 'pay.more': '标记只记录付款，不划转资金。标记有误的，须经收方同意方可撤回。',
+    recall: '本省申请撤回已标记的付款 {amount} 元。', 'recall.more': '收方同意前，该金额仍计为已付；同意后重新计为未付。',
+    withdraw: '本省取消尚未经收方同意的撤回申请。', 'withdraw.more': '已付金额保持不变。',
+    accept: '本省同意付方撤回付款 {amount} 元，该金额重新计为未付。', 'accept.more': '撤回后付方尚有 {left} 元未付。撤回只更正记录，不划转资金。',
+    close: '对 {month}关账，各统筹区之间的应付应收生成清算项，供各省确认和付款。',
+    'close.fund': '各省预付金在余额范围内垫付本省的跨省清算项。', 'close.more': '关账不能撤销。关账后该月金额不再变动，差错只能在以后的月份更正。',
+  },
+  entry: {
+    month: '清算月份', file: '案号 {file}', all: '逐项查看全部 {count} 项', refused: '以下 {count} 项未办成，不计入合计', mixed: '清算业务',
+    part: '标记部分付款', many: '{names}，{count} 项', amount: '{amount} 元', across: '跨省应付合计', total: '清算项（含省内）',
+    closed: '{count} 项，{amount} 元', asked: '撤回申请已发出，待收方同意',
+  },
+};

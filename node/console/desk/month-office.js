@@ -1,0 +1,80 @@
+// A closed month of a province or of a city: its tasks, its figures by province, and lists of its lines.
+import { h } from '../dom.js';
+import { byProvince, isConfirmed, totalOf } from '../lines.js';
+import { answer } from '../parts.js';
+import { count, t, yuan } from '../words.js';
+import { me, worksAs } from './api.js';
+import {
+  ALL, allows, between, coveredBy, isProvince, mayPrepare, partiesOf, weHaveConfirmed, wePay, weReceive,
+} from './month-book.js';
+import { monthLink, monthWords } from './month-calendar.js';
+import { downloads } from './month-files.js';
+import { groupButtons, groupName, lineTables, provinceTables } from './month-tables.js';
+import { itemTask } from './month-tasks.js';
+
+/** @typedef {import('./month-book.js').Book} Book */
+/** @typedef {import('./month-book.js').Line} Line */
+/** @typedef {import('./month-tasks.js').Task} Task */
+
+/**
+ * The kinds of tasks: their lines, and the figure that says how much is at stake.
+ * @type {Record<string, {has: (line: Line) => boolean, figure: keyof import('../lines.js').Figures}>}
+ */
+const KINDS = {
+  accept: { has: line => allows('accept', line), figure: 'recall' },
+  confirm: { has: line => coveredBy('confirm', [line]).length > 0, figure: 'amount' },
+  disputed: { has: line => !line.item && line.disputes.length > 0 && !isConfirmed(line), figure: 'amount' },
+  pay: { has: line => allows('pay', line), figure: 'outstanding' },
+  recalled: { has: line => line.recall > 0 && !weReceive(line), figure: 'recall' },
+  unconfirmed: { has: line => weHaveConfirmed(line) && !isConfirmed(line) && !line.disputes.length, figure: 'amount' },
+  unpaid: { has: line => !wePay(line) && isConfirmed(line) && line.toPayee > 0, figure: 'toPayee' },
+};
+
+/** @type {(month: string, kind: string, lines: Line[]) => {href: string, label: string}} Where the work on a task goes on. */
+function nextStep(month, kind, lines) {
+  const groups = byProvince(lines, me.office);
+  if (mayPrepare() && kind === 'confirm') return { href: monthLink(month, kind, ALL, ALL), label: t('go.confirm') };
+  // Each province is paid by a transfer of its own, with a reference of its own.
+  if (mayPrepare() && kind === 'pay') {
+    const href = groups.length === 1 ? monthLink(month, kind, ...partiesOf(groups[0])) : monthLink(month, 'due');
+    return { href, label: t('act.pay') };
+  }
+  const isOurs = mayPrepare() && (kind === 'accept' || kind === 'disputed');
+  return { href: monthLink(month, 'task', kind), label: t(isOurs ? 'go.handle' : 'go.look') };
+}
+
+/** @type {(book: Book) => Task[]} */
+export function officeTasks({ month, lines, items }) {
+  const tasks = Object.entries(KINDS).flatMap(([kind, { has, figure }]) => {
+    const found = lines.filter(has);
+    const words = t(`todo.${kind}`, { count: count(found.length), amount: yuan(totalOf(found)[figure]) });
+    return found.length ? [{ kind, month, words, ...nextStep(month, kind, found) }] : [];
+  });
+  return [...items.map(item => itemTask(month, item)), ...tasks];
+}
+
+/** @param {Book} book Its files, and its figures by province. */
+export const officeMonth = book => [
+  worksAs('finance', 'approver') && downloads(book.month),
+  book.lines.length ? provinceTables(book) : h('p', t('pair.none')),
+  book.lines.length > 0 && h('p.muted', t(isProvince() ? 'month.legend' : 'month.legend.city')),
+];
+
+/** @type {(month: string, subject: string, lines: Line[], buttons?: Element[]) => Element} */
+const listPage = (month, subject, lines, buttons = []) => h('div.month',
+  h('p.back', h('a', { href: monthLink(month) }, t('month.back'))),
+  answer(`${monthWords(month)}${t('month.colon')}${subject}`, t('month.lines', { count: count(lines.length) })),
+  buttons.length > 0 && h('p.together', h('span', t('month.together')), buttons), lineTables(month, lines));
+
+/** @type {(book: Book, payer: string, payee: string) => Element} The lines of one row of the payment order. */
+export function linesPage({ month, lines }, payer, payee) {
+  const found = between(lines, payer, payee);
+  const groups = byProvince(found, me.office);
+  if (groups.length !== 1) return listPage(month, t('group.all'), found);
+  const [group] = groups;
+  return listPage(month, groupName(group), found, mayPrepare() && found.length > 1 ? groupButtons(month, group) : []);
+}
+
+/** @type {(book: Book, kind: string) => ?Element} The lines of a task, if there is such a kind. */
+export const taskPage = ({ month, lines }, kind) =>
+  Object.keys(KINDS).includes(kind) ? listPage(month, t(`listed.${kind}`), lines.filter(KINDS[kind].has)) : null;
