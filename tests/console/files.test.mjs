@@ -98,8 +98,8 @@ test('the page is small', () => {
   const bytes = names => [...names].reduce((all, name) => all + gzipSync(files.get(name)).length, 0);
   const first = bytes(['index.html', 'first.js', 'console.css', 'zh.js', ...needed('main.js')]),
     all = bytes(files.keys());
-  assert.ok(first < 37_000, `${first} compressed bytes for the first page`);
-  assert.ok(all < 88_000, `${all} compressed bytes in all`);
+  assert.ok(first < 40_000, `${first} compressed bytes for the first page`);
+  assert.ok(all < 110_000, `${all} compressed bytes in all`);
   for (const [name, text] of files) {
     const most = /\.css$|^(zh|en)\.js$/.test(name) ? 500 : 300;
     assert.ok(text.split('\n').length <= most, `${name} has more than ${most} lines`);

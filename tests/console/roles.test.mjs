@@ -172,7 +172,7 @@ for (const [role, tabs] of Object.entries(ROLES)) {
         const shown = await page.locator('.tabs a:visible').evaluateAll(
           (/** @type {HTMLElement[]} */ links) => links.map(link => link.dataset.page));
         assert.equal(shown.join(' '), tabs);
-        assert.equal(await page.locator('.tabs [aria-current]').getAttribute('data-page'), shown[0]);
+        assert.equal(await page.locator('.tabs [aria-current]').getAttribute('data-page'), shown.find((/** @type {string} */ tab) => tab !== 'months'));
         for (const [name, address] of tabs.split(' ').flatMap(addresses)) {
           await page.evaluate((/** @type {string} */ hash) => {
             document.querySelector('main')?.replaceChildren();
