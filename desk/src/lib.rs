@@ -1,1 +1,34 @@
-//! The service through which clerks work in a browser.
+//! The service through which clerks work in a browser. It holds the certificate for the ledger and the key for persons, so
+//! that clerks need neither.
+//!
+//! * `server` accepts connections, `sign_in` finds the member of `staff` behind a request, and `routes` answers it.
+//! * `identity_number` turns a card's number into an id, and keeps such numbers out of everything else.
+//! * An `item` is one piece of work. `verbs` says who may do what, and `draft` makes an item of what a clerk has typed.
+//! * `workflow` takes an item through its states. `basis` notices when the records behind it have changed.
+//! * `store` keeps items on disk, and `delivery` sends each one to the ledger until its outcome is known.
+//! * `monitor` has the metrics and the health checks.
+//!
+//! Identity numbers never reach a node, the store, the log or an error.
+#![deny(missing_docs)]
+
+mod basis;
+mod delivery;
+mod desk;
+mod draft;
+mod error;
+mod identity_number;
+mod item;
+mod monitor;
+mod results;
+mod routes;
+mod server;
+mod settings;
+mod sign_in;
+mod staff;
+mod store;
+mod subject_locks;
+mod verbs;
+mod workflow;
+
+pub use desk::Desk;
+pub use settings::Settings;

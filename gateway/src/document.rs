@@ -137,7 +137,7 @@ impl fmt::Debug for IdentityDocument {
 }
 
 /// The ASCII character for one in full width, as Chinese keyboards type it.
-pub(crate) fn half_width(letter: char) -> char {
+pub fn half_width(letter: char) -> char {
     match letter {
         '！'..='～' => char::from_u32(u32::from(letter) - 0xfee0).unwrap_or(letter),
         _ => letter,

@@ -11,11 +11,9 @@ use crate::members::{Members, Sender};
 use crate::message::{self, Charset, Output, Quirks, Request};
 use crate::monitor::Monitor;
 use crate::person::Persons;
-use crate::readiness::{PROBE_TIMEOUT, Probe};
 use crate::refusal::Refusal;
 use crate::sandbox::{Fault, Reply, Sandbox};
 use crate::settings::{Member, Settings};
-use crate::tls::{Certificate, authorities};
 use crate::upstream::{Handshake, Upstream};
 use axum::body::to_bytes;
 use axum::http::request::Parts;
@@ -25,11 +23,13 @@ use bytes::Bytes;
 use client::Client;
 use language::tr;
 use parking_lot::RwLock;
+use program::monitor::{PROBE_TIMEOUT, Probe};
 use program::{CliError, Exit};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime};
+use tls::{Identity, ServerCertificate};
 use tokio_rustls::TlsConnector;
 
 /// The time that [`Fault::Slow`] takes.
@@ -42,7 +42,7 @@ pub(crate) struct Peer(pub IpAddr);
 /// The secrets and certificates, which can be replaced while the gateway runs.
 pub(crate) struct Credentials {
     pub members: Members,
-    pub certificate: Option<Certificate>,
+    pub certificate: Option<ServerCertificate>,
     authorities: Option<TlsConnector>,
 }
 
@@ -50,11 +50,15 @@ impl Credentials {
     /// Checks the settings, and reads their files.
     fn read(settings: &Settings) -> Result<Credentials, CliError> {
         settings.check()?;
-        let pair = settings.tls_cert_file.as_ref().zip(settings.tls_key_file.as_ref());
+        let pair = settings.tls_cert_file.as_deref().zip(settings.tls_key_file.as_deref());
+        let certificate =
+            pair.map(|(cert_file, key_file)| ServerCertificate::read(Identity { cert_file, key_file }, &[]));
+        let upstream = settings.upstream_ca_file.as_deref().map(|file| tls::client_config(file, None));
+        let unusable = |why: language::Message| crate::settings::invalid(why.to_string());
         Ok(Credentials {
             members: Members::read(settings)?,
-            certificate: pair.map(|(chain, key)| Certificate::read(chain, key)).transpose()?,
-            authorities: settings.upstream_ca_file.as_deref().map(authorities).transpose()?,
+            certificate: certificate.transpose().map_err(unusable)?,
+            authorities: upstream.transpose().map_err(unusable)?.map(|config| Arc::new(config).into()),
         })
     }
 }

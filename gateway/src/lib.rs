@@ -4,13 +4,13 @@
 //! ledger pays the personal share. The gateway stands in front of a platform (`front`), or plays one for
 //! vendors (`sandbox`). A platform that knows the personal share needs no gateway: it calls the ledger.
 //!
-//! * `server` accepts connections and requests over HTTP and `tls`, and refuses them at overload.
+//! * `server` accepts connections and requests over HTTP and TLS, and refuses them at overload.
 //! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and write messages.
 //! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the platform.
 //! * `document` parses identity documents, and `person` turns them into ids.
 //! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.
 //! * `patient_locks` serializes the messages about one patient.
-//! * `monitor`, `incidents` and `readiness` have the metrics, the log lines and the health checks.
+//! * `monitor` and `incidents` have the metrics and the log lines.
 //!
 //! Only the gateway sees names and identity numbers. They never reach a node, a log or an error.
 #![deny(missing_docs)]
@@ -34,18 +34,16 @@ mod message;
 mod monitor;
 mod patient_locks;
 mod person;
-mod readiness;
 mod refusal;
 mod sandbox;
 mod server;
 mod settings;
 pub mod signature;
-mod tls;
 mod upstream;
 
-pub use document::{DocumentFault, IdentityDocument, OddNumbers};
+pub use document::{DocumentFault, IdentityDocument, OddNumbers, half_width};
 pub use handler::{Gateway, example};
 pub use ids::position as sandbox_position;
 pub use incidents::counts as incident_counts;
 pub use person::PersonKey;
-pub use settings::{MonitorSettings, Settings};
+pub use settings::Settings;

@@ -3,25 +3,10 @@
 use crate::incidents;
 use crate::message::{MoneyTransaction, REVERSAL, Request};
 use crate::refusal::Refusal;
-use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::counter::Counter;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::ConstGauge;
+use program::monitor::{Counters, GaugeReading, counters, encode, registry};
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
-use prometheus_client::metrics::info::Info;
-use prometheus_client::registry::Registry;
 use std::net::IpAddr;
 use std::time::Duration;
-
-/// Counters by one label.
-type Counters = Family<[(&'static str, &'static str); 1], Counter>;
-
-/// The present value of a gauge.
-pub struct GaugeReading {
-    pub name: &'static str,
-    pub help: &'static str,
-    pub value: f64,
-}
 
 /// The counters of a gateway.
 #[derive(Debug)]
@@ -31,15 +16,6 @@ pub struct Monitor {
     durations: Histogram,
     platform_errors: Counters,
     platform_durations: Histogram,
-}
-
-/// Counters that begin at zero, so that an alert sees the first case.
-fn counters(label: &'static str, values: impl IntoIterator<Item = (&'static str, u64)>) -> Counters {
-    let family = Counters::default();
-    for (value, count) in values {
-        family.get_or_create(&[(label, value)]).inc_by(count);
-    }
-    family
 }
 
 impl Monitor {
@@ -104,11 +80,7 @@ impl Monitor {
 
     /// Writes all metrics.
     pub fn metrics(&self, gauges: impl IntoIterator<Item = GaugeReading>) -> String {
-        let mut registry = Registry::with_prefix("gongji_gateway");
-        registry.register("build", "The program", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
-        for GaugeReading { name, help, value } in gauges {
-            registry.register(name, help, ConstGauge::new(value));
-        }
+        let mut registry = registry("gongji_gateway", gauges);
         registry.register("requests", "Requests that were let in and answered", self.requests.clone());
         registry.register(
             "refusals",
@@ -122,9 +94,7 @@ impl Monitor {
         registry.register("request_duration_seconds", help, self.durations.clone());
         let help = "The time that the platform takes for an answer";
         registry.register("platform_duration_seconds", help, self.platform_durations.clone());
-        let mut text = String::new();
-        encode(&mut text, &registry).expect("writing to a String cannot fail");
-        text
+        encode(&registry)
     }
 }
 

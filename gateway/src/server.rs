@@ -2,7 +2,6 @@
 
 use crate::budget::{LARGE_MESSAGE_BYTES, MESSAGE_COPIES, Reservation};
 use crate::handler::{Gateway, Peer};
-use crate::monitor::GaugeReading;
 use crate::refusal::Refusal;
 use crate::settings::MIB;
 use axum::Router;
@@ -17,6 +16,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
+use program::monitor::{self, GaugeReading, OPEN_METRICS};
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::pin::pin;
@@ -41,7 +41,6 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 const MAX_HEAD_BYTES: usize = 400 << 10;
 /// The number of connections beyond `max_connections` that get a refusal. Further ones are closed at once.
 const MAX_OVERFLOW_CONNECTIONS: usize = 100;
-const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// A gateway that listens. Each semaphore has a permit for each unit of one limit.
 struct Server {
@@ -296,20 +295,7 @@ impl Server {
     async fn readiness(&self, needs_ledger: bool) -> Response {
         let ledger = async { if needs_ledger { Some(self.gateway.ledger_is_up().await) } else { None } };
         let (platform, ledger) = tokio::join!(self.gateway.platform_is_up(), ledger);
-
-        let mut status = StatusCode::OK;
-        let mut text = String::new();
-        for (name, is_up) in [("platform", platform), ("ledger", ledger)] {
-            match is_up {
-                Some(true) => text += &format!("{name} up\n"),
-                Some(false) => {
-                    text += &format!("{name} down\n");
-                    status = StatusCode::SERVICE_UNAVAILABLE;
-                }
-                None => {}
-            }
-        }
-        (status, text).into_response()
+        monitor::readiness([("platform", platform), ("ledger", ledger)]).into_response()
     }
 
     async fn metrics(&self) -> String {

@@ -7,6 +7,7 @@ use axum::http::Uri;
 use language::tr;
 use program::CliError;
 use program::log::LogSettings;
+use program::monitor::MonitorSettings;
 use program::settings::{SettingsFile, given_twice, value};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -47,20 +48,12 @@ pub struct Settings {
     pub person_key_file: Option<PathBuf>,
     /// The institutions by their codes. Without any, the gateway listens on this machine only.
     pub institution: BTreeMap<String, InstitutionSettings>,
-    /// The section `[monitor]`.
+    /// The section `[monitor]`. Without its port, the one for hospitals shows the metrics.
     pub monitor: MonitorSettings,
     /// The older spelling of `monitor.listen`.
     pub monitor_listen: Option<SocketAddr>,
     /// The section `[log]`.
     pub log: LogSettings,
-}
-
-/// The settings of the port for monitoring.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct MonitorSettings {
-    /// `address:port` for monitoring. Without it, the port for hospitals shows the metrics.
-    pub listen: Option<SocketAddr>,
 }
 
 impl Default for Settings {
@@ -279,7 +272,7 @@ pub(crate) fn invalid(what: String) -> CliError {
 }
 
 /// Reads a file that the settings name.
-pub(crate) fn read_file(path: &Path) -> Result<String, CliError> {
+fn read_file(path: &Path) -> Result<String, CliError> {
     fs::read_to_string(path).map_err(|error| invalid(tr!("cannot read {}", path.display())).because(error))
 }
 

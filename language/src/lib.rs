@@ -98,7 +98,7 @@ pub fn in_english<T>(function: impl FnOnce() -> T) -> T {
     in_language(Language::En, function)
 }
 
-/// Runs a part of a test in Chinese.
+/// Runs a function whose texts are in Chinese, whatever the language of the process is.
 pub fn in_chinese<T>(function: impl FnOnce() -> T) -> T {
     in_language(Language::Zh, function)
 }

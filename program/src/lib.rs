@@ -1,8 +1,9 @@
-//! The parts of a program that the node, the gateway and the bridge share, so that an operator learns them once.
+//! The parts of a program that the node, the gateway, the desk and the bridge share, so that an operator learns them once.
 //!
 //! * [`CliError`] says what has failed, why, and what to try next. [`Exit`] is its exit code.
 //! * [`settings`] reads settings files, with their durations and sizes, and explains mistakes in them.
 //! * [`log`] writes the log, and [`mask`] takes ids of persons and keys out of texts.
+//! * [`monitor`] has what the ports for health checks and metrics share.
 //! * [`help`] parses the command line, with help and errors in the language of the user.
 //! * [`text`] decodes the files that people have saved.
 //!
@@ -12,6 +13,7 @@ mod error;
 pub mod help;
 pub mod log;
 pub mod mask;
+pub mod monitor;
 pub mod settings;
 pub mod text;
 

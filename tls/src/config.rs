@@ -9,10 +9,10 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use std::path::Path;
 use std::sync::Arc;
 
-/// The certificate that a client shows, and its key. Both files are PEM.
+/// The certificate that a client or a server shows, and its key. Both files are PEM.
 #[derive(Clone, Copy, Debug)]
 pub struct Identity<'a> {
-    /// The client's own certificate first, then those of intermediate authorities.
+    /// The own certificate first, then those of intermediate authorities.
     pub cert_file: &'a Path,
     pub key_file: &'a Path,
 }
@@ -26,9 +26,7 @@ pub fn client_config(ca_file: &Path, identity: Option<Identity<'_>>) -> Result<C
     let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
     let Some(Identity { cert_file, key_file }) = identity else { return Ok(builder.with_no_client_auth()) };
     let chain = certificates(cert_file)?;
-    let key = PrivateKeyDer::from_pem_slice(&read(key_file)?)
-        .map_err(|_| message!("{} has no key in PEM without a password", key_file.display()))?;
-    builder.with_client_auth_cert(chain, key).map_err(|error| match error {
+    builder.with_client_auth_cert(chain, private_key(key_file)?).map_err(|error| match error {
         rustls::Error::InvalidCertificate(_) => {
             message!("{} must begin with a certificate of X.509 version 3", cert_file.display())
         }
@@ -41,18 +39,23 @@ pub fn client_config(ca_file: &Path, identity: Option<Identity<'_>>) -> Result<C
 }
 
 /// Reads a file without the byte order mark with which Windows saves texts.
-fn read(file: &Path) -> Result<Vec<u8>, Message> {
+pub(crate) fn read(file: &Path) -> Result<Vec<u8>, Message> {
     let bytes = std::fs::read(file)
         .map_err(|error| message!("cannot read {file}: {error}", file.display(), error))?;
     Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
 }
 
 /// The certificates in a file. There is at least one.
-fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Message> {
+pub(crate) fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Message> {
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(file)?).collect();
     all.ok().filter(|all| !all.is_empty()).ok_or_else(|| no_certificate(file))
 }
 
-fn no_certificate(file: &Path) -> Message {
+pub(crate) fn private_key(file: &Path) -> Result<PrivateKeyDer<'static>, Message> {
+    PrivateKeyDer::from_pem_slice(&read(file)?)
+        .map_err(|_| message!("{} has no key in PEM without a password", file.display()))
+}
+
+pub(crate) fn no_certificate(file: &Path) -> Message {
     message!("{} has no certificate in PEM", file.display())
 }

@@ -1,9 +1,10 @@
-//! TLS towards servers that are not ours: a province's platform, its book and its database. The links between clients and
-//! nodes have their own, in `client::trust`.
+//! TLS with programs that are not ours: a province's platform, its book and its database, hospitals, and browsers. The links
+//! between clients and nodes have their own, in `client::trust`.
 
 mod config;
 mod connector;
 mod explain;
+mod server;
 #[cfg(test)]
 mod tests;
 mod verifier;
@@ -11,6 +12,7 @@ mod verifier;
 pub use config::{Identity, client_config};
 pub use connector::{Connector, Stream};
 pub use explain::{explain, no_tls};
+pub use server::{ClientAuthority, ServerCertificate};
 
 use rustls::crypto::CryptoProvider;
 use std::sync::Arc;

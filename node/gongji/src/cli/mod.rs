@@ -14,6 +14,7 @@ pub mod completion;
 pub mod config;
 pub mod console;
 pub mod debug;
+pub mod desk;
 pub mod export;
 pub mod feed;
 pub mod gateway;
@@ -25,6 +26,7 @@ pub mod query;
 pub mod reconcile;
 pub mod restore;
 mod runtime;
+mod service;
 pub mod start;
 pub mod statement;
 pub mod statistics;
@@ -116,6 +118,8 @@ enum Command {
     /// Speaks the national platform's interface with hospitals and pharmacies, or plays the platform for
     /// vendors
     Gateway(gateway::GatewayArgs),
+    /// Serves the pages in which clerks work: the counter, the month's end, and approvals
+    Desk(desk::DeskArgs),
     /// Takes backups of a running cluster, and checks them
     #[command(subcommand)]
     Backup(backup::BackupCommand),
@@ -184,6 +188,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Trail(args) => Ok(trail::run(&args)?),
         Command::Debug(command) => block_on(debug::run(command)),
         Command::Gateway(args) => block_on(gateway::run(args)),
+        Command::Desk(args) => block_on(desk::run(args)),
         Command::Backup(command) => backup::run(command),
         Command::Restore(args) => Ok(restore::run(&args)?),
         Command::Recover(args) => Ok(restore::recover(&args)?),

@@ -1,0 +1,191 @@
+//! The basis of an item: those parts of the ledger's records on which the maker has decided.
+//!
+//! It is read for the draft, and again before the item goes on. It leaves out what moves in the ordinary course of a day, such
+//! as balances, unless the decision is about just that.
+
+use crate::error::Result;
+use client::trust::Office;
+use client::{Client, Outcome, Read};
+use proto::v1::event::Kind;
+use proto::v1::{self as pb};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The most rows that a node puts into a page.
+const PAGE_ROWS: u32 = 1_000;
+
+/// A record on which a transaction rests.
+#[derive(Clone, Debug)]
+pub enum Record {
+    /// Who a person is, and where and how they are insured.
+    Person(String),
+    /// The parties and the state of a relation.
+    Relation(String),
+    /// The same, and all that the donor has given or asked to give.
+    Quota(String),
+    /// The same, and the part of it that is left.
+    UnusedQuota(String),
+    Offer(String),
+    Line(Line, LineUse),
+}
+
+/// A line of a month's clearing.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Line {
+    pub month: String,
+    pub payer: String,
+    pub payee: String,
+}
+
+/// What is done to a line.
+#[derive(Clone, Copy, Debug)]
+pub enum LineUse {
+    Confirm,
+    Dispute,
+    Pay,
+    Recall,
+}
+
+impl Record {
+    /// The id of the record in the ledger.
+    pub fn id(&self) -> String {
+        match self {
+            Record::Person(id)
+            | Record::Relation(id)
+            | Record::Quota(id)
+            | Record::UnusedQuota(id)
+            | Record::Offer(id) => id.clone(),
+            Record::Line(Line { month, payer, payee }, _) => format!("{month} {payer} {payee}"),
+        }
+    }
+}
+
+/// Reads records as an office sees them. One that is missing or hidden is null.
+pub async fn read(client: &Client, office: Office, records: &[Record]) -> Result<Vec<Value>> {
+    let province = office.to_string();
+    let lines = read_lines(client, &province, records).await?;
+    let mut basis = Vec::new();
+    for record in records {
+        let facts = match record {
+            Record::Person(id) => found(client.person(id).await)?.as_ref().map(person_facts),
+            Record::Relation(id) => found(client.relation(id).await)?.as_ref().map(relation_facts),
+            Record::Quota(id) => found(client.relation(id).await)?.as_ref().map(quota_facts),
+            Record::UnusedQuota(id) => found(client.relation(id).await)?.as_ref().map(unused_quota_facts),
+            Record::Offer(id) => {
+                found(client.offer(id).await)?.map(|offer| json!([offer.state, offer.amount]))
+            }
+            Record::Line(line, purpose) => lines.get(line).map(|line| line_facts(line, *purpose, &province)),
+        };
+        basis.push(facts.unwrap_or_default());
+    }
+    Ok(basis)
+}
+
+fn found<T>(answer: std::result::Result<Read<T>, client::Error>) -> Result<Option<T>> {
+    match answer {
+        Ok(read) => Ok(Some(read.value)),
+        Err(client::Error::Absent { .. }) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Reads the lines among the records, which are all of one month, with as few others as the filters allow.
+async fn read_lines(
+    client: &Client,
+    province: &str,
+    records: &[Record],
+) -> Result<BTreeMap<Line, pb::ClearingLine>> {
+    let lines: Vec<&Line> = records
+        .iter()
+        .filter_map(|record| if let Record::Line(line, _) = record { Some(line) } else { None })
+        .collect();
+    let Some(first) = lines.first() else { return Ok(BTreeMap::new()) };
+    let mut pages = client.clearing(&first.month).province(province).page_size(PAGE_ROWS);
+    if lines.iter().all(|line| province_of(&line.payer) == province_of(&first.payer)) {
+        pages = pages.payer(province_of(&first.payer));
+    }
+    if lines.iter().all(|line| province_of(&line.payee) == province_of(&first.payee)) {
+        pages = pages.payee(province_of(&first.payee));
+    }
+    let rows = match pages.all().await {
+        // The month is not closed, which the forecast tells the maker.
+        Err(client::Error::Absent { .. }) => Vec::new(),
+        rows => rows?,
+    };
+    let key = |row: &pb::ClearingLine| Line {
+        month: row.month.clone(),
+        payer: row.payer.clone(),
+        payee: row.payee.clone(),
+    };
+    Ok(rows.into_iter().map(|row| (key(&row), row)).collect())
+}
+
+fn province_of(area: &str) -> &str {
+    area.get(..2).unwrap_or_default()
+}
+
+fn person_facts(person: &pb::Person) -> Value {
+    json!({
+        "person": person.person,
+        "former_ids": person.former_ids,
+        "insurance": person.insurance,
+        "area": person.area,
+        "status": person.status,
+        "died_on": person.died_on,
+        "transfer": person.transfer,
+        "is_suspended": person.suspension.is_some(),
+    })
+}
+
+fn relation_facts(relation: &pb::Relation) -> Value {
+    json!({"donor": relation.donor, "beneficiary": relation.beneficiary, "state": relation.state})
+}
+
+/// A raise adds to the quota. So of two drafts that were made from the same page, only one may go through.
+fn quota_facts(relation: &pb::Relation) -> Value {
+    json!({
+        "relation": relation_facts(relation),
+        // The limit of direct aid is all that it has paid.
+        "limit": relation.direct.is_none().then_some(&relation.limit),
+        "expires_at": relation.expires_at.map(|time| time.to_string()),
+        "offers": relation.offers,
+        "applications": relation.applications,
+    })
+}
+
+fn unused_quota_facts(relation: &pb::Relation) -> Value {
+    json!({"quota": quota_facts(relation), "unused": relation.unused, "historic": relation.historic})
+}
+
+/// The facts that matter to a province. The other side's confirmation never does.
+fn line_facts(line: &pb::ClearingLine, purpose: LineUse, province: &str) -> Value {
+    match purpose {
+        LineUse::Confirm => {
+            let is_payer = province_of(&line.payer) == province;
+            let is_confirmed = if is_payer { line.payer_confirmed } else { line.payee_confirmed };
+            json!({"amount": line.amount, "is_confirmed": is_confirmed, "disputes": line.disputes.len()})
+        }
+        LineUse::Dispute => {
+            let own = line.disputes.iter().filter(|dispute| dispute.province == province);
+            json!({"amount": line.amount, "own_disputes": own.count()})
+        }
+        LineUse::Pay => json!({
+            "amount": line.amount,
+            "paid": line.paid,
+            "advanced": line.advanced,
+            "recall": line.recall,
+            "disputes": line.disputes.len(),
+        }),
+        LineUse::Recall => json!({"paid": line.paid, "recall": line.recall}),
+    }
+}
+
+/// Whose money pays a premium, and how much is left in cash, by a forecast. None for every other forecast.
+pub fn promised_parts(forecast: &Outcome) -> Option<Value> {
+    let Outcome::Done(receipt) = forecast else { return None };
+    receipt.events.iter().find_map(|event| {
+        let Some(Kind::Settled(settled)) = &event.kind else { return None };
+        let legs: Vec<Value> = settled.legs.iter().map(|leg| json!([leg.relation, leg.amount])).collect();
+        Some(json!({"own": settled.own, "legs": legs, "cash": settled.cash}))
+    })
+}

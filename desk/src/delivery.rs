@@ -1,0 +1,184 @@
+//! Sends the transactions of a released item until the ledger has answered each one for good.
+//!
+//! Their request ids are in the store, so they may be sent any number of times, also by a later process. What may have reached
+//! the ledger stays unknown until the ledger itself says what became of it.
+
+use crate::item::{Item, State};
+use crate::results::{self, is_refusal};
+use client::{Client, Outcome, Prepared, Reason};
+use proto::v1 as pb;
+use std::collections::HashMap;
+use std::time::{Duration, SystemTime};
+use tokio::time::sleep;
+
+const MIN_BACKOFF: Duration = Duration::from_millis(250);
+const MAX_BACKOFF: Duration = Duration::from_secs(15);
+/// How much ledger time may be behind the desk's clock, for the search for a decision.
+const CLOCK_MARGIN: Duration = Duration::from_secs(86_400);
+
+/// What one attempt has shown about a transaction.
+#[derive(Debug, PartialEq)]
+enum Verdict {
+    Final(Box<pb::Result>),
+    /// It has not left the desk.
+    NotSent,
+    /// It may have been done, or may still be.
+    Unknown,
+    /// The ledger has forgotten ids of this age. It will not be done from now on, but it may have been.
+    Expired,
+}
+
+/// The sending of one item.
+pub struct Delivery {
+    sender: Client,
+    /// The item, with the results that have arrived.
+    item: Item,
+    /// True if an earlier attempt may have reached the ledger.
+    may_have_reached: bool,
+}
+
+impl Delivery {
+    /// `is_first` is true only for the process and the request that have released the item.
+    pub fn new(client: &Client, item: Item, is_first: bool) -> Delivery {
+        let mut sender = client.on_behalf_of(&item.sender());
+        if let Some(check) = &item.check {
+            sender = sender.approved_by(&check.checker.login);
+        }
+        Delivery { sender, item, may_have_reached: !is_first }
+    }
+
+    /// Returns the item when nothing is left to try.
+    pub async fn run(mut self) -> Item {
+        let mut backoff = MIN_BACKOFF;
+        loop {
+            let due = self.due_steps();
+            if due.is_empty() {
+                self.item.state = outcome(&self.item);
+                return self.item;
+            }
+            let expired = self.attempt(&due).await;
+            if !expired.is_empty() && expired == self.due_steps() && self.search(&expired).await.is_ok() {
+                self.item.is_given_up = expired.iter().any(|step| self.item.steps[*step].result.is_none());
+                if self.item.is_given_up {
+                    return self.item;
+                }
+            }
+            if self.due_steps() == due {
+                tracing::warn!(item = %self.item.id, "the outcome of an item is not known yet");
+                sleep(backoff).await;
+                backoff = (backoff * 2).min(MAX_BACKOFF);
+            }
+        }
+    }
+
+    /// The steps to send now. Those of a clearing go together. Any other one goes only when all before it were done.
+    fn due_steps(&self) -> Vec<usize> {
+        let steps = &self.item.steps;
+        let unanswered = (0..steps.len()).filter(|step| steps[*step].result.is_none());
+        if self.item.month.is_some() {
+            unanswered.collect()
+        } else if steps.iter().filter_map(|step| step.result.as_ref()).any(is_refusal) {
+            Vec::new()
+        } else {
+            unanswered.take(1).collect()
+        }
+    }
+
+    /// Sends some steps, and notes their final results. Returns the steps whose ids have expired.
+    async fn attempt(&mut self, steps: &[usize]) -> Vec<usize> {
+        let batch: Vec<Prepared> = steps.iter().map(|step| self.item.steps[*step].prepared()).collect();
+        let answers = match &batch[..] {
+            [single] => vec![self.sender.submit(single).await],
+            batch => self.sender.submit_batch(batch).await,
+        };
+        let may_have_reached = self.may_have_reached;
+        let mut expired = Vec::new();
+        for (step, answer) in steps.iter().zip(answers) {
+            if let Err(error) = &answer {
+                tracing::warn!(item = %self.item.id, why = %error, "a transaction is not sent");
+            }
+            match judge(answer, may_have_reached) {
+                Verdict::Final(result) => self.item.steps[*step].result = Some(results::to_json(&result)),
+                Verdict::NotSent => {}
+                Verdict::Unknown => self.may_have_reached = true,
+                Verdict::Expired => {
+                    self.may_have_reached = true;
+                    expired.push(*step);
+                }
+            }
+        }
+        expired
+    }
+
+    /// Looks for some steps among the decisions that the ledger has recorded under the sender's name.
+    async fn search(&mut self, steps: &[usize]) -> Result<(), client::Error> {
+        let request_id = |step: &usize| Some((self.item.steps[*step].request_id.clone()?, *step));
+        let wanted: HashMap<String, usize> = steps.iter().filter_map(request_id).collect();
+        let earliest = self.item.made_at - CLOCK_MARGIN;
+        let is_earlier = |decision: &pb::DecisionRecord| {
+            decision.at.and_then(|at| SystemTime::try_from(at).ok()).is_some_and(|at| at < earliest)
+        };
+        let mut pages = self.sender.decisions(self.item.sender().to_string());
+        while let Some(page) = pages.next().await? {
+            for result in page.value.iter().filter_map(recorded_result) {
+                if let Some(step) = wanted.get(&result.request_id) {
+                    self.item.steps[*step].result = Some(results::to_json(&result));
+                }
+            }
+            if page.value.iter().any(is_earlier) {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Judges the answer to one attempt. `may_have_reached` is about the attempts before it.
+fn judge(answer: Result<Outcome, client::Error>, may_have_reached: bool) -> Verdict {
+    match answer {
+        Ok(Outcome::Unknown(_)) => Verdict::Unknown,
+        Ok(Outcome::Refused(client::Refused { first: Some(first), .. })) => judge(Ok(*first), true),
+        Ok(Outcome::Refused(refused)) if refused.reason == Reason::RequestExpired => Verdict::Expired,
+        Ok(Outcome::Refused(refused)) if !refused.is_final() => Verdict::Unknown,
+        Ok(outcome) => Verdict::Final(Box::new(results::to_proto(outcome))),
+        // An error is about this attempt alone.
+        Err(_) if may_have_reached => Verdict::Unknown,
+        Err(client::Error::Malformed { field, problem }) => Verdict::Final(Box::new(pb::Result {
+            field,
+            problem,
+            ..results::refusal(Reason::InvalidArgument)
+        })),
+        Err(client::Error::Rejected { reason: Some(reason), .. }) => {
+            Verdict::Final(Box::new(results::refusal(reason)))
+        }
+        Err(_) => Verdict::NotSent,
+    }
+}
+
+/// The result of a recorded decision, without its events. None for a refusal that says nothing about other copies.
+fn recorded_result(decision: &pb::DecisionRecord) -> Option<pb::Result> {
+    let not_final =
+        [Reason::RequestExpired, Reason::RequestTooEarly, Reason::NotBegun, Reason::RequestReused];
+    if not_final.contains(&decision.reason()) {
+        return None;
+    }
+    let position = wire::position_from_proto("decision", &decision.decision).ok()?;
+    Some(pb::Result {
+        request_id: decision.transaction.as_ref()?.request_id.clone(),
+        outcome: decision.outcome,
+        reason: decision.reason,
+        index: position.index,
+        place: position.offset.into(),
+        ..pb::Result::default()
+    })
+}
+
+/// The state of an item that has nothing left to send.
+fn outcome(item: &Item) -> State {
+    let results = item.steps.iter().filter_map(|step| step.result.as_ref());
+    match results.filter(|result| !is_refusal(result)).count() {
+        0 => State::Refused,
+        done if done == item.steps.len() => State::Done,
+        _ => State::PartlyDone,
+    }
+}

@@ -1,0 +1,202 @@
+//! Makes a draft of what a clerk has typed: checks the role and the fields, reads the basis, and forecasts.
+
+use crate::basis::{self, Record};
+use crate::error::{Error, Result};
+use crate::identity_number;
+use crate::item::{Item, State, Step};
+use crate::results;
+use crate::staff::Clerk;
+use crate::verbs::Rule;
+use client::trust::Office;
+use client::{Caller, Client, Outcome, Reason, RequestId};
+use futures::{StreamExt, TryStreamExt, stream};
+use language::tr;
+use proto::v1::transaction::Call;
+use proto::v1::{self as pb};
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::time::SystemTime;
+use uuid::Uuid;
+use wire::json::JsonCodec;
+
+/// The most transactions of an item.
+const MAX_STEPS: usize = 2_000;
+const MAX_NOTE_CHARS: usize = 200;
+/// The number of forecasts that one draft asks for at a time.
+const PARALLEL_FORECASTS: usize = 16;
+
+/// The request for a new item.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Typed {
+    transactions: Vec<Value>,
+    note: Option<String>,
+}
+
+/// A transaction that is well-formed, and that its maker may prepare.
+struct Checked {
+    /// It is in canonical form, with its caller, and without a request id.
+    message: pb::Transaction,
+    rule: Rule,
+    caller: Office,
+}
+
+/// Checks a request, and makes an item of it. It has neither a basis nor forecasts yet.
+pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
+    if !(1..=MAX_STEPS).contains(&typed.transactions.len()) {
+        let text = || tr!("an item has between 1 and {} transactions", MAX_STEPS);
+        return Err(Error::bad_request("ITEM_SIZE", text).at("transactions"));
+    }
+    let in_step = |(step, json)| check_transaction(maker, json).map_err(|error| error.in_step(step));
+    let checked: Vec<Checked> = typed.transactions.iter().enumerate().map(in_step).collect::<Result<_>>()?;
+    let subjects: BTreeSet<String> = checked.iter().map(|step| step.rule.subject.clone()).collect();
+    if subjects.len() < checked.len() || !belong_together(&checked) {
+        let text =
+            || tr!("only different steps of one month's clearing, or a death and its day, make one item");
+        return Err(Error::bad_request("ITEM_MIXED", text).at("transactions"));
+    }
+
+    let Checked { rule, caller, .. } = &checked[0];
+    Ok(Item {
+        id: Uuid::now_v7(),
+        state: State::Draft,
+        needs_approval: rule.needs_approval,
+        role: rule.role,
+        office: maker.office,
+        caller: *caller,
+        maker: maker.into(),
+        made_at: SystemTime::now(),
+        note: check_note(typed.note)?,
+        check: None,
+        released_at: None,
+        outdated_by: None,
+        is_given_up: false,
+        month: rule.month.clone(),
+        subjects,
+        basis: Vec::new(),
+        steps: checked.iter().map(Checked::to_step).collect(),
+    })
+}
+
+/// Checks the note of a maker or a checker. An empty one is none.
+pub fn check_note(note: Option<String>) -> Result<Option<String>> {
+    let Some(note) = note.as_deref().map(str::trim).filter(|note| !note.is_empty()) else { return Ok(None) };
+    if note.chars().count() > MAX_NOTE_CHARS {
+        let text = || tr!("a note has at most {} characters", MAX_NOTE_CHARS);
+        return Err(Error::bad_request("NOTE_TOO_LONG", text).at("note"));
+    }
+    identity_number::refuse_in(note).map_err(|error| error.at("note"))?;
+    Ok(Some(note.to_owned()))
+}
+
+fn check_transaction(maker: &Clerk, json: &Value) -> Result<Checked> {
+    let fields: Vec<&Value> = json.as_object().into_iter().flat_map(|object| object.values()).collect();
+    let [verb] = fields[..] else {
+        let text = || tr!("a transaction has one verb, and neither a caller nor a request id");
+        return Err(Error::bad_request("MALFORMED", text).at("transactions"));
+    };
+    identity_number::refuse_in_fields(verb, "")?;
+    let typed: pb::Transaction = JsonCodec::of("Transaction")
+        .read(&json.to_string())
+        .map_err(|error| Error::malformed(&error.field, &error.problem))?;
+
+    let rule = rule_of(&typed)?;
+    maker.require_any(&[rule.role])?;
+    let caller = rule.caller(maker.office).ok_or_else(wrong_office)?;
+    let message = canonical(typed, caller)?;
+    // An id may be typed in capitals, so the subject comes from the canonical form.
+    Ok(Checked { rule: rule_of(&message)?, message, caller })
+}
+
+fn rule_of(message: &pb::Transaction) -> Result<Rule> {
+    let rule = message.call.as_ref().and_then(Rule::of);
+    rule.ok_or_else(|| {
+        Error::forbidden("VERB_NOT_OFFERED", || tr!("the desk does not offer this transaction"))
+    })
+}
+
+/// The error for work that the office of a person cannot do.
+pub fn wrong_office() -> Error {
+    Error::forbidden("WRONG_OFFICE", || tr!("this is the work of another office"))
+}
+
+/// Adds the caller, and writes the transaction as the ledger will record it.
+fn canonical(typed: pb::Transaction, office: Office) -> Result<pb::Transaction> {
+    let caller = match office {
+        Office::National => Caller::National,
+        Office::Province(_) => Caller::province(office.to_string()),
+        Office::Area(_) => Caller::agency(office.to_string()),
+    };
+    let request_id = RequestId::fresh().to_string();
+    let whole = pb::Transaction { request_id, caller: Some((&caller).into()), ..typed };
+    let read = wire::transaction_from_proto(&whole)
+        .map_err(|error| Error::malformed(&error.field, &error.problem))?;
+    Ok(pb::Transaction { request_id: String::new(), ..wire::transaction_to_proto(&read) })
+}
+
+fn belong_together(steps: &[Checked]) -> bool {
+    let calls: Vec<&Call> = steps.iter().filter_map(|step| step.message.call.as_ref()).collect();
+    match calls[..] {
+        [_] => true,
+        [Call::RegisterDeath(death), Call::DateDeath(date)] => death.person == date.person,
+        _ => steps.iter().all(|step| step.rule.is_about_line() && step.rule.month == steps[0].rule.month),
+    }
+}
+
+impl Checked {
+    fn to_step(&self) -> Step {
+        let transaction = JsonCodec::of("Transaction").write_short(&self.message);
+        Step { transaction, forecast: None, promised_parts: None, request_id: None, result: None }
+    }
+}
+
+/// Adds the basis and the forecasts to a new item.
+pub async fn complete(client: &Client, item: &mut Item) -> Result<()> {
+    item.basis = read_basis(client, item).await?;
+    // A city's clerk prepares this in the province's name, so the ledger cannot check that the person is the city's.
+    if item.caller != item.office && item.basis.iter().any(|person| person["area"] != item.office.to_string())
+    {
+        return Err(wrong_office());
+    }
+
+    let sender = client.on_behalf_of(&item.sender());
+    let forecasts = stream::iter(0..item.steps.len()).map(|step| forecast(&sender, &item.steps[step]));
+    let forecasts: Vec<Outcome> = forecasts.buffered(PARALLEL_FORECASTS).try_collect().await?;
+    for (place, (step, forecast)) in item.steps.iter_mut().zip(forecasts).enumerate() {
+        // The day of a death is forecast before the death is registered, so this refusal says nothing.
+        if place > 0
+            && matches!(&forecast, Outcome::Refused(refused) if refused.reason == Reason::NotDeceased)
+        {
+            continue;
+        }
+        step.promised_parts = basis::promised_parts(&forecast);
+        let result = pb::Result { request_id: String::new(), ..results::to_proto(forecast) };
+        step.forecast = Some(results::to_json(&result));
+    }
+    Ok(())
+}
+
+/// True if the records and the promises of an item are still those of its draft.
+pub async fn is_current(client: &Client, item: &Item) -> Result<bool> {
+    let sender = client.on_behalf_of(&item.sender());
+    for step in item.steps.iter().filter(|step| step.promised_parts.is_some()) {
+        if basis::promised_parts(&forecast(&sender, step).await?) != step.promised_parts {
+            return Ok(false);
+        }
+    }
+    Ok(read_basis(client, item).await? == item.basis)
+}
+
+/// Reads the basis with the maker's rights, also for an approver, who may see more and so would find differences.
+async fn read_basis(client: &Client, item: &Item) -> Result<Vec<Value>> {
+    let mut records: Vec<Record> = Vec::new();
+    for step in &item.steps {
+        records.extend(rule_of(&step.message())?.rests_on);
+    }
+    basis::read(&client.on_behalf_of(&item.maker_name()), item.office, &records).await
+}
+
+async fn forecast(sender: &Client, step: &Step) -> Result<Outcome> {
+    Ok(sender.forecast(&step.prepared()).await?.value)
+}

@@ -1,0 +1,125 @@
+//! The errors with which the desk answers. Each has a reason for programs, and a text in both languages.
+
+use crate::item::ItemId;
+use crate::results::reason_text;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use language::relayed::FIELD;
+use language::{in_chinese, in_english, tr};
+use program::mask::replace_secrets;
+use serde_json::{Value, json};
+use tonic::Code;
+
+/// The result of a request, or of a part of it.
+pub type Result<T> = std::result::Result<T, Error>;
+
+/// The answer to a request that was not carried out.
+#[derive(Clone, Debug)]
+pub struct Error {
+    status: StatusCode,
+    body: Value,
+}
+
+impl Error {
+    /// Creates an error. `text` is called once for each language.
+    pub fn new(status: StatusCode, reason: &str, text: impl Fn() -> String) -> Error {
+        let english = masked(&in_english(&text));
+        let texts = json!({"zh": masked(&in_chinese(&text)), "en": english});
+        Error { status, body: json!({"reason": reason, "message": english, "reason_text": texts}) }
+    }
+
+    /// The error for a request that can never succeed.
+    pub fn bad_request(reason: &str, text: impl Fn() -> String) -> Error {
+        Error::new(StatusCode::BAD_REQUEST, reason, text)
+    }
+
+    /// The error for something that this person may not do.
+    pub fn forbidden(reason: &str, text: impl Fn() -> String) -> Error {
+        Error::new(StatusCode::FORBIDDEN, reason, text)
+    }
+
+    /// The error for a field of a transaction. Its path begins with the verb, which the answer leaves out.
+    pub fn malformed(path: &str, problem: &str) -> Error {
+        let field = path.split_once('.').map_or(path, |(_, inside)| inside);
+        let name = field.rsplit('.').next().unwrap_or_default();
+        let text = || {
+            let name = language::chinese(name).unwrap_or(name);
+            tr!("{name} {problem}", name, FIELD.translate(problem)).trim().to_owned()
+        };
+        Error::bad_request("MALFORMED", text).at(field)
+    }
+
+    /// The error for an address that has nothing, or nothing that this person may see.
+    pub fn not_found() -> Error {
+        let text = || tr!("there is no such record, or you may not see it");
+        Error::new(StatusCode::NOT_FOUND, "NOT_FOUND", text)
+    }
+
+    /// The error for a task that has panicked, which is logged already.
+    pub fn bug() -> Error {
+        let text = || tr!("the desk has failed. Tell the operators of the system");
+        Error::new(StatusCode::INTERNAL_SERVER_ERROR, "INTERNAL", text)
+    }
+
+    /// Names the field beside which the page shows the error.
+    pub fn at(self, field: &str) -> Error {
+        self.with("field", masked(field).into())
+    }
+
+    /// Names the transaction of an item, from 0.
+    pub fn in_step(self, step: usize) -> Error {
+        self.with("step", step.into())
+    }
+
+    /// Names the item that is in the way.
+    pub fn because_of(self, item: ItemId) -> Error {
+        self.with("item", item.to_string().into())
+    }
+
+    fn with(mut self, name: &str, value: Value) -> Error {
+        self.body[name] = value;
+        self
+    }
+}
+
+/// Parsers quote what they cannot read, and that may be an identity number.
+fn masked(text: &str) -> String {
+    replace_secrets(text, |_| "***".into())
+}
+
+impl From<client::Error> for Error {
+    fn from(error: client::Error) -> Error {
+        match &error {
+            client::Error::Malformed { field, problem } => Error::malformed(field, problem),
+            client::Error::Absent { .. } => Error::not_found(),
+            client::Error::Rejected { code, reason: Some(reason), message } => {
+                let status = match code {
+                    Code::PermissionDenied => StatusCode::FORBIDDEN,
+                    Code::InvalidArgument => StatusCode::BAD_REQUEST,
+                    Code::FailedPrecondition => StatusCode::CONFLICT,
+                    _ => StatusCode::BAD_GATEWAY,
+                };
+                Error::new(status, reason.as_str_name(), || message.clone())
+                    .with("reason_text", reason_text(*reason))
+            }
+            _ => {
+                tracing::warn!(why = masked(&error.to_string()), "a call of the ledger has failed");
+                let text = || tr!("the ledger does not answer, and nothing was done. Try again later");
+                Error::new(StatusCode::SERVICE_UNAVAILABLE, "LEDGER_UNREACHABLE", text)
+            }
+        }
+    }
+}
+
+impl IntoResponse for Error {
+    fn into_response(self) -> Response {
+        let code = self.status.as_u16();
+        let Error { status, body } = self.with("code", code.into());
+        (status, json_response(&json!({"error": body}))).into_response()
+    }
+}
+
+/// An answer in JSON.
+pub fn json_response(body: &Value) -> Response {
+    ([(header::CONTENT_TYPE, "application/json")], body.to_string()).into_response()
+}

@@ -1,0 +1,323 @@
+//! An item (业务单): one piece of work, with who may see it and who may do what with it.
+//!
+//! ```text
+//! draft ──► waiting ──► unknown ──► done, refused, partly_done
+//!   │ └────────┼───────────▲
+//!   └──────────┴──► withdrawn, outdated, rejected
+//! ```
+//!
+//! These types are also the format of the store. A new field needs a default.
+
+use crate::results::is_refusal;
+use crate::staff::{Clerk, Role, staff_name};
+use client::trust::{Name, Office};
+use client::{Prepared, RequestId};
+use proto::v1 as pb;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::time::{Duration, SystemTime};
+use uuid::Uuid;
+use wire::json::JsonCodec;
+
+/// The time within which a draft must be sent.
+const DRAFT_LIFETIME: Duration = Duration::from_secs(3_600);
+/// The time within which an item must be approved.
+const WAITING_LIFETIME: Duration = Duration::from_secs(7 * 86_400);
+
+/// The id of an item: a UUIDv7, so that ids are in the order of time.
+pub type ItemId = Uuid;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    Draft,
+    /// It waits for a second person.
+    Waiting,
+    /// It is released for sending, and may have reached the ledger.
+    Unknown,
+    Done,
+    Refused,
+    PartlyDone,
+    Rejected,
+    Withdrawn,
+    Outdated,
+}
+
+/// The reason why an item is outdated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outdated {
+    /// It is too old.
+    Age,
+    /// The records on which it rests have changed.
+    Records,
+    /// Its maker has lost the role, or has left the office.
+    Maker,
+}
+
+/// What a person can do with an item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Action {
+    Send,
+    Approve,
+    Reject,
+    Withdraw,
+}
+
+/// The maker or the checker of an item.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Signer {
+    pub login: String,
+    pub name: String,
+}
+
+/// The second person's decision.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Check {
+    pub checker: Signer,
+    pub at: SystemTime,
+    pub note: Option<String>,
+}
+
+/// One transaction of an item. Transactions and results are in the JSON of the API.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Step {
+    /// The transaction, without a request id.
+    pub transaction: Value,
+    pub forecast: Option<Value>,
+    /// The parts of a premium, as the forecast has promised them.
+    pub promised_parts: Option<Value>,
+    /// It is made when the item is released, and stored before anything is sent.
+    pub request_id: Option<String>,
+    /// The final result.
+    pub result: Option<Value>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Item {
+    #[serde(with = "as_text")]
+    pub id: ItemId,
+    pub state: State,
+    pub needs_approval: bool,
+    /// The role that the maker needs.
+    pub role: Role,
+    /// The maker's office.
+    #[serde(with = "office_as_text")]
+    pub office: Office,
+    /// The office in whose name it is sent, and whose approver it needs.
+    #[serde(with = "office_as_text")]
+    pub caller: Office,
+    pub maker: Signer,
+    pub made_at: SystemTime,
+    pub note: Option<String>,
+    pub check: Option<Check>,
+    pub released_at: Option<SystemTime>,
+    pub outdated_by: Option<Outdated>,
+    /// True if its outcome stays unknown, because the ledger has forgotten its request ids.
+    pub is_given_up: bool,
+    /// The month whose clearing it is about.
+    pub month: Option<String>,
+    pub subjects: BTreeSet<String>,
+    pub basis: Vec<Value>,
+    pub steps: Vec<Step>,
+}
+
+impl State {
+    /// The states in which an item may end.
+    pub const OUTCOMES: [State; 7] = [
+        State::Done,
+        State::Refused,
+        State::PartlyDone,
+        State::Rejected,
+        State::Withdrawn,
+        State::Outdated,
+        State::Unknown,
+    ];
+
+    /// The name in the log and in the metrics.
+    pub fn name(self) -> &'static str {
+        match self {
+            State::Draft => "draft",
+            State::Waiting => "waiting",
+            State::Unknown => "unknown",
+            State::Done => "done",
+            State::Refused => "refused",
+            State::PartlyDone => "partly_done",
+            State::Rejected => "rejected",
+            State::Withdrawn => "withdrawn",
+            State::Outdated => "outdated",
+        }
+    }
+}
+
+impl From<&Clerk> for Signer {
+    fn from(clerk: &Clerk) -> Signer {
+        Signer { login: clerk.login.clone(), name: clerk.name.clone() }
+    }
+}
+
+impl Step {
+    /// The message of the API, without a request id.
+    pub fn message(&self) -> pb::Transaction {
+        let read = JsonCodec::of("Transaction").read(&self.transaction.to_string());
+        read.expect("the desk has written this transaction, and the API keeps all its names")
+    }
+
+    /// The transaction as it is sent. Before the release it has a new request id each time, for forecasts.
+    pub fn prepared(&self) -> Prepared {
+        let request_id = self.request_id.clone().unwrap_or_else(|| RequestId::fresh().to_string());
+        Prepared::new(&pb::Transaction { request_id, ..self.message() }).expect("the desk has made this id")
+    }
+}
+
+impl Item {
+    /// True while it waits, or the desk is sending it. Meanwhile no other item may have one of its subjects.
+    pub fn is_open(&self) -> bool {
+        self.state == State::Waiting || self.is_being_sent()
+    }
+
+    pub fn is_being_sent(&self) -> bool {
+        self.state == State::Unknown && !self.is_given_up
+    }
+
+    /// True for a draft or a waiting item whose time is over.
+    pub fn is_too_old(&self) -> bool {
+        let lifetime = match self.state {
+            State::Draft => DRAFT_LIFETIME,
+            State::Waiting => WAITING_LIFETIME,
+            _ => return false,
+        };
+        self.made_at.elapsed().is_ok_and(|age| age > lifetime)
+    }
+
+    /// The name under which the nodes know the maker.
+    pub fn maker_name(&self) -> Name {
+        staff_name(self.office, &self.maker.login)
+    }
+
+    /// The name under which it is sent: the maker's login, in the office of the caller.
+    pub fn sender(&self) -> Name {
+        staff_name(self.caller, &self.maker.login)
+    }
+
+    pub fn is_made_by(&self, clerk: &Clerk) -> bool {
+        self.maker.login == clerk.login
+    }
+
+    /// True if the maker, as the settings have this person now, could still make it.
+    pub fn could_be_made_by(&self, maker: &Clerk) -> bool {
+        maker.office == self.office && maker.has(self.role)
+    }
+
+    /// True for the maker and, once it is more than a draft, for the staff of its office and of its province.
+    pub fn is_visible_to(&self, clerk: &Clerk) -> bool {
+        self.is_made_by(clerk) || self.state != State::Draft && clerk.office.contains(self.office)
+    }
+
+    /// True if a person is entitled to an action, whatever the item's state is.
+    pub fn entitles(&self, clerk: &Clerk, action: Action) -> bool {
+        match action {
+            Action::Send => self.is_made_by(clerk) && self.could_be_made_by(clerk),
+            Action::Withdraw => self.is_made_by(clerk),
+            Action::Approve | Action::Reject => {
+                clerk.has(Role::Approver) && !self.is_made_by(clerk) && clerk.office.contains(self.caller)
+            }
+        }
+    }
+
+    /// True if the ledger would have refused one of its transactions when it was drafted.
+    pub fn is_forecast_refused(&self) -> bool {
+        self.steps.iter().filter_map(|step| step.forecast.as_ref()).any(is_refusal)
+    }
+
+    /// The actions that a page offers to a person now.
+    pub fn actions_of(&self, clerk: &Clerk) -> Vec<Action> {
+        let possible: &[Action] = match self.state {
+            _ if self.is_too_old() => &[],
+            State::Draft if !self.is_forecast_refused() => &[Action::Send],
+            State::Waiting => &[Action::Approve, Action::Reject, Action::Withdraw],
+            _ => &[],
+        };
+        possible.iter().copied().filter(|action| self.entitles(clerk, *action)).collect()
+    }
+
+    pub fn outdate(&mut self, cause: Outdated) {
+        self.state = State::Outdated;
+        self.outdated_by = Some(cause);
+    }
+
+    /// Releases it for sending. From here on, its transactions have their request ids.
+    pub fn release(&mut self) {
+        self.state = State::Unknown;
+        self.released_at = Some(SystemTime::now());
+        for step in &mut self.steps {
+            step.request_id = Some(RequestId::fresh().to_string());
+        }
+    }
+
+    /// The item as a person's page gets it.
+    pub fn to_json(&self, viewer: &Clerk) -> Value {
+        let is_too_old = self.is_too_old();
+        let step = |step: &Step| {
+            without_nulls(
+                json!({"transaction": step.transaction, "forecast": step.forecast, "result": step.result}),
+            )
+        };
+        let check = self.check.as_ref();
+        without_nulls(json!({
+            "id": self.id.to_string(),
+            "state": if is_too_old { State::Outdated } else { self.state },
+            "outdated_by": if is_too_old { Some(Outdated::Age) } else { self.outdated_by },
+            "is_given_up": self.is_given_up.then_some(true),
+            "needs_approval": self.needs_approval,
+            "office": self.office.to_string(),
+            "maker": self.maker,
+            "made_at": rfc_3339(self.made_at),
+            "checker": check.map(|check| &check.checker),
+            "checked_at": check.map(|check| rfc_3339(check.at)),
+            "sent_at": self.released_at.map(rfc_3339),
+            "note": self.note,
+            "checker_note": check.and_then(|check| check.note.as_ref()),
+            "may": self.actions_of(viewer),
+            "steps": self.steps.iter().map(step).collect::<Vec<_>>(),
+        }))
+    }
+}
+
+fn without_nulls(mut object: Value) -> Value {
+    if let Some(fields) = object.as_object_mut() {
+        fields.retain(|_, value| !value.is_null());
+    }
+    object
+}
+
+fn rfc_3339(time: SystemTime) -> String {
+    prost_types::Timestamp { nanos: 0, ..time.into() }.to_string()
+}
+
+mod as_text {
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+    use std::fmt::Display;
+
+    pub fn serialize<S: Serializer>(value: &impl Display, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(value)
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<super::ItemId, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
+    }
+}
+
+mod office_as_text {
+    pub use super::as_text::serialize;
+    use client::trust::Office;
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer};
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Office, D::Error> {
+        Office::parse(&String::deserialize(deserializer)?).ok_or_else(|| D::Error::custom("not an office"))
+    }
+}

@@ -1,0 +1,67 @@
+//! Writes the outcomes of transactions as the HTTP API of the nodes does.
+
+use client::{Outcome, ReasonText, Receipt};
+use proto::v1::{self as pb, Reason};
+use serde_json::{Value, json};
+use wire::json::JsonCodec;
+
+/// The message of the API for an outcome.
+pub fn to_proto(outcome: Outcome) -> pb::Result {
+    let request_id = outcome.request_id().to_string();
+    let decided = |receipt: Receipt, outcome: pb::Outcome| pb::Result {
+        outcome: outcome.into(),
+        index: receipt.index,
+        place: receipt.place,
+        events: receipt.events,
+        ..pb::Result::default()
+    };
+    let result = match outcome {
+        Outcome::Done(receipt) => decided(receipt, pb::Outcome::Done),
+        Outcome::Reversed { receipt, by } => {
+            pb::Result { reversed_by: by, ..decided(receipt, pb::Outcome::Reversed) }
+        }
+        Outcome::Refused(refused) => pb::Result {
+            index: refused.index,
+            place: refused.place,
+            hint: refused.hint.map(|hint| *hint),
+            ..refusal(refused.reason)
+        },
+        Outcome::Unknown(_) => pb::Result { outcome: pb::Outcome::Unknown.into(), ..pb::Result::default() },
+    };
+    pb::Result { request_id, ..result }
+}
+
+/// A refusal that has no place in the log.
+pub fn refusal(reason: Reason) -> pb::Result {
+    pb::Result { outcome: pb::Outcome::Refused.into(), reason: reason.into(), ..pb::Result::default() }
+}
+
+/// A result in JSON, with the texts of its reasons.
+pub fn to_json(result: &pb::Result) -> Value {
+    let mut json = JsonCodec::of("Result").write(result);
+    explain(&mut json);
+    json
+}
+
+/// True for a result in JSON whose transaction was refused.
+pub fn is_refusal(result: &Value) -> bool {
+    result["outcome"] == pb::Outcome::Refused.as_str_name()
+}
+
+/// The explanation and the advice for a reason, in both languages.
+pub fn reason_text(reason: Reason) -> Value {
+    let ReasonText { zh, en, hint_zh, hint_en, .. } = client::explain(reason);
+    json!({"zh": zh, "en": en, "hint_zh": hint_zh, "hint_en": hint_en})
+}
+
+fn explain(value: &mut Value) {
+    let reason = value.get("reason").and_then(Value::as_str).and_then(Reason::from_str_name);
+    match value {
+        Value::Array(values) => values.iter_mut().for_each(explain),
+        Value::Object(fields) => fields.values_mut().for_each(explain),
+        _ => {}
+    }
+    if let Some(reason) = reason.filter(|reason| *reason != Reason::Unspecified) {
+        value["reason_text"] = reason_text(reason);
+    }
+}

@@ -1,0 +1,72 @@
+//! The addresses of the desk, and their answers.
+
+mod guard;
+mod items;
+mod ledger;
+
+pub use guard::Peer;
+
+use crate::desk::Desk;
+use crate::error::{Error, Result, json_response};
+use crate::identity_number::{self, TypedDocument};
+use crate::item::Action;
+use crate::staff::Clerk;
+use axum::extract::{Request, State};
+use axum::http::Method;
+use axum::middleware::{from_fn_with_state, map_response};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+use guard::Json;
+use serde_json::json;
+use std::sync::Arc;
+
+/// The page at `/`.
+const INDEX: &str = "desk/index.html";
+
+/// All addresses. Pages are open to everybody, so that they can explain why somebody is not signed in.
+pub fn router(desk: Arc<Desk>) -> Router {
+    Router::new()
+        .route("/desk/me", get(me))
+        .route("/desk/identify", post(identify))
+        .route("/desk/items", get(items::list).post(items::draft))
+        .route("/desk/items/{id}", get(items::show))
+        .route("/desk/items/{id}/{action}", post(items::act))
+        .route("/v1/{*path}", get(ledger::pass_on))
+        .route_layer(from_fn_with_state(desk.clone(), guard::require_sign_in))
+        .fallback(page)
+        .layer(from_fn_with_state(desk.clone(), guard::admit))
+        .layer(map_response(pages::with_security_headers))
+        .with_state(desk)
+}
+
+async fn page(State(desk): State<Arc<Desk>>, request: Request) -> Response {
+    if ![Method::GET, Method::HEAD].contains(request.method()) {
+        return Error::not_found().into_response();
+    }
+    pages::serve_file(desk.console_files.as_deref(), INDEX, &request)
+}
+
+async fn me(State(desk): State<Arc<Desk>>, Extension(clerk): Extension<Clerk>) -> Response {
+    let open = desk.workflow.store.open_items();
+    let inbox = open.iter().filter(|item| item.actions_of(&clerk).contains(&Action::Approve));
+    json_response(&json!({
+        "login": clerk.login,
+        "name": clerk.name,
+        "office": clerk.office.to_string(),
+        "roles": clerk.roles,
+        "desk": desk.settings.office.to_string(),
+        "has_person_key": desk.person_key.is_some(),
+        "inbox": inbox.count(),
+    }))
+}
+
+async fn identify(
+    State(desk): State<Arc<Desk>>,
+    Extension(clerk): Extension<Clerk>,
+    Json(document): Json<TypedDocument>,
+) -> Result<Response> {
+    let person = identity_number::identify(desk.person_key.as_ref(), &document)?;
+    tracing::info!(login = clerk.login, "an identity number is turned into an id");
+    Ok(json_response(&person))
+}

@@ -1,0 +1,84 @@
+//! The addresses of items.
+
+use super::guard::{Json, malformed_request};
+use crate::desk::Desk;
+use crate::draft::{Typed, check_note};
+use crate::error::{Error, Result, json_response};
+use crate::item::{Item, ItemId, State as ItemState};
+use crate::staff::Clerk;
+use crate::workflow::Command;
+use axum::Extension;
+use axum::extract::{Path, RawQuery, State};
+use axum::response::Response;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+/// The body of an action.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ActionBody {
+    note: Option<String>,
+}
+
+pub async fn draft(
+    State(desk): State<Arc<Desk>>,
+    Extension(maker): Extension<Clerk>,
+    Json(typed): Json<Typed>,
+) -> Result<Response> {
+    Ok(json_response(&desk.workflow.draft(&maker, typed).await?.to_json(&maker)))
+}
+
+pub async fn show(
+    State(desk): State<Arc<Desk>>,
+    Extension(viewer): Extension<Clerk>,
+    Path(id): Path<String>,
+) -> Result<Response> {
+    Ok(json_response(&desk.workflow.find(parse_id(&id)?, &viewer).await?.to_json(&viewer)))
+}
+
+pub async fn act(
+    State(desk): State<Arc<Desk>>,
+    Extension(actor): Extension<Clerk>,
+    Path((id, action)): Path<(String, String)>,
+    Json(body): Json<ActionBody>,
+) -> Result<Response> {
+    let command = Command {
+        item: parse_id(&id)?,
+        action: serde_json::from_value(action.into()).map_err(|_| Error::not_found())?,
+        actor: actor.clone(),
+        note: check_note(body.note)?,
+    };
+    // A task of its own finishes the action even if the connection is cut.
+    let task = tokio::spawn(async move { desk.workflow.act(command, &desk.credentials().staff).await });
+    Ok(json_response(&task.await.map_err(|_| Error::bug())??.to_json(&actor)))
+}
+
+pub async fn list(
+    State(desk): State<Arc<Desk>>,
+    Extension(viewer): Extension<Clerk>,
+    RawQuery(query): RawQuery,
+) -> Result<Response> {
+    let query = query.unwrap_or_default();
+    let parameter = |name: &str| query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
+    let store = &desk.workflow.store;
+    let open = |is_wanted: &dyn Fn(&Item) -> bool| -> Vec<Value> {
+        let items = store.open_items().into_iter();
+        let shown = items.filter(|item| is_wanted(item) && item.is_visible_to(&viewer) && !item.is_too_old());
+        shown.map(|item| item.to_json(&viewer)).collect()
+    };
+    let items = match (parameter("list"), parameter("month")) {
+        (Some("inbox"), _) => open(&|item| item.state == ItemState::Waiting),
+        (Some("open"), Some(month)) => open(&|item| item.month.as_deref() == Some(month)),
+        (Some("mine"), _) => {
+            store.made_by(viewer.login.clone()).await?.iter().map(|item| item.to_json(&viewer)).collect()
+        }
+        (Some("open"), None) => return Err(malformed_request().at("month")),
+        _ => return Err(malformed_request().at("list")),
+    };
+    Ok(json_response(&json!({"items": items})))
+}
+
+fn parse_id(text: &str) -> Result<ItemId> {
+    text.parse().map_err(|_| Error::not_found())
+}

@@ -1,0 +1,51 @@
+//! Passes the queries of pages on to the nodes, in the name of the person who is signed in.
+
+use crate::desk::Desk;
+use crate::error::{Error, Result};
+use crate::identity_number;
+use crate::staff::Clerk;
+use axum::Extension;
+use axum::extract::State;
+use axum::http::{StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use percent_encoding::percent_decode_str;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The deadline of a query with all its attempts.
+const DEADLINE: Duration = Duration::from_secs(10);
+/// The answers that never end.
+const STREAMS: [&str; 2] = ["/v1/watch", "/v1/feed"];
+
+/// No header of the browser goes to the node, so nobody can choose another name.
+pub async fn pass_on(
+    State(desk): State<Arc<Desk>>,
+    Extension(clerk): Extension<Clerk>,
+    address: Uri,
+) -> Result<Response> {
+    let path = decode(address.path());
+    if STREAMS.contains(&path.trim_end_matches('/')) {
+        return Err(Error::not_found());
+    }
+    identity_number::refuse_in(&path)?;
+    // A node has made the token of a page, whose digits may look like anything.
+    let parameters = address.query().unwrap_or_default().split('&');
+    for parameter in parameters.filter(|parameter| !parameter.starts_with("page_token=")) {
+        identity_number::refuse_in(&decode(parameter))?;
+    }
+
+    let client = desk.client.on_behalf_of(&clerk.ledger_name()).within(DEADLINE);
+    let target = address.path_and_query().map_or(address.path(), |target| target.as_str());
+    let (head, body) = client.get_json(target).await?.into_parts();
+    // A node that does not know the desk says nothing about whether the person is signed in.
+    let status = if head.status == StatusCode::UNAUTHORIZED { StatusCode::BAD_GATEWAY } else { head.status };
+    let mut response = (status, body).into_response();
+    if let Some(media_type) = head.headers.get(header::CONTENT_TYPE) {
+        response.headers_mut().insert(header::CONTENT_TYPE, media_type.clone());
+    }
+    Ok(response)
+}
+
+fn decode(text: &str) -> String {
+    percent_decode_str(text).decode_utf8_lossy().replace('+', " ")
+}

@@ -1,0 +1,102 @@
+//! The port for browsers and the proxy: connections, TLS and timeouts.
+
+use crate::desk::Desk;
+use crate::monitor;
+use crate::routes::{self, Peer};
+use axum::Router;
+use hyper::Request;
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::server::graceful::{GracefulShutdown, Watcher};
+use hyper_util::service::TowerToHyperService;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::{sleep, timeout};
+
+/// The timeout of a handshake. Meanwhile a person may have to choose a certificate, and type its PIN.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The longest wait for the head of a request. It is longer than the minute for which nginx keeps an idle connection.
+const HEAD_TIMEOUT: Duration = Duration::from_secs(75);
+/// The limit of the head of a request. A sign-on proxy may pass large cookies on.
+const MAX_HEAD_BYTES: usize = 64 << 10;
+/// The backoff after a connection could not be accepted.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+/// The time that requests have to end when the desk stops. The next process goes on with items that are being sent.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl Desk {
+    /// Serves until `stop` ends, and then until the requests in progress have their answers.
+    pub async fn serve(
+        self: Arc<Self>,
+        listener: TcpListener,
+        monitoring: Option<TcpListener>,
+        stop: impl Future<Output = ()>,
+    ) {
+        let shutdown = GracefulShutdown::new();
+        let monitor = async {
+            match monitoring {
+                Some(listener) => monitor::serve(self.clone(), listener).await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            () = stop => {}
+            () = self.accept(listener, &shutdown) => {}
+            () = self.workflow.clone().keep_up(self.settings.keep_items) => {}
+            () = monitor => {}
+        }
+        _ = timeout(STOP_TIMEOUT, shutdown.shutdown()).await;
+    }
+
+    /// Accepts connections for ever. Those beyond the limit wait in the queue of the operating system.
+    async fn accept(self: &Arc<Self>, listener: TcpListener, shutdown: &GracefulShutdown) {
+        let router = routes::router(self.clone());
+        while let Ok(permit) = self.connections.clone().acquire_owned().await {
+            match listener.accept().await {
+                Ok((stream, peer)) => {
+                    let connection =
+                        self.clone().converse(stream, peer.ip(), router.clone(), shutdown.watcher());
+                    tokio::spawn(async move {
+                        connection.await;
+                        drop(permit);
+                    });
+                }
+                Err(why) => {
+                    tracing::warn!(%why, "a connection cannot be accepted");
+                    sleep(ACCEPT_BACKOFF).await;
+                }
+            }
+        }
+    }
+
+    /// Serves one connection.
+    async fn converse(self: Arc<Self>, stream: TcpStream, address: IpAddr, router: Router, watcher: Watcher) {
+        // Without this, answers are only slower.
+        stream.set_nodelay(true).ok();
+        let handshake = self.credentials().certificate.acceptor.accept(stream);
+        let stream = match timeout(HANDSHAKE_TIMEOUT, handshake).await {
+            Ok(Ok(stream)) => stream,
+            // Browsers and load balancers open connections that they never use.
+            Ok(Err(why)) if why.kind() == std::io::ErrorKind::InvalidData => {
+                return tracing::warn!(peer = %address, %why, "a TLS handshake has failed");
+            }
+            Ok(Err(_)) | Err(_) => return,
+        };
+
+        let (_, session) = stream.get_ref();
+        let peer = Peer { address, chain: session.peer_certificates().unwrap_or_default().into() };
+        let router = TowerToHyperService::new(router);
+        let service = service_fn(move |mut request: Request<Incoming>| {
+            request.extensions_mut().insert(peer.clone());
+            router.call(request)
+        });
+        let mut http = http1::Builder::new();
+        http.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(MAX_HEAD_BYTES);
+        // A connection that breaks is the client's matter.
+        _ = watcher.watch(http.serve_connection(TokioIo::new(stream), service)).await;
+    }
+}

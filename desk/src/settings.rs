@@ -1,0 +1,267 @@
+//! Settings of the desk: a TOML file.
+
+use crate::staff::{Clerk, Role};
+use axum::http::HeaderName;
+use client::trust::{Office, is_login};
+use language::tr;
+use program::CliError;
+use program::log::LogSettings;
+use program::monitor::MonitorSettings;
+use program::settings::{SettingsFile, value};
+use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use toml::Spanned;
+
+const CHECK_COMMAND: &str = "gongji desk --check --config";
+const DAY: Duration = Duration::from_secs(86_400);
+const DEFAULT_KEEP_ITEMS: Duration = DAY.saturating_mul(5 * 365);
+/// An item counts from its draft, and may wait for a week. Its maker must still find the outcome afterwards.
+const MIN_KEEP_ITEMS: Duration = DAY.saturating_mul(30);
+const DEFAULT_MAX_CONNECTIONS: u32 = 2_000;
+const DEFAULT_LISTEN: ([u8; 4], u16) = ([127, 0, 0, 1], 7705);
+const DEFAULT_USER_HEADER: HeaderName = HeaderName::from_static("x-remote-user");
+
+/// The settings of the desk, which fit each other.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// `address:port` for browsers and the proxy. Port 0 takes a free port.
+    pub listen: SocketAddr,
+    /// The province whose desk this is, or the nation.
+    pub office: Office,
+    /// The file with the national key for persons. Without it, the desk takes no card numbers.
+    pub person_key_file: Option<PathBuf>,
+    /// The section `[monitor]`.
+    pub monitor: MonitorSettings,
+    /// The section `[log]`.
+    pub log: LogSettings,
+    pub(crate) data_dir: PathBuf,
+    pub(crate) tls_cert_file: PathBuf,
+    pub(crate) tls_key_file: PathBuf,
+    /// The time for which finished items are kept.
+    pub(crate) keep_items: Duration,
+    pub(crate) max_connections: u32,
+    /// The authority of personal certificates.
+    pub(crate) certificates: Option<AuthorityFiles>,
+    pub(crate) proxy: Option<ProxySettings>,
+    /// The members of staff by their logins.
+    pub(crate) staff: BTreeMap<String, Clerk>,
+}
+
+/// The files of an authority that issues client certificates.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AuthorityFiles {
+    pub ca_file: PathBuf,
+    pub crl_file: Option<PathBuf>,
+}
+
+/// The agency's sign-on proxy.
+#[derive(Clone, Debug)]
+pub struct ProxySettings {
+    pub authority: AuthorityFiles,
+    /// The common name of its client certificate.
+    pub common_name: String,
+    /// The header in which it names the login.
+    pub user_header: HeaderName,
+}
+
+/// The file as it is written. Values that are checked later keep their place, so that an error can name the line.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Written {
+    listen: Option<SocketAddr>,
+    office: Spanned<String>,
+    data_dir: PathBuf,
+    person_key_file: Option<PathBuf>,
+    tls_cert_file: PathBuf,
+    tls_key_file: PathBuf,
+    keep_items: Option<Spanned<String>>,
+    max_connections: Option<Spanned<u32>>,
+    certificates: Option<AuthorityFiles>,
+    proxy: Option<WrittenProxy>,
+    #[serde(default)]
+    monitor: MonitorSettings,
+    #[serde(default)]
+    log: LogSettings,
+    #[serde(default)]
+    staff: BTreeMap<Spanned<String>, WrittenClerk>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenProxy {
+    ca_file: PathBuf,
+    crl_file: Option<PathBuf>,
+    common_name: String,
+    user_header: Option<Spanned<String>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenClerk {
+    name: Option<String>,
+    office: Spanned<String>,
+    role: Spanned<toml::Value>,
+    common_name: Option<String>,
+}
+
+impl Settings {
+    /// Reads a settings file. Relative paths in it count from the working directory.
+    ///
+    /// # Errors
+    /// It cannot be read, is not TOML, or has a wrong key or value. The error names the line.
+    pub fn read(path: &Path) -> Result<Settings, CliError> {
+        Checker(SettingsFile::read(path, CHECK_COMMAND)?).settings()
+    }
+
+    /// Parses the text of a settings file.
+    ///
+    /// # Errors
+    /// Those of [`Settings::read`].
+    pub fn parse(text: &str) -> Result<Settings, CliError> {
+        let file = SettingsFile { name: "desk.toml".into(), text: text.into(), check_command: CHECK_COMMAND };
+        Checker(file).settings()
+    }
+
+    /// The name of a change that a running desk cannot make.
+    pub(crate) fn needs_restart(&self, new: &Settings) -> Option<&'static str> {
+        let changes = [
+            ("listen", self.listen != new.listen),
+            ("office", self.office != new.office),
+            ("data_dir", self.data_dir != new.data_dir),
+            ("person_key_file", self.person_key_file != new.person_key_file),
+            ("keep_items", self.keep_items != new.keep_items),
+            ("max_connections", self.max_connections != new.max_connections),
+            ("monitor.listen", self.monitor.listen != new.monitor.listen),
+            ("[log]", self.log != new.log),
+        ];
+        changes.into_iter().find_map(|(name, has_changed)| has_changed.then_some(name))
+    }
+}
+
+/// Checks the values of a file.
+struct Checker(SettingsFile);
+
+impl Checker {
+    fn settings(&self) -> Result<Settings, CliError> {
+        let written: Written = self.0.parse()?;
+        let office =
+            Office::parse(written.office.get_ref()).filter(|office| !matches!(office, Office::Area(_)));
+        let office = office.ok_or_else(|| {
+            self.error(
+                &written.office,
+                tr!("the desk's office must be a province, such as \"32\", or \"national\""),
+            )
+        })?;
+        if written.certificates.is_none() && written.proxy.is_none() {
+            return Err(invalid(tr!("nobody could sign in: add the section [certificates] or [proxy]")));
+        }
+        Ok(Settings {
+            listen: written.listen.unwrap_or(DEFAULT_LISTEN.into()),
+            office,
+            person_key_file: written.person_key_file,
+            monitor: written.monitor,
+            log: written.log,
+            data_dir: written.data_dir,
+            tls_cert_file: written.tls_cert_file,
+            tls_key_file: written.tls_key_file,
+            keep_items: self.keep_items(written.keep_items)?,
+            max_connections: self.max_connections(written.max_connections)?,
+            certificates: written.certificates,
+            proxy: written.proxy.map(|proxy| self.proxy(proxy)).transpose()?,
+            staff: self.staff(office, written.staff)?,
+        })
+    }
+
+    fn keep_items(&self, written: Option<Spanned<String>>) -> Result<Duration, CliError> {
+        let Some(text) = written else { return Ok(DEFAULT_KEEP_ITEMS) };
+        let duration = value::duration(text.get_ref()).ok().filter(|duration| *duration >= MIN_KEEP_ITEMS);
+        duration.ok_or_else(|| self.error(&text, tr!("write at least 30 days, like \"1825d\"")))
+    }
+
+    fn max_connections(&self, written: Option<Spanned<u32>>) -> Result<u32, CliError> {
+        match written {
+            None => Ok(DEFAULT_MAX_CONNECTIONS),
+            Some(limit) if *limit.get_ref() > 0 => Ok(limit.into_inner()),
+            Some(limit) => Err(self.error(&limit, tr!("{} must be at least 1", "max_connections"))),
+        }
+    }
+
+    fn proxy(&self, written: WrittenProxy) -> Result<ProxySettings, CliError> {
+        let WrittenProxy { ca_file, crl_file, common_name, user_header } = written;
+        let user_header = match user_header {
+            None => DEFAULT_USER_HEADER,
+            Some(name) => HeaderName::try_from(name.get_ref())
+                .map_err(|_| self.error(&name, tr!("write the name of a header, like \"x-remote-user\"")))?,
+        };
+        Ok(ProxySettings { authority: AuthorityFiles { ca_file, crl_file }, common_name, user_header })
+    }
+
+    fn staff(
+        &self,
+        desk: Office,
+        written: BTreeMap<Spanned<String>, WrittenClerk>,
+    ) -> Result<BTreeMap<String, Clerk>, CliError> {
+        let mut staff = BTreeMap::new();
+        let mut logins_by_common_name = BTreeMap::new();
+        for (login, section) in written {
+            let clerk = self.clerk(desk, &login, section)?;
+            if let Some(other) = logins_by_common_name.insert(clerk.common_name.clone(), clerk.login.clone())
+            {
+                return Err(self.error(&login, tr!("{other} has the same common name", other)));
+            }
+            staff.insert(login.into_inner(), clerk);
+        }
+        Ok(staff)
+    }
+
+    fn clerk(&self, desk: Office, login: &Spanned<String>, written: WrittenClerk) -> Result<Clerk, CliError> {
+        if !is_login(login.get_ref()) {
+            let what = tr!(
+                "a login has at most 32 letters, digits, dots, hyphens and underscores, and is no identity number"
+            );
+            return Err(self.error(login, what));
+        }
+        let office = Office::parse(written.office.get_ref()).filter(|office| desk.contains(*office));
+        let office = office.ok_or_else(|| {
+            self.error(
+                &written.office,
+                tr!("the office must be the desk's own ({desk}), or one of its areas", desk),
+            )
+        })?;
+        let roles = roles(written.role.get_ref()).ok_or_else(|| {
+            self.error(
+                &written.role,
+                tr!("the role must be viewer, counter, finance or approver, or a list of them"),
+            )
+        })?;
+        let login = login.get_ref();
+        Ok(Clerk {
+            login: login.clone(),
+            name: written.name.unwrap_or_else(|| login.clone()),
+            office,
+            roles,
+            common_name: written.common_name.unwrap_or_else(|| login.clone()),
+        })
+    }
+
+    fn error<T>(&self, value: &Spanned<T>, what: impl Display) -> CliError {
+        self.0.error(self.0.line_of(value.span().start), what)
+    }
+}
+
+/// Reads one role, or a list of at least one.
+fn roles(written: &toml::Value) -> Option<BTreeSet<Role>> {
+    let values = written.as_array().map_or(std::slice::from_ref(written), Vec::as_slice);
+    let roles: Option<BTreeSet<Role>> = values.iter().map(|value| value.clone().try_into().ok()).collect();
+    roles.filter(|roles| !roles.is_empty())
+}
+
+/// The error for settings that cannot be used.
+pub fn invalid(what: impl Display) -> CliError {
+    CliError::usage(what.to_string()).next(tr!("docs/desk-operation.md explains each setting"))
+}

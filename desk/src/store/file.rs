@@ -1,0 +1,147 @@
+//! The file with the items, and its tables. Every commit is synced before it returns.
+
+use crate::item::{Item, ItemId, State};
+use client::trust::Office;
+use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
+use std::fs::{DirBuilder, File, OpenOptions};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+use uuid::Uuid;
+
+/// The name of the file in the data directory.
+pub const FILE_NAME: &str = "items.redb";
+/// The format of the tables and their values.
+const FORMAT: u32 = 1;
+const CACHE_BYTES: usize = 32 << 20;
+/// The most items in the list of a maker.
+const MAX_LISTED_ITEMS: usize = 50;
+/// The number of transactions after which that list ends early.
+const MAX_LISTED_STEPS: usize = 5_000;
+/// The most drafts, and the most other items, that one commit removes.
+const PURGE_BATCH: usize = 200;
+
+/// The format, and the office of the desk.
+const OWNER: TableDefinition<(), (u32, &str)> = TableDefinition::new("owner");
+/// All items as JSON, by their ids.
+const ITEMS: TableDefinition<u128, &[u8]> = TableDefinition::new("items");
+const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
+const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");
+/// The items that are no drafts, by the login of their maker.
+const BY_MAKER: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_maker");
+
+pub type FileResult<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
+
+pub struct ItemFile(Database);
+
+impl ItemFile {
+    /// Opens or creates the file. It stays locked against other processes.
+    pub fn open(folder: &Path, office: Office) -> FileResult<ItemFile> {
+        DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+        let path = folder.join(FILE_NAME);
+        OpenOptions::new().append(true).create(true).mode(0o600).open(&path)?;
+        let file = ItemFile(Database::builder().set_cache_size(CACHE_BYTES).create(path)?);
+        file.claim(&office.to_string())?;
+        File::open(folder)?.sync_all()?;
+        Ok(file)
+    }
+
+    /// Creates the tables of a new file, and refuses that of another desk.
+    fn claim(&self, office: &str) -> FileResult<()> {
+        let transaction = self.0.begin_write()?;
+        if let Some(owner) = transaction.open_table(OWNER)?.insert((), (FORMAT, office))? {
+            let (format, owner) = owner.value();
+            if format != FORMAT {
+                return Err(language::tr!("a later version of the program has written it").into());
+            }
+            if owner != office {
+                return Err(language::tr!("it has the items of the office {owner}", owner).into());
+            }
+        }
+        transaction.open_table(ITEMS)?;
+        transaction.open_table(DRAFTS)?;
+        transaction.open_table(OPEN)?;
+        transaction.open_table(BY_MAKER)?;
+        Ok(transaction.commit()?)
+    }
+
+    pub fn get(&self, id: ItemId) -> FileResult<Option<Item>> {
+        let items = self.0.begin_read()?.open_table(ITEMS)?;
+        let stored = items.get(id.as_u128())?;
+        Ok(stored.map(|json| serde_json::from_slice(json.value())).transpose()?)
+    }
+
+    pub fn put(&self, item: &Item) -> FileResult<()> {
+        let id = item.id.as_u128();
+        let transaction = self.0.begin_write()?;
+        transaction.open_table(ITEMS)?.insert(id, serde_json::to_vec(item)?.as_slice())?;
+        for (index, is_member) in [(DRAFTS, item.state == State::Draft), (OPEN, item.is_open())] {
+            let mut index = transaction.open_table(index)?;
+            if is_member {
+                index.insert(id, ())?;
+            } else {
+                index.remove(id)?;
+            }
+        }
+        if item.state != State::Draft {
+            transaction.open_table(BY_MAKER)?.insert((item.maker.login.as_str(), id), ())?;
+        }
+        Ok(transaction.commit()?)
+    }
+
+    pub fn open_items(&self) -> FileResult<Vec<Item>> {
+        let mut items = Vec::new();
+        for entry in self.0.begin_read()?.open_table(OPEN)?.iter()? {
+            items.extend(self.get(Uuid::from_u128(entry?.0.value()))?);
+        }
+        Ok(items)
+    }
+
+    /// The latest items of a maker, the newest first.
+    pub fn made_by(&self, login: &str) -> FileResult<Vec<Item>> {
+        let index = self.0.begin_read()?.open_table(BY_MAKER)?;
+        let mut items: Vec<Item> = Vec::new();
+        for entry in index.range((login, 0)..=(login, u128::MAX))?.rev().take(MAX_LISTED_ITEMS) {
+            let (_, id) = entry?.0.value();
+            items.extend(self.get(Uuid::from_u128(id))?);
+            if items.iter().map(|item| item.steps.len()).sum::<usize>() >= MAX_LISTED_STEPS {
+                break;
+            }
+        }
+        Ok(items)
+    }
+
+    /// Removes some drafts and some finished items from before these times. Returns their number.
+    pub fn purge(&self, drafts_before: SystemTime, finished_before: SystemTime) -> FileResult<usize> {
+        let transaction = self.0.begin_write()?;
+        let mut old = Vec::new();
+        {
+            let mut items = transaction.open_table(ITEMS)?;
+            let mut drafts = transaction.open_table(DRAFTS)?;
+            let mut by_maker = transaction.open_table(BY_MAKER)?;
+            let open = transaction.open_table(OPEN)?;
+            for entry in drafts.range(..first_id_at(drafts_before))?.take(PURGE_BATCH) {
+                old.push(entry?.0.value());
+            }
+            for entry in items.range(..first_id_at(finished_before))?.take(PURGE_BATCH) {
+                let id = entry?.0.value();
+                if open.get(id)?.is_none() && !old.contains(&id) {
+                    old.push(id);
+                }
+            }
+            for id in &old {
+                drafts.remove(id)?;
+                let Some(json) = items.remove(id)? else { continue };
+                let item: Item = serde_json::from_slice(json.value())?;
+                by_maker.remove((item.maker.login.as_str(), *id))?;
+            }
+        }
+        transaction.commit()?;
+        Ok(old.len())
+    }
+}
+
+/// The lowest id of a moment. A UUIDv7 begins with 48 bits of milliseconds.
+fn first_id_at(time: SystemTime) -> u128 {
+    time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() << 80
+}

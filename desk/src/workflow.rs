@@ -1,0 +1,274 @@
+//! Takes items from their draft to their end. Every action may be repeated, and then only returns the item.
+
+use crate::delivery::Delivery;
+use crate::draft::{self, Typed};
+use crate::error::{Error, Result};
+use crate::item::{Action, Check, Item, ItemId, Outdated, State};
+use crate::staff::{Clerk, Role};
+use crate::store::{Store, Updated};
+use crate::subject_locks::SubjectLocks;
+use axum::http::StatusCode;
+use client::Client;
+use language::tr;
+use parking_lot::Mutex;
+use program::monitor::{Counters, counters};
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+/// The time after which an action answers, even if the outcome is still unknown.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// The deadline of each query for a basis or a forecast.
+const QUERY_DEADLINE: Duration = Duration::from_secs(5);
+/// The time between two looks for items that are too old, or that nobody is sending.
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
+const PURGE_INTERVAL: Duration = Duration::from_secs(3_600);
+/// The time for which a draft is kept. For most of it, its page says that it is outdated.
+const KEEP_DRAFTS: Duration = Duration::from_secs(86_400);
+
+pub struct Workflow {
+    client: Client,
+    pub store: Arc<Store>,
+    locks: SubjectLocks,
+    /// The items that a task of this process is sending.
+    sending: Mutex<HashSet<ItemId>>,
+    /// The items that have ended, by their states.
+    pub outcomes: Counters,
+}
+
+/// An action of a person.
+pub struct Command {
+    pub item: ItemId,
+    pub action: Action,
+    pub actor: Clerk,
+    /// The checker's note.
+    pub note: Option<String>,
+}
+
+impl Workflow {
+    pub fn new(client: Client, store: Arc<Store>) -> Workflow {
+        let outcomes = counters("outcome", State::OUTCOMES.map(|state| (state.name(), 0)));
+        Workflow { client, store, locks: SubjectLocks::default(), sending: Mutex::default(), outcomes }
+    }
+
+    /// Makes and stores a draft.
+    pub async fn draft(&self, maker: &Clerk, typed: Typed) -> Result<Item> {
+        let mut item = draft::parse(maker, typed)?;
+        self.refuse_if_in_progress(&item)?;
+        draft::complete(&self.client.within(QUERY_DEADLINE), &mut item).await?;
+        self.store.insert(item).await
+    }
+
+    /// An item that a person may see.
+    pub async fn find(&self, id: ItemId, viewer: &Clerk) -> Result<Item> {
+        let item = self.store.get(id).await?;
+        if item.is_visible_to(viewer) { Ok(item) } else { Err(Error::not_found()) }
+    }
+
+    /// Carries out an action, and waits a while for the outcome. It must run in a task that nobody cancels.
+    pub async fn act(self: &Arc<Self>, command: Command, staff: &BTreeMap<String, Clerk>) -> Result<Item> {
+        let deadline = Instant::now() + ANSWER_TIMEOUT;
+        let item = self.find(command.item, &command.actor).await?;
+        authorize(&item, &command)?;
+        match command.action {
+            Action::Send => self.advance(&item, State::Draft, &command, staff).await?,
+            Action::Approve => self.advance(&item, State::Waiting, &command, staff).await?,
+            Action::Reject => self.reject(&command).await?,
+            Action::Withdraw => self.withdraw(&command).await?,
+        }
+        _ = timeout_at(deadline, self.store.wait_for_outcome(item.id)).await;
+        self.store.get(item.id).await
+    }
+
+    /// Moves an item on from a state, to a second person or to the ledger, unless it is outdated.
+    async fn advance(
+        self: &Arc<Self>,
+        item: &Item,
+        from: State,
+        command: &Command,
+        staff: &BTreeMap<String, Clerk>,
+    ) -> Result<()> {
+        // Whoever holds the lock may be waiting for the ledger, and a queue of repeated clicks should not add up.
+        let Ok(_guard) = timeout(2 * QUERY_DEADLINE, self.locks.lock(&item.subjects)).await else {
+            return Err(client::Error::NoAnswer { cause: "an earlier check has not ended".into() }.into());
+        };
+        let item = self.store.get(item.id).await?;
+        if item.state != from {
+            return Ok(());
+        }
+        let outdated = self.why_outdated(&item, staff).await?;
+        let check = (from == State::Waiting).then(|| command.to_check());
+        let change = move |item: &mut Item| match outdated {
+            Some(cause) => item.outdate(cause),
+            None if item.needs_approval && check.is_none() => item.state = State::Waiting,
+            None => {
+                item.check = check;
+                item.release();
+            }
+        };
+
+        // The item is claimed before it is stored as released, so that the upkeep does not take it for a forgotten one.
+        let claim = self.claim(item.id);
+        let updated = self.store.update(item.id, move |item| item.state == from, change).await?;
+        self.record(&updated, Some(&command.actor));
+        if let Some(claim) = claim.filter(|_| updated.has_changed && updated.item.is_being_sent()) {
+            let is_first = true;
+            tokio::spawn(claim.deliver(Delivery::new(&self.client, updated.item, is_first)));
+        }
+        Ok(())
+    }
+
+    /// The reason why an item must not go on, if there is one. The caller holds the locks of its subjects.
+    async fn why_outdated(&self, item: &Item, staff: &BTreeMap<String, Clerk>) -> Result<Option<Outdated>> {
+        if item.is_too_old() {
+            return Ok(Some(Outdated::Age));
+        }
+        if !staff.get(&item.maker.login).is_some_and(|maker| item.could_be_made_by(maker)) {
+            return Ok(Some(Outdated::Maker));
+        }
+        if item.state == State::Draft {
+            self.refuse_if_in_progress(item)?;
+        }
+        let is_current = draft::is_current(&self.client.within(QUERY_DEADLINE), item).await?;
+        Ok((!is_current).then_some(Outdated::Records))
+    }
+
+    /// Refuses a draft while an open item does the same to the same subject.
+    fn refuse_if_in_progress(&self, draft: &Item) -> Result<()> {
+        let is_in_the_way =
+            |open: &Arc<Item>| !open.is_too_old() && !open.subjects.is_disjoint(&draft.subjects);
+        let Some(open) = self.store.open_items().into_iter().find(is_in_the_way) else { return Ok(()) };
+        let text = || tr!("the same work is in another item, which waits for approval or for its outcome");
+        Err(Error::new(StatusCode::CONFLICT, "ITEM_OPEN", text).because_of(open.id))
+    }
+
+    async fn reject(&self, command: &Command) -> Result<()> {
+        let check = command.to_check();
+        let reject = |item: &mut Item| {
+            item.state = State::Rejected;
+            item.check = Some(check);
+        };
+        let updated = self.store.update(command.item, |item| item.state == State::Waiting, reject).await?;
+        self.record(&updated, Some(&command.actor));
+        Ok(())
+    }
+
+    /// Withdraws a waiting item, or a draft whose sending may be on its way.
+    async fn withdraw(&self, command: &Command) -> Result<()> {
+        let is_unsent = |item: &Item| matches!(item.state, State::Draft | State::Waiting);
+        let updated =
+            self.store.update(command.item, is_unsent, |item| item.state = State::Withdrawn).await?;
+        self.record(&updated, Some(&command.actor));
+        Ok(())
+    }
+
+    /// Logs and counts a change.
+    fn record(&self, updated: &Updated, actor: Option<&Clerk>) {
+        let Updated { item, has_changed: true } = updated else { return };
+        let state = item.state.name();
+        if item.is_given_up {
+            tracing::error!(item = %item.id, "the outcome of an item stays unknown, because its request id has expired");
+        } else {
+            let login = actor.map(|actor| actor.login.as_str());
+            tracing::info!(item = %item.id, state, login, "an item has a new state");
+        }
+        if !item.is_open() {
+            self.outcomes.get_or_create(&[("outcome", state)]).inc();
+        }
+    }
+
+    /// Takes the right to send an item, unless a task has it.
+    fn claim(self: &Arc<Self>, item: ItemId) -> Option<Claim> {
+        let is_free = self.sending.lock().insert(item);
+        is_free.then(|| Claim { workflow: self.clone(), item })
+    }
+
+    /// Does for ever what no request asks for: resumes sending, outdates old items, and removes what need not be kept.
+    pub async fn keep_up(self: Arc<Self>, keep_items: Duration) {
+        let mut next_purge = Instant::now();
+        // The store logs its errors, and the next round tries again.
+        loop {
+            for item in self.store.open_items() {
+                _ = self.look_after(&item).await;
+            }
+            if next_purge <= Instant::now() || !self.store.is_up() {
+                let ago = |age| SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH);
+                _ = self.store.purge(ago(KEEP_DRAFTS), ago(keep_items)).await;
+                next_purge = Instant::now() + PURGE_INTERVAL;
+            }
+            sleep(UPKEEP_INTERVAL).await;
+        }
+    }
+
+    async fn look_after(self: &Arc<Self>, item: &Item) -> Result<()> {
+        if item.is_too_old() {
+            let updated =
+                self.store.update(item.id, Item::is_too_old, |item| item.outdate(Outdated::Age)).await?;
+            self.record(&updated, None);
+        } else if item.is_being_sent()
+            && let Some(claim) = self.claim(item.id)
+        {
+            // Its task may have just ended.
+            let item = self.store.get(item.id).await?;
+            if item.is_being_sent() {
+                tracing::info!(item = %item.id, "an item is sent again");
+                let is_first = false;
+                tokio::spawn(claim.deliver(Delivery::new(&self.client, item, is_first)));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The right to send an item, which one task has at a time.
+struct Claim {
+    workflow: Arc<Workflow>,
+    item: ItemId,
+}
+
+impl Claim {
+    /// Sends the item, and stores its outcome. If that fails, the upkeep sends it again, and gets the same answers.
+    async fn deliver(self, delivery: Delivery) {
+        let finished = delivery.run().await;
+        let stored = self.workflow.store.update(self.item, Item::is_being_sent, |item| *item = finished);
+        if let Ok(updated) = stored.await {
+            self.workflow.record(&updated, None);
+        }
+    }
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        self.workflow.sending.lock().remove(&self.item);
+    }
+}
+
+impl Command {
+    fn to_check(&self) -> Check {
+        Check { checker: (&self.actor).into(), at: SystemTime::now(), note: self.note.clone() }
+    }
+}
+
+/// Refuses an action that this person could never take, and says why.
+fn authorize(item: &Item, command: &Command) -> Result<()> {
+    let Command { action, actor, .. } = command;
+    if *action == Action::Send && item.is_forecast_refused() {
+        let text = || tr!("the ledger would refuse this item, so it cannot be sent");
+        return Err(Error::new(StatusCode::CONFLICT, "FORECAST_REFUSED", text));
+    }
+    if item.entitles(actor, *action) {
+        return Ok(());
+    }
+    match (action, item.is_made_by(actor)) {
+        (Action::Send | Action::Withdraw, false) => {
+            return Err(Error::forbidden("NOT_MAKER", || tr!("only the maker of an item can do this")));
+        }
+        (Action::Approve | Action::Reject, true) => {
+            return Err(Error::forbidden("OWN_ITEM", || tr!("somebody else must check your own item")));
+        }
+        (Action::Send | Action::Withdraw, true) => actor.require_any(&[item.role])?,
+        (Action::Approve | Action::Reject, false) => actor.require_any(&[Role::Approver])?,
+    }
+    Err(draft::wrong_office())
+}
