@@ -10,7 +10,8 @@ use crate::cli_error::{CliError, Exit};
 use crate::json;
 use anyhow::Result;
 use clap::ValueEnum;
-use ledger::Policy;
+use ledger::{Policy, Stamp};
+use node::platform::clock;
 use provinces::{PROVINCES, areas};
 use serde_json::{Value, json};
 use spreadsheet::read_file;
@@ -48,7 +49,7 @@ pub enum SchemeCommand {
         stage: Stage,
         #[command(flatten)]
         only: Provinces,
-        /// The date from which the areas are open (+08:00): tomorrow or later
+        /// The date from which the areas are open (+08:00). Today means in one minute
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date)]
         from: String,
     },
@@ -57,7 +58,7 @@ pub enum SchemeCommand {
         /// The stage of the rollout
         #[arg(value_enum)]
         stage: PolicyStage,
-        /// The date from which the rules are in force (+08:00): tomorrow or later
+        /// The date from which the rules are in force (+08:00). Today means in one minute
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date)]
         from: String,
     },
@@ -69,7 +70,7 @@ pub enum SchemeCommand {
         /// The province, by its two digits
         #[arg(long, value_name = "NN", value_parser = crate::remote::scope::province)]
         province: String,
-        /// The date from which this is in force (+08:00): tomorrow or later; or soon, which is in one minute
+        /// The date from which this is in force (+08:00). Today, or soon, means in one minute
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
         /// The seconds after which an application for quota lapses [default: 600]
@@ -88,7 +89,7 @@ pub enum SchemeCommand {
 const TERMS_HELP: &str = "\
 The file needs all these columns, in any order. An empty cell takes the default.
   area       the pooling area, by its six digits
-  from       the date from which the terms are in force (+08:00): tomorrow or later
+  from       the date from which the terms are in force (+08:00). Today means in one minute
   floor      the amount in yuan that a donor's account must keep when a quota is set
   here       yes if quotas pay for the area's insured at its own institutions (the default)
   elsewhere  yes if quotas pay for them in other areas (the default)
@@ -210,9 +211,19 @@ fn national(call: &str, body: &Value) -> Value {
     json!({ "caller": { "national": {} }, call: body })
 }
 
-/// The beginning of a day in the scheme's time zone.
+/// The moment from which a setting for this day is in force.
 fn start_of(date: &str) -> String {
-    format!("{date}T00:00:00+08:00")
+    start_at(date, clock::now())
+}
+
+/// The beginning of a day in the scheme's time zone. The ledger refuses a moment in the past, so today begins soon.
+fn start_at(date: &str, now: Stamp) -> String {
+    if date == node::wire::format_day(now.day()) { soon(now) } else { format!("{date}T00:00:00+08:00") }
+}
+
+/// A moment that leaves the time to submit a line.
+fn soon(now: Stamp) -> String {
+    node::wire::stamp_to_proto(now.plus_ms(SOON_MS)).to_string()
 }
 
 fn date(text: &str) -> Result<String, String> {
@@ -222,7 +233,7 @@ fn date(text: &str) -> Result<String, String> {
 /// The beginning of a day, or a moment that leaves the time to submit a line.
 fn date_or_soon(text: &str) -> Result<String, String> {
     match text {
-        "soon" => Ok(node::wire::stamp_to_proto(node::platform::clock::now().plus_ms(SOON_MS)).to_string()),
+        "soon" => Ok(soon(clock::now())),
         text => date(text).map(|date| start_of(&date)),
     }
 }
@@ -258,6 +269,14 @@ mod tests {
             (count(Stage::Pilot), count(Stage::February2025), count(Stage::Nation)),
             (11 + 13 + 16 + 16 + 18 + 2, 177, 344)
         );
+    }
+
+    #[test]
+    fn today_begins_in_a_minute() {
+        // 07:00 on 2 January 1970 in Beijing.
+        let now = Stamp(23 * 3_600_000);
+        assert_eq!(start_at("1970-01-02", now), "1970-01-01T23:01:00Z");
+        assert_eq!(start_at("1970-01-03", now), "1970-01-03T00:00:00+08:00");
     }
 
     #[test]
