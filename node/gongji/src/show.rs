@@ -227,6 +227,10 @@ fn format_timestamp(text: &str) -> Option<String> {
 
 /// Removes the prefix of an enum value: `KINSHIP_PARENT` in the field `kinship` becomes `parent`.
 fn format_enum(name: &str, text: &str) -> String {
+    // The registration may have been revoked since, so this must not say that somebody is dead.
+    if text == "RELEASE_CAUSE_DEATH" {
+        return tr!("a death was registered");
+    }
     if let Some(chinese) = chinese_value(text) {
         return chinese.to_owned();
     }
@@ -266,10 +270,10 @@ fn format_enum(name: &str, text: &str) -> String {
     text.to_owned()
 }
 
+/// True for a count or an amount, but not for an id such as `11-1` or a date.
 fn is_number(text: &str) -> bool {
-    !text.is_empty()
-        && text.chars().all(|c| c.is_ascii_digit() || c == '.' || c == '-')
-        && !text.contains("-0")
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    !digits.is_empty() && digits.chars().all(|c| c.is_ascii_digit() || c == '.')
 }
 
 #[cfg(test)]
@@ -296,6 +300,12 @@ mod tests {
         );
         assert!(shown.contains("from   2026-12-18 00:00:00 +08:00"), "{shown}");
         assert!(shown.contains("until  2026-12-31 23:59:59 +08:00") && shown.contains("name   Z"), "{shown}");
+    }
+
+    #[test]
+    fn ids_and_dates_are_no_numbers() {
+        assert!(["7", "5.00", "-0.50"].into_iter().all(is_number));
+        assert!(!["", "-", "11-1", "11-0", "2026-11-12"].into_iter().any(is_number));
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! `gongji query`: reads the ledger.
 
 mod clearing;
+mod payment;
+mod person;
 mod records;
 
 use crate::cli_error::{CliError, Exit};
@@ -17,7 +19,6 @@ use proto::v1::ledger_client::LedgerClient;
 use proto::v1::query_client::QueryClient;
 use records::Record;
 use serde_json::{Value, json};
-use spreadsheet::yuan;
 use std::str::FromStr;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
@@ -342,6 +343,7 @@ impl QueryRunner {
     async fn ask(&mut self, what: What) -> Result<QueryResult, CliError> {
         let consistency = self.consistency;
         Ok(match what {
+            What::Record(Record::Balances { person }) => self.balances(person).await?,
             What::Record(wanted) => {
                 let (response, name) = wanted.ask(self).await?;
                 record(response, name)
@@ -407,6 +409,14 @@ impl QueryRunner {
         })
     }
 
+    /// The balances of a person. Only the person's record tells whether the ledger knows the whole account.
+    async fn balances(&mut self, person: String) -> Result<QueryResult, CliError> {
+        let (response, name) = Record::Balances { person: person.clone() }.ask(self).await?;
+        let owner = ask!(self.get_person(v1::GetPersonRequest { person, consistency: self.consistency }));
+        let text = person::balances(&response[name], &owner["person"]);
+        Ok(QueryResult { response, text })
+    }
+
     /// The current policy, with the dates of all versions.
     async fn policy(&mut self) -> Result<QueryResult, CliError> {
         let response = ask!(self.get_policy(v1::GetPolicyRequest { consistency: self.consistency }));
@@ -460,7 +470,7 @@ impl QueryRunner {
         let response = ask!(self.find_payment(request));
         let text = match rows(&response["payments"]) {
             [] => tr!("none"),
-            payments => payments.iter().map(show::record).collect::<Vec<_>>().join("\n\n"),
+            payments => payments.iter().map(payment::record).collect::<Vec<_>>().join("\n\n"),
         };
         Ok(QueryResult { response, text: text + "\n" })
     }
@@ -491,7 +501,11 @@ impl QueryRunner {
         }
         let with_sender = |decision: &Value| {
             let fields = [decision, &decision["sender"]].into_iter().filter_map(Value::as_object).flatten();
-            Value::Object(fields.map(|(name, value)| (name.clone(), value.clone())).collect())
+            let mut row = Value::Object(fields.map(|(name, value)| (name.clone(), value.clone())).collect());
+            if let Some(verb) = decision["verb"].as_str().and_then(language::chinese) {
+                row["verb"] = verb.into();
+            }
+            row
         };
         let flat: Vec<Value> = listing.records.iter().map(with_sender).collect();
         let text =
@@ -518,9 +532,11 @@ impl QueryRunner {
         };
         let listing = pages!(self.list_payments(request) -> "payments");
         let text = match side {
-            RelationSide::Donor => table(&overview::parts_of(person, &listing.records), &overview::AID),
+            RelationSide::Donor => {
+                payments_table(&overview::parts_of(person, &listing.records), &overview::AID)
+            }
             RelationSide::Beneficiary => {
-                table(&listing.records.iter().map(with_sums).collect::<Vec<_>>(), &PAYMENT)
+                payments_table(&listing.records.iter().map(payment::row).collect::<Vec<_>>(), &PAYMENT)
             }
         };
         Ok(listing.with_text("payments", text))
@@ -533,32 +549,6 @@ const OBLIGATION: [&str; 7] = ["month", "payer", "payee", "usage", "charged", "r
 const PAYMENT: [&str; 10] =
     ["payment", "at", "beneficiary", "institution", "amount", "own", "aid", "cash", "refunded", "reference"];
 
-/// Replaces the parts of a payment by their sums, for a table.
-fn with_sums(payment: &Value) -> Value {
-    let mut flat = payment.clone();
-    flat["own"] = payment["own"]["amount"].clone();
-    // Older nodes do not add up the donors' parts.
-    let aid = rows(&payment["legs"]).iter().filter_map(|leg| yuan::parse(leg["amount"].as_str()?)).sum();
-    flat["aid"] = yuan::text(aid).into();
-    without_hidden_sums(flat)
-}
-
-/// Leaves out the zeros that stand for the rest of a bill in a donor's part of it. A whole record is not marked.
-fn without_hidden_sums(mut record: Value) -> Value {
-    let hidden: &[&str] = if record["partial"] == true {
-        &["own", "cash", "cash_refunded", "own_first", "reinstated"]
-    } else {
-        &["partial"]
-    };
-    if let Value::Object(fields) = &mut record {
-        fields.retain(|name, _| !hidden.contains(&name.as_str()));
-    }
-    if let Some(Value::Array(refunds)) = record.get_mut("refunds") {
-        *refunds = refunds.drain(..).map(without_hidden_sums).collect();
-    }
-    record
-}
-
 fn rows(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
@@ -567,9 +557,28 @@ fn table(records: &[Value], fields: &[&str]) -> String {
     if records.is_empty() { tr!("none") } else { show::rows(records, fields) }
 }
 
+/// The columns of a table: `fields`, and those of `rare` that have a value in some record.
+fn columns<'a>(records: &[Value], fields: &[&'a str], rare: &[&'a str]) -> Vec<&'a str> {
+    let has_value = |record: &Value, field: &str| {
+        !matches!(show::format_value(field, &record[field]).as_str(), "" | "0.00")
+    };
+    let filled = rare.iter().filter(|field| records.iter().any(|record| has_value(record, field)));
+    fields.iter().chain(filled).copied().collect()
+}
+
+/// A table of payments, with their remarks if they have any.
+fn payments_table(payments: &[Value], fields: &[&str]) -> String {
+    table(payments, &columns(payments, fields, &[&tr!("remarks")]))
+}
+
 /// The result for a response with one record, in the field `name`.
 fn record(response: Value, name: &str) -> QueryResult {
-    let text = show::record(&without_hidden_sums(response[name].clone()));
+    let found = &response[name];
+    let text = match name {
+        "person" => person::record(found),
+        "payment" => payment::record(found),
+        _ => show::record(&payment::without_hidden_sums(found.clone())),
+    };
     QueryResult { response, text }
 }
 

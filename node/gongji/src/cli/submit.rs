@@ -81,8 +81,8 @@ pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     // the program.
     let reader = std::thread::spawn(move || lines::read(input.reader, missing_ids, &sender));
     let bar = show::progress_bar("{spinner} {per_sec}  {msg}");
-    let mut submission =
-        FileSubmission { client, node, file: &args.file, ids: None, counts: OutcomeCounts::default() };
+    let counts = OutcomeCounts::new(args.forecast);
+    let mut submission = FileSubmission { client, node, file: &args.file, ids: None, counts };
     let batch_size = usize::from(args.batch);
     let mut batch = Vec::with_capacity(batch_size);
     let submit_all = async {

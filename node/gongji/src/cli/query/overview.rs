@@ -2,7 +2,8 @@
 
 use super::records::Record;
 use super::{
-    GRANT, Listing, PAGE_ROWS, QueryResult, QueryRunner, RelationSide, What, rows, table, with_sums,
+    GRANT, Listing, PAGE_ROWS, QueryResult, QueryRunner, RelationSide, What, columns, payment,
+    payments_table, person, rows, table,
 };
 use crate::cli_error::CliError;
 use crate::person_key::read_key;
@@ -33,6 +34,8 @@ pub struct OverviewArgs {
 // The columns of lists.
 const RELATION: [&str; 9] =
     ["relation", "donor", "beneficiary", "kinship", "state", "limit", "used", "held", "unused"];
+/// Quota that was taken back, the end of a proposal, and what waits to become quota.
+const RELATION_RARE: [&str; 4] = ["returned", "lapses_at", "applications", "offers"];
 const ENDED: [&str; 9] = [
     "relation",
     "donor",
@@ -89,8 +92,10 @@ pub(super) fn resolve_person(what: &mut What) -> Result<(), CliError> {
 /// A row for the part of this donor in each payment, which may have other donors.
 pub(super) fn parts_of(donor: &str, payments: &[Value]) -> Vec<Value> {
     let is_own = |leg: &&Value| leg["donor"].as_str().is_some_and(|id| id.eq_ignore_ascii_case(donor));
-    let parts = payments.iter().flat_map(|payment| {
-        rows(&payment["legs"]).iter().filter(is_own).map(|leg| merge(payment.clone(), leg.clone()))
+    let parts = payments.iter().flat_map(|whole| {
+        let mut noted = whole.clone();
+        noted[tr!("remarks")] = payment::recoveries(whole).collect::<Vec<_>>().join(&tr!("; ")).into();
+        rows(&whole["legs"]).iter().filter(is_own).map(move |leg| merge(noted.clone(), leg.clone()))
     });
     parts.collect()
 }
@@ -117,7 +122,12 @@ pub(super) async fn relations(
         }
     }
     let [present, ended] = lists;
-    let rendered = table(&present, &RELATION) + &section(&tr!("Relations that have ended"), &ended, &ENDED);
+    let mut rendered = table(&present, &columns(&present, &RELATION, &RELATION_RARE));
+    rendered += &section(&tr!("Relations that have ended"), &ended, &ENDED);
+    if ended.iter().any(|relation| relation["release_cause"] == "RELEASE_CAUSE_DEATH") {
+        rendered += "\n";
+        rendered += &tr!("a relation stays ended when the registration of a death is revoked");
+    }
     Ok(QueryResult {
         response: json!({"header": header, "relations": present, "ended": ended}),
         text: rendered,
@@ -138,7 +148,7 @@ pub(super) async fn ask(runner: &mut QueryRunner, args: OverviewArgs) -> Result<
     macro_rules! newest {
         ($method:ident($request:ident { $($field:ident: $value:expr)? })) => {{
             let person = person();
-let page_token = String::new();
+            let page_token = String::new();
             ask!(runner.$method(v1::$request { person, page_size, page_token, consistency, $($field: $value)? }))
         }};
     }
@@ -161,40 +171,32 @@ let page_token = String::new();
     for (name, field, page) in pages {
         overview[name] = page[field].clone();
     }
-    let rendered = text(&overview, &relations.text);
+    let policy = if person::is_deceased(&overview["person"]) {
+        ask!(runner.get_policy(v1::GetPolicyRequest { consistency }))["policy"].take()
+    } else {
+        Value::Null
+    };
+    let rendered = text(&overview, &relations.text, &policy);
     Ok(QueryResult { response: overview, text: rendered })
 }
 
-fn text(overview: &Value, relations: &str) -> String {
+fn text(overview: &Value, relations: &str, policy: &Value) -> String {
+    let owner = &overview["person"];
     let spendable = &overview["spendable"];
     let list = |name: &str| rows(&overview[name]);
-    let [amount, area, refusal] =
-        ["amount", "area", "refusal"].map(|field| show::format_value(field, &spendable[field]));
-    let first = if refusal.is_empty() {
-        tr!("{amount} yuan would pay a bill in {area} now", amount, area)
-    } else {
-        tr!("a bill would be refused now: {refusal}", refusal)
-    };
-    let sources: Vec<Value> = rows(&spendable["sources"]).iter().map(source_row).collect();
+    let sources = source_rows(owner, spendable);
     let stopped = rows(&spendable["given"]).iter().filter(|source| !source["obstacle"].is_null());
     let stopped: Vec<Value> = stopped.map(source_row).collect();
-    let payment = |payment: &Value| {
-        let reasons = rows(&payment["obstacles"]).iter().map(|entry| {
-            let relation = show::format_value("relation", &entry["relation"]);
-            format!("{relation} {}", describe_obstacle(entry)).trim_start().to_owned()
-        });
-        merge(with_sums(payment), json!({"obstacles": reasons.collect::<Vec<_>>().join(&tr!("; "))}))
-    };
-    let payments: Vec<Value> = list("payments").iter().map(payment).collect();
-    let parts = parts_of(overview["person"]["person"].as_str().unwrap_or_default(), list("aid"));
+    let payments: Vec<Value> = list("payments").iter().map(payment::row).collect();
+    let parts = parts_of(owner["person"].as_str().unwrap_or_default(), list("aid"));
     [
-        first,
+        person::headline(owner, spendable, policy),
         section(&tr!("Sources, in the order of deduction"), &sources, &SOURCE),
-        format!("\n\n{}", show::record(&overview["person"])),
+        format!("\n\n{}", person::record(owner)),
         format!("\n\n{}\n{relations}", tr!("Relations")),
         section(&tr!("Aid for relatives that cannot pay now"), &stopped, &STOPPED),
-        section(&tr!("Payments for the person"), &payments, &PAYMENT),
-        section(&tr!("Paid for relatives"), &parts, &AID),
+        payments_section(&tr!("Payments for the person"), &payments, &PAYMENT),
+        payments_section(&tr!("Paid for relatives"), &parts, &AID),
         section(&tr!("Added to quotas"), list("grants"), &GRANT),
         section(&tr!("Applications for quota"), list("applications"), &APPLICATION),
         section(&tr!("Credits with a reference, and debits"), list("bookings"), &BOOKING),
@@ -213,6 +215,11 @@ fn section(heading: &str, found: &[Value], fields: &[&str]) -> String {
     if found.is_empty() { String::new() } else { format!("\n\n{heading}\n{}", show::rows(found, fields)) }
 }
 
+/// A list of payments under its heading. An empty one is left out.
+fn payments_section(heading: &str, found: &[Value], fields: &[&str]) -> String {
+    if found.is_empty() { String::new() } else { format!("\n\n{heading}\n{}", payments_table(found, fields)) }
+}
+
 /// A record with these fields added or replaced.
 fn merge(record: Value, more: Value) -> Value {
     let mut merged = Map::new();
@@ -224,22 +231,29 @@ fn merge(record: Value, more: Value) -> Value {
     Value::Object(merged)
 }
 
+/// The sources of a bill. The zeros of a refused bill, and that of an account which is kept outside, are no balances.
+fn source_rows(owner: &Value, spendable: &Value) -> Vec<Value> {
+    if !spendable["refusal"].is_null() {
+        return Vec::new();
+    }
+    let row = |source: &Value| {
+        let mut row = source_row(source);
+        if source["relation"].is_null() && person::is_outside(owner) {
+            row["amount"] = tr!("unknown").into();
+        }
+        row
+    };
+    rows(&spendable["sources"]).iter().map(row).collect()
+}
+
 fn source_row(source: &Value) -> Value {
     let relation = if source["relation"].is_null() {
         json!({"relation": tr!("own account")})
     } else {
         source["relation"].clone()
     };
-    merge(relation, json!({"amount": source["amount"], "obstacle": describe_obstacle(&source["obstacle"])}))
-}
-
-/// The words for an obstacle: its rule, or else its kind.
-fn describe_obstacle(obstacle: &Value) -> String {
-    let [kind, reason, cause] =
-        ["kind", "reason", "release_cause"].map(|field| show::format_value(field, &obstacle[field]));
-    match obstacle["kind"].as_str() {
-        Some("OBSTACLE_KIND_RULE") => reason,
-        Some("OBSTACLE_KIND_ENDED") => format!("{kind} ({cause})"),
-        _ => kind,
-    }
+    merge(
+        relation,
+        json!({"amount": source["amount"], "obstacle": payment::describe_obstacle(&source["obstacle"])}),
+    )
 }

@@ -10,14 +10,20 @@ use serde_json::{Map, Value, json};
 
 /// The most refused lines that are explained to people. The results have all of them.
 const MAX_EXPLAINED_REFUSALS: usize = 100;
+/// A node begins with these words when the certificate may not send a transaction.
+const NOT_YOURS: &str = "is not yours";
 
 /// The numbers of lines by their outcomes.
 #[derive(Debug, Default)]
 pub struct OutcomeCounts {
+    /// True if the outcomes are forecasts, so that nothing is done.
+    is_forecast: bool,
     done: usize,
     reversed: usize,
     refused: usize,
     malformed: usize,
+    /// The lines that the certificate may not send. A node returns them as malformed.
+    forbidden: usize,
     unknown: usize,
     not_sent: usize,
     /// True if the certificate did not allow something.
@@ -42,8 +48,18 @@ pub fn refusal(request_id: RequestId, reason: Reason, index: u64, place: u32) ->
 }
 
 impl OutcomeCounts {
+    pub fn new(is_forecast: bool) -> OutcomeCounts {
+        OutcomeCounts { is_forecast, ..OutcomeCounts::default() }
+    }
+
     pub fn total(&self) -> usize {
-        self.done + self.reversed + self.refused + self.malformed + self.unknown + self.not_sent
+        self.done
+            + self.reversed
+            + self.refused
+            + self.malformed
+            + self.forbidden
+            + self.unknown
+            + self.not_sent
     }
 
     /// Counts the outcome of a line, and formats its result.
@@ -73,9 +89,7 @@ impl OutcomeCounts {
             Ok(Outcome::Refused(refused)) => {
                 self.refused += 1;
                 if self.refused <= MAX_EXPLAINED_REFUSALS {
-                    let reason = reason(refused.reason);
-                    let hint = hint(refused.reason);
-                    eprintln!("{}", tr!("line {number}: refused: {reason}. {hint}", number, reason, hint));
+                    eprintln!("{}", self.explain(number, refused.reason));
                 }
                 let text = refused.text();
                 let mut fields = json!({
@@ -113,6 +127,17 @@ impl OutcomeCounts {
         result_object(number, Some(request), fields)
     }
 
+    /// Says why a line is refused.
+    fn explain(&self, number: usize, refusal: Reason) -> String {
+        let reason = reason(refusal);
+        let hint = hint(refusal);
+        if self.is_forecast {
+            tr!("line {number}: would be refused: {reason}. {hint}", number, reason, hint)
+        } else {
+            tr!("line {number}: refused: {reason}. {hint}", number, reason, hint)
+        }
+    }
+
     /// Counts a malformed line, tells people about it, and formats its result.
     pub fn malformed(
         &mut self,
@@ -121,7 +146,11 @@ impl OutcomeCounts {
         field: &str,
         error: &str,
     ) -> Map<String, Value> {
-        self.malformed += 1;
+        if field == "caller" && error.starts_with(NOT_YOURS) {
+            self.forbidden += 1;
+        } else {
+            self.malformed += 1;
+        }
         let fields = json!({
             "outcome": "OUTCOME_MALFORMED", "reason": Reason::InvalidArgument.as_str_name(), "field": field,
             "problem": error,
@@ -138,7 +167,7 @@ impl OutcomeCounts {
             OutcomeCounts { unknown: 1.., .. } => Exit::Unknown,
             OutcomeCounts { denied: true, .. } => Exit::NotAllowed,
             OutcomeCounts { not_sent: 1.., .. } => Exit::Unreachable,
-            OutcomeCounts { malformed: 1.., .. } => Exit::Usage,
+            OutcomeCounts { malformed: 1.., .. } | OutcomeCounts { forbidden: 1.., .. } => Exit::Usage,
             OutcomeCounts { refused: 1.., .. } | OutcomeCounts { reversed: 1.., .. } => Exit::Refused,
             _ => Exit::Done,
         }
@@ -147,14 +176,28 @@ impl OutcomeCounts {
 
 impl std::fmt::Display for OutcomeCounts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let OutcomeCounts { done, reversed, refused, malformed, unknown, not_sent, .. } = self;
-        f.write_str(&tr!(
-            "{done} done, {refused} refused, {malformed} malformed, {unknown} unknown",
-            done,
-            refused,
-            malformed,
-            unknown
-        ))?;
+        let OutcomeCounts { done, reversed, refused, malformed, forbidden, unknown, not_sent, .. } = self;
+        let tally = if self.is_forecast {
+            tr!(
+                "forecast only, nothing was changed; {done} would be done, {refused} refused, {malformed} malformed, {unknown} unknown",
+                done,
+                refused,
+                malformed,
+                unknown
+            )
+        } else {
+            tr!(
+                "{done} done, {refused} refused, {malformed} malformed, {unknown} unknown",
+                done,
+                refused,
+                malformed,
+                unknown
+            )
+        };
+        f.write_str(&tally)?;
+        if *forbidden > 0 {
+            f.write_str(&tr!(", {forbidden} not allowed for this certificate", forbidden))?;
+        }
         if *reversed > 0 {
             f.write_str(&tr!(", {reversed} done earlier and reversed since", reversed))?;
         }
@@ -217,6 +260,17 @@ mod tests {
         ];
         let results = results.map(|result| Value::Object(counts.count(1, request_id, result)));
         published::check("results", crate::published_names::fields(results));
+    }
+
+    #[test]
+    fn a_line_that_the_certificate_may_not_send_is_not_called_malformed() {
+        let mut counts = OutcomeCounts::default();
+        let result =
+            counts.malformed(1, None, "caller", "is not yours: agency/320500 may not send for this caller");
+        let tally = "0 done, 0 refused, 0 malformed, 0 unknown, 1 not allowed for this certificate";
+        assert_eq!(counts.to_string(), tally);
+        assert_eq!((counts.total(), counts.exit()), (1, Exit::Usage));
+        assert_eq!(result["outcome"], "OUTCOME_MALFORMED", "programs rely on it");
     }
 
     #[test]
