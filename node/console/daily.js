@@ -1,11 +1,12 @@
 // The payments of a day that the reader may see, by their state. It is the first page of a city and of an institution.
+import { paidOutside, recovered } from './bill.js';
 import { h } from './dom.js';
 import { field, latest, recent, scope } from './lookup.js';
 import { addr, answer, command } from './parts.js';
 import { csv, saveButton } from './save.js';
 import { now, own } from './server.js';
 import { isDay } from './target.js';
-import { day, second, t, word } from './words.js';
+import { day, second, t, word, yuan } from './words.js';
 
 /** @typedef {{[field: string]: any}} Payment gongji.v1.Payment */
 
@@ -13,6 +14,9 @@ const STATES = ['PAID', 'PARTLY_REFUNDED', 'REFUNDED', 'REVERSED'];
 
 /** @type {(payment: Payment, amount: string) => string} A sum of the whole bill is empty for a donor's agency. */
 const known = ({ partial }, amount) => partial ? '' : amount;
+
+/** @param {number} amount Fen, as yuan without separators. */
+const decimal = amount => yuan(amount).replace(/,/g, '');
 
 /** @type {Array<[string, (payment: Payment) => string]>} The headings of the csv file, with their values. */
 const COLUMNS = [
@@ -22,6 +26,7 @@ const COLUMNS = [
   ['part.own', one => known(one, one.own ? one.own.amount : '0.00')], ['daily.aid', one => one.aid],
   ['part.cash', one => known(one, one.cash)],
   ['daily.refunded', one => one.refunded], ['state', one => word('daily', one.state)],
+  ['daily.recovered', one => decimal(recovered(one))], ['payment.outside', one => paidOutside(one) ? decimal(paidOutside(one)) : ''],
 ];
 
 /**

@@ -26,12 +26,13 @@ export const en = {
   person: {
     '': 'Person', first: '{total} yuan can be spent now',
     suspended: 'Payments are suspended',
-    'suspended.more': 'Since {since}, case {file}.', deceased: 'Registered as deceased',
-    'deceased.more': 'The balance can only be paid to the heirs.', order: 'Spent in this order',
+    'suspended.more': 'Since {since} for {reason}, case {file}.', 'suspended.by': 'Imposed by {office}.',
+    former: 'Former ids', 'former.asked': 'That is a former id. These are the records under the present one.',
+    releasing: 'The relations are being ended ({cause}), and none of them pays.', order: 'Spent in this order',
     cash: 'When nothing else is left', payments: 'Payments', more: 'Earlier ones',
     given: 'Quotas for the family', another: 'Find another person', id: 'Person', insured: 'Insured in',
     insurance: 'Insurance', retired: ', retired', provisional: ', not confirmed by the agency', status: 'Status', wallet: 'Wallet', open: 'Open',
-    closed: 'Not open', reserved: 'Kept for relatives', held: 'Held', outside: 'Kept by the province, which knows its balance',
+    closed: 'Not open', reserved: 'Kept for relatives', held: 'Held',
     quotas: 'Quotas', uncovered: 'Stopped, because the province has not frozen enough',
     names: 'The ledger has no names and no ID numbers. Only the agency where the person is insured knows who it is.',
   },
@@ -191,7 +192,8 @@ export const en = {
     'of.amount': 'Payments of {value} yuan', 'of.more': 'The newest first. Choose one to see what became of it.',
     people: 'People who paid recently', person: 'Find a person',
     'person.more': 'See what can be spent now, and where it comes from.',
-    'person.missing': 'The ledger has no such person', again: 'Check the id, and try again.', find: 'Find',
+    'person.missing': 'The ledger has no such person', again: 'Check the id, and try again.',
+    freed: 'Check the id, and try again. An id that was freed no longer leads to its former holder.', find: 'Find',
   },
   // The places in which a payment was not found.
   seek: {
@@ -210,6 +212,9 @@ export const en = {
     'several.more': 'All have the reference {reference}. Choose one.', another: 'Find another payment',
     payment: 'Payment', institution: 'Institution', use: 'For', reference: 'Reference', bill: 'Bill',
     total: 'Whole fee', fund: 'Paid by the fund', check: 'Receipt',
+    med_type: 'Kind of treatment', treated_on: 'Treated on', booked_on: 'Booked on', outside: 'Paid outside the ledger',
+    besides: 'Another {amount} yuan were paid outside the ledger', rest: '{amount} yuan paid outside the ledger. The rest: {rest}',
+    'rest.more': "The province's platform usually pays that part from the own account, and has its details.",
   },
   // A payment of which the reader sees only what donors have paid.
   partial: {
@@ -218,7 +223,7 @@ export const en = {
   },
   // Why a relative did not pay, as in proto/gongji/v1/reason.proto.
   passed: {
-    ACCOUNT_OUTSIDE: 'The province keeps the account itself, so only quotas pay',
+    ACCOUNT_OUTSIDE: 'The province keeps the account, so the ledger does not pay from it',
     ACCOUNT_FROZEN: 'The account is frozen', AREA_CLOSED: 'An area is not open for aid between provinces',
     BALANCE_EXCEEDED: 'The account is empty', BELOW_FLOOR: 'The account has only what its area requires',
     CASE_OPEN: 'The insurance is being transferred', DIRECT_LIMIT_REACHED: 'The limits of the aid are used up',
@@ -235,11 +240,12 @@ export const en = {
     INSTITUTION: 'For treatment at a hospital or clinic in {area}', PHARMACY: 'At a pharmacy in {area}',
     RESIDENT_PREMIUM: "The residents' premium of {year}, paid to {area}",
     CARE_PREMIUM: 'The care premium of {year}, paid to {area}', OTHER: 'For a service in {area}',
-    refunded: '. {amount} yuan were refunded later.',
+    back: '. Since then: {back}.',
   },
   part: {
     own: 'Own account', quota: 'Quota from a {donor}', direct: 'Account of a {donor}', cash: 'Cash',
-    counter: 'At the counter', refunded: ', {amount} refunded', back: '{amount} refunded', reversed: 'Reversed',
+    counter: 'At the counter', refunded: ', {amount} refunded', back: '{amount} refunded',
+    recovered: '{amount} recovered', reversed: 'Reversed',
   },
   life: {
     '': 'What happened', hold: 'Money held', paid: 'Paid', order: '{parts}', then: ', then ',
@@ -262,7 +268,11 @@ export const en = {
     DAUGHTERS_CHILD: 'grandchild',
   },
   quota: {
-    parts: '{limit} in all, {used} used', held: ', {held} held', direct: 'Paid directly',
+    parts: '{limit} in all, {used} used', held: '{amount} held', direct: 'Paid directly',
+    historic: '{amount} of the rest from the first wallet', returned: '{amount} returned to the donor', until: 'valid until {time}',
+    month: '{amount} this month', payment_max: 'at most {amount} a payment', month_max: 'at most {amount} a month',
+    applications: '{count} {count:application waits|applications wait} for the province, and {count:is|are} no quota yet',
+    offers: '{count} {count:offer waits|offers wait} for the beneficiary',
   },
   insurance: { EMPLOYEE: "Employees'", RESIDENT: "Residents'" },
   insured: {
@@ -314,13 +324,19 @@ export const en = {
   daily: {
     '': 'List by day and state', of: 'Payments of {day}', day: 'Day', all: 'All states', show: 'Show', save: 'Save as csv',
     none: 'There is no such payment on this day.', share: 'Personal share', aid: 'Mutual aid', refunded: 'Refunded',
-    reconcile: 'To reconcile',
+    recovered: 'Of which recovered', reconcile: 'To reconcile',
     PAID: 'Paid', PARTLY_REFUNDED: 'Partly refunded', REFUNDED: 'Fully refunded', REVERSED: 'Reversed',
   },
   refund: {
     undone: 'A refund of {amount} was reversed', less: 'After refunds, {payer} owes {payee} {amount} yuan less',
     missing: 'Earlier refunds are not listed',
     'missing.more': 'They count in the months in which they were made. The amounts below leave them out.',
+    recovered: '{amount} recovered by {office}, case {file}', unrecovered: 'The recovery of {amount} was reversed, case {file}',
+    void: ' (reversed since)', account: " (in the donor's account)", transit: ' (in a balance that is being transferred)',
+  },
+  cancellation: {
+    confirmed: 'The platform has cancelled the settlement', unanswered: "A cancellation waits for the platform's answer",
+    reversed: 'A cancellation was reversed', failed: 'A cancellation had no effect', number: "the platform's id {number}",
   },
   dispute: {
     '': 'Disputed by {name} on {day}: {reason}, case {file}', SUM_DIFFERS: 'the sum differs',
@@ -329,17 +345,49 @@ export const en = {
   // The page of a person.
   overview: {
     in: 'For a bill of an institution in {area}.', at: 'For a bill of {institution} in {area}.',
-    barred: ' {count} other {count:source|sources} cannot pay; the reasons are below.',
-    nothing: ' They have no account of their own, and no relation.', refused: 'No bill can be paid now. {why}',
+    barred: '{count} other {count:source|sources} cannot pay; the reasons are below.',
+    nothing: 'They have no account of their own, and no relation.', refused: 'No bill can be paid now. {why}',
     place: 'For a bill of this institution', code: 'Enter the 12 characters of its code',
     identity: 'Do not enter identity numbers here: the ledger has none. gongji query overview finds the id for a number.',
     short: 'This is a short form: enter the whole id', available: 'Available in the account', returning: 'Returns on {day}',
     credited: 'All credits', debited: 'All debits', paid_out: 'All payouts', relation: 'relation',
-    direct: 'Direct aid, {used} used so far', until: ', valid until {time}', returned: ', {amount} returned to the donor',
+    direct: 'Direct aid, {used} used so far',
     unused: '{amount} unused', to: 'To a {kin}', from: 'From a {kin}', cash: 'Why {cash} was paid in cash',
-    unpaid: 'No bill or premium of their own yet.', aid: 'Paid for relatives', proposed: 'Relations that are not accepted yet',
+    unpaid: 'The ledger has no bill or premium of theirs.', aid: 'Paid for relatives', proposed: 'Relations that are not accepted yet',
     'ended.received': 'Ended relations, as beneficiary', 'ended.given': 'Ended relations, as donor', grants: 'Added to quotas',
     used: '{used} used', stopped: 'It cannot pay now. {why}',
+  },
+  // The own account, above all one that its province keeps.
+  own: {
+    'outside.first': '{province} keeps this account: ask there for its balance',
+    'outside.ask': 'The ledger knows only the money that is frozen for relatives.',
+    'outside.more': '{province} keeps the own account: ask there for its balance.', aid: '{total} yuan of relatives can be spent now',
+    'aid.refused': 'No money of relatives can be spent now. {why}', balance: 'Balance', unknown: 'Known only to the province',
+    home: "The own account pays through the province's platform, not through the ledger.", returns: "Returns to the province's book",
+    area: 'Account kept in', payments: 'Payments (only what the ledger has seen)',
+    bookings: 'Credits and debits (only what the ledger has seen)', used_up: 'The own account is used up',
+    unused: 'The ledger has paid nothing from the own account',
+  },
+  deceased: {
+    '': 'Registered as deceased', dated: 'Registered as deceased; died on {day}', heirs: 'The balance belongs to the heirs.',
+    no_account: 'They have no account of their own, and quotas pay no more.',
+    bills: 'Bills for treatment up to the death are paid from the own account until {last}, unless the insurance was frozen or '
+      + 'terminated. The rest belongs to the heirs.',
+    late: 'The time for their last bills ended on {last}.', other: 'The relative is registered as deceased',
+    revoked: 'That registration was revoked. The relation stays ended, so the two must bind again',
+    unseen: 'This person is not registered as deceased now. A relation stays ended when the registration of a death is revoked',
+  },
+  suspension: { IMPERSONATION: "the use of another person's credential", FALSE_SETTLEMENT: 'a false settlement', OTHER: 'another reason' },
+  transfer: {
+    '': 'Transfer {id} from {from} to {to}: {state}.', unseen: 'The insurance has the transfer {id}.', balance: 'It moves {amount} yuan.',
+    due: 'It is due on {due}.', overdue: 'A step is overdue, and the whole is due on {due}.', APPLIED: 'applied for', ACCEPTED: 'accepted',
+    SENT: 'the balance is on its way', RECEIVED: 'the balance has arrived', COMPLETED: 'completed', ABANDONED: 'abandoned', FAILED: 'failed',
+  },
+  party: { donor: 'donor', beneficiary: 'beneficiary' },
+  agency: { area: "{name}'s agency", province: "{name}'s provincial agency", national: 'the national agency' },
+  acted: {
+    '': 'at {office}', proposed: 'proposed at {office}', accepted: 'accepted at {office}', ended: 'ended at {office}',
+    imported: 'since {since}, imported by {office}',
   },
   obstacle: {
     '': '{who}: {why}', NO_OWN_MONEY: 'The own account has no money left, or was not chosen', NO_QUOTA: 'There is no quota to pay from',
@@ -348,14 +396,17 @@ export const en = {
     INSTITUTION_CLOSED: 'The institution does not accept the wallet', INSTITUTION_SUSPENDED: 'The institution is suspended',
     skipped: 'Relatives who were passed over', ask: "The patient's agency can tell of other reasons.",
   },
-  relation: { PROPOSED: 'Not accepted yet', CLOSED: 'Closed on {day}, never accepted', RELEASED: 'Ended on {day} ({cause})' },
+  relation: {
+    PROPOSED: 'Waits for the {who} until {time}', CLOSED: 'Closed on {day}, never accepted', RELEASED: 'Ended on {day} ({cause})',
+  },
   cause: {
     DONOR: 'by the donor', BENEFICIARY: 'by the beneficiary', TRANSFER: 'a party transferred the insurance',
-    TERMINATION: "a party's insurance ended", DEATH: 'a party died', INSURANCE_CHANGE: 'a party changed the kind of insurance',
+    TERMINATION: "a party's insurance ended", DEATH: 'a death was registered', INSURANCE_CHANGE: 'a party changed the kind of insurance',
     CHANGEOVER: 'the province now keeps the accounts itself',
   },
   application: {
     '': 'Applications for quota', OPEN: 'Waits for the province', FUNDED: 'Funded', DECLINED: 'Declined: {reason}', LAPSED: 'Lapsed',
+    id: 'application {id}', lapses: 'It lapses unless it is funded by {time}',
   },
   declined: {
     BALANCE_EXCEEDED: 'the balance is too low', BELOW_FLOOR: 'too little would stay in the account',

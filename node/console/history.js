@@ -1,12 +1,16 @@
 // The lists on the page of a person. Each has the newest rows, and a button for older ones.
 import { city } from './areas.js';
+import { paidOutside, refunded } from './bill.js';
 import { h } from './dom.js';
-import { obstacleWords, whoseObstacle } from './obstacle.js';
-import { refunded } from './parts.js';
+import { obstacleWords, whyCash } from './obstacle.js';
+import { officeName } from './office.js';
+import { deathWords, originWords, quotaWords, relationId, releasedWords, stateWords, waitingWords } from './relation.js';
 import { get } from './server.js';
-import { day, donorOf, fen, minute, money, second, short, t, word } from './words.js';
+import { isOutside } from './standing.js';
+import { donorOf, fen, minute, money, second, short, t, word, yuan } from './words.js';
 
 /** @typedef {{[field: string]: any}} Message A message of the API. */
+/** @typedef {{person: Message, spendable: Message}} Records What the page of a person has loaded. */
 
 /** The number of rows that are asked for at a time. */
 const ROWS = 20;
@@ -14,23 +18,21 @@ const ROWS = 20;
 /** @param {string} person */
 export const link = person => h('a', { href: `#/person/${person}`, title: person }, h('code', short(person)));
 
-/** @param {Message} relation Its id, which ends it at a counter. */
-export const relationId = ({ relation }) => `${t('overview.relation')} ${relation}`;
-
-/** @param {Message} relation */
-export const quotaWords = ({ direct, limit, used, held, expires_at: until }) =>
-  (direct ? t('overview.direct', { used: money(used) }) : t('quota.parts', { limit: money(limit), used: money(used) })) +
-  (fen(held) ? t('quota.held', { held: money(held) }) : '') + (until ? t('overview.until', { time: second(until) }) : '');
-
 /**
  * A row: a title, lines below it, and a figure.
  * @param {*} title
- * @param {Array<string|false>} lines
+ * @param {*[]} lines Texts, or whole paragraphs. Empty ones are left out.
  * @param {*} figure
  * @param {*} [actions]
  */
 const row = (title, lines, figure, actions) =>
-  h('tr', h('td', title, lines.map(line => line && h('p.muted', line)), actions), h('td.number', figure));
+  h('tr', h('td', title, lines.filter(Boolean).map(line => typeof line === 'string' ? h('p.muted', line) : line), actions), h('td.number', figure));
+
+/** @param {string} text A line that asks for attention, unless it is empty. */
+const warning = text => text && h('p.why', text);
+
+/** @param {Message} record Names the agency that has acted for the person, if one has. */
+const counter = ({ agency }) => agency && t('acted', { office: officeName(agency) });
 
 /** @param {Message} payment */
 const when = ({ payment, at }) => h('a', { href: `#/payment/${payment}`, title: second(at) }, minute(at));
@@ -44,37 +46,46 @@ function payment(one) {
   /** @type {Message[]} */
   const obstacles = one.obstacles;
   return h('tr', h('td', when(one)),
-    h('td', where(one), obstacles.length > 0 && h('p.why', t('overview.cash', { cash: money(one.cash) })),
-      obstacles.map(obstacle => h('p.muted', whoseObstacle(obstacle)))),
+    h('td', where(one), paidOutside(one) > 0 && h('p.muted', t('payment.besides', { amount: yuan(paidOutside(one)) })),
+      obstacles.length > 0 && h('p.why', t('overview.cash', { cash: money(one.cash) })),
+      obstacles.map(obstacle => h('p.muted', whyCash(obstacle, one)))),
     h('td.number', money(one.amount), refunded(one)), cell(one.own ? one.own.amount : '0'), cell(one.aid), cell(one.cash));
 }
 
 /** @type {(one: Message, donor: string) => Element[]} The donor's parts of a payment. */
-const aid = (one, donor) => /** @type {Message[]} */ (one.legs).filter(leg => leg.donor === donor).map(leg =>
-  row([when(one), ' ', link(one.beneficiary)], [where(one)], [money(leg.amount), refunded({ ...leg, reversed: one.reversed })]));
+const aid = (one, donor) => /** @type {Message[]} */ (one.legs).flatMap((leg, at) => leg.donor !== donor ? [] :
+  [row([when(one), ' ', link(one.beneficiary)], [where(one)], [money(leg.amount), refunded(one, at)])]);
 
-/** @type {(one: Message, person: string, given: Message[], actions: *) => Element} A relation, seen from one of its parties. */
-function relation(one, person, given, actions) {
-  const obstacle = given.find(source => source.relation.relation === one.relation)?.obstacle;
-  const gives = one.donor === person, isActive = one.state === 'RELATION_STATE_ACTIVE';
+/** @type {(one: Message, spendable: Message) => *[]} The sums of an active relation, and what stops or awaits its quota. */
+function activeLines(one, { given }) {
+  const obstacle = given.find((/** @type {Message} */ source) => source.relation.relation === one.relation)?.obstacle;
+  return [quotaWords(one), obstacle && warning(t('overview.stopped', { why: obstacleWords(obstacle) })), warning(waitingWords(one))];
+}
+
+/** @type {(one: Message, person: Message) => Promise<*[]>} The state of a relation that is proposed, or has ended. */
+async function inactiveLines(one, person) {
+  if (one.state === 'RELATION_STATE_PROPOSED') return [warning(stateWords(one))];
+  return [stateWords(one), warning(await deathWords(one, person)), one.state === 'RELATION_STATE_RELEASED' && releasedWords(one)];
+}
+
+/** @type {(one: Message, records: Records, actions: *) => Promise<Element>} A relation, seen from one of its parties. */
+async function relation(one, { person, spendable }, actions) {
+  const gives = one.donor === person.person, isActive = one.state === 'RELATION_STATE_ACTIVE';
   const title = gives ? t('overview.to', { kin: word('kin', one.kinship) }) : t('overview.from', { kin: donorOf(one) });
-  const values = { day: one.finished_at && day(one.finished_at), cause: word('cause', one.release_cause) };
-  const isAgreed = isActive || one.state === 'RELATION_STATE_RELEASED';
-  const returned = fen(one.returned) ? t('overview.returned', { amount: money(one.returned) }) : '';
-  const sums = isActive ? quotaWords(one) : t('overview.used', { used: money(one.used) });
-  return row([title, ' ', link(gives ? one.beneficiary : one.donor)],
-    [!isActive && word('relation', one.state, values), isAgreed && sums + returned,
-      obstacle && t('overview.stopped', { why: obstacleWords(obstacle) }), relationId(one)],
+  const lines = isActive ? activeLines(one, spendable) : await inactiveLines(one, person);
+  return row([title, ' ', link(gives ? one.beneficiary : one.donor)], [...lines, originWords(one)],
     isActive && (one.direct ? t('quota.direct') : t('overview.unused', { amount: money(one.unused) })), actions);
 }
 
 /** @param {Message} one */
 const grant = one => row([t('overview.to', { kin: word('kin', one.kinship) }), ' ', link(one.beneficiary)],
-  [second(one.at)], money(one.amount));
+  [[second(one.at), counter(one)].filter(Boolean).join(t('comma'))], money(one.amount));
 
 /** @param {Message} one */
 const application = one => row(word('application', one.state, { reason: word('declined', one.reason) }),
-  [`${second(one.made_at)}${t('comma')}${relationId(one)}`], money(one.amount));
+  [one.state === 'APPLICATION_STATE_OPEN' && warning(t('application.lapses', { time: second(one.lapses_at) })),
+    [second(one.made_at), t('application.id', { id: one.application }), relationId(one), counter(one)].filter(Boolean).join(t('comma'))],
+  money(one.amount));
 
 /** @param {Message} one */
 function booking(one) {
@@ -99,7 +110,7 @@ async function list(title, path, rowOf, head) {
     more.toggleAttribute('disabled', true);
     try {
       const page = await get(`${path}&page_size=${ROWS}&page_token=${encodeURIComponent(token)}`);
-      body.append(...page[field].flatMap(rowOf));
+      body.append(...(await Promise.all(page[field].map(rowOf))).flat());
       token = page.next_page_token;
       more.toggleAttribute('hidden', !token);
     } finally {
@@ -113,16 +124,18 @@ async function list(title, path, rowOf, head) {
 
 /**
  * All lists of a person.
- * @param {string} person The present id.
- * @param {Message[]} given The person's relations as a donor, with their obstacles.
+ * @param {Records} records
  * @param {(relation: Message) => *} actionsOf What can be done with a relation.
  */
-export async function histories(person, given, actionsOf) {
-  const of = `/v1/persons/${person}`, related = (/** @type {Message} */ one) => relation(one, person, given, actionsOf(one));
+export async function histories(records, actionsOf) {
+  const { person } = records.person, outside = isOutside(records.person);
+  const of = `/v1/persons/${person}`, related = (/** @type {Message} */ one) => relation(one, records, actionsOf(one));
   const head = h('tr', ['time', 'place', 'amount', 'own', 'family', 'cash'].map((key, at) =>
     h(at > 1 ? 'th.number' : 'th', t(`column.${key}`))));
+  // The ledger has only a part of the history of an account that is kept outside, and the titles say so.
+  const payments = t(outside ? 'own.payments' : 'person.payments');
   const [paid, ...others] = await Promise.all([
-    list(t('person.payments'), `${of}/payments?side=SIDE_BENEFICIARY`, payment, head),
+    list(payments, `${of}/payments?side=SIDE_BENEFICIARY`, payment, head),
     list(t('overview.aid'), `${of}/payments?side=SIDE_DONOR`, one => aid(one, person)),
     list(t('person.given'), `${of}/relations?side=SIDE_DONOR`, related),
     // The active ones are sources of money, and stand above.
@@ -132,7 +145,7 @@ export async function histories(person, given, actionsOf) {
     list(t('overview.ended.given'), `${of}/relations?side=SIDE_DONOR&ended=true`, related),
     list(t('overview.grants'), `${of}/grants?`, grant),
     list(t('application'), `${of}/applications?`, application),
-    list(t('booking'), `${of}/bookings?`, booking),
+    list(t(outside ? 'own.bookings' : 'booking'), `${of}/bookings?`, booking),
   ]);
-  return [paid || h('section.list', h('h2', t('person.payments')), h('p.muted', t('overview.unpaid'))), ...others];
+  return [paid || h('section.list', h('h2', payments), h('p.muted', t('overview.unpaid'))), ...others];
 }

@@ -1,8 +1,9 @@
 // The page of a record before its id is given, with a field and the latest payments, and the page of one that was not
 // found. It also lists the payments that were found.
 import { area, city } from './areas.js';
+import { refunded } from './bill.js';
 import { h } from './dom.js';
-import { addr, another, answer, command, refunded, section } from './parts.js';
+import { addr, another, answer, command, section } from './parts.js';
 import { placeOf } from './provinces.js';
 import { find, hasRole, ifAllowed, own } from './server.js';
 import { follow } from './target.js';
@@ -92,7 +93,7 @@ export function field(kind, value = '') {
  * Asks for a payment or a person. `missing` is one that was not found, and `looked` says where. Whoever has sought one
  * record is not shown those of strangers instead.
  */
-export async function lookup(kind, missing = '', looked = t('lookup.again')) {
+export async function lookup(kind, missing = '', looked = t(kind === 'person' ? 'lookup.freed' : 'lookup.again')) {
   const payments = !missing && await latest('', '', LISTED, FEW).catch(ifAllowed) || { latest: [] };
   const title = missing && kind === 'person' && scope() ? t('reader.unseen')
     : t(`lookup.${kind}${missing && '.missing'}`, { text: missing });

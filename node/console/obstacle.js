@@ -1,26 +1,39 @@
 // The words for the reasons why money does not pay. The ledger finds the reasons.
-import { day, donorOf, t, textOf, word } from './words.js';
+import { day, donorOf, fen, settings, t, textOf, word } from './words.js';
 
-/** @typedef {{[field: string]: any}} Obstacle gongji.v1.Obstacle */
+/** @typedef {{[field: string]: any}} Message A message of the API. */
 
-/** @param {string} reason A value of gongji.v1.Reason. */
-export function ruleWords(reason) {
-  const name = reason.replace('REASON_', '');
-  return textOf(`obstacle.${name}`) || t(`passed.${name}`);
+/**
+ * The page's own words for a reason, or else those that the node has sent with it.
+ * @param {string} reason A value of gongji.v1.Reason.
+ * @param {Message} [message] The message that has the reason.
+ */
+export function ruleWords(reason, message) {
+  const name = reason.replace('REASON_', ''), sent = message?.reason_text?.[settings.lang];
+  return textOf(`obstacle.${name}`) || textOf(`passed.${name}`) || sent || name;
 }
 
-/** @param {Obstacle} obstacle */
-export function obstacleWords({ kind, reason, release_cause: cause, finished_at: at }) {
-  if (kind === 'OBSTACLE_KIND_RULE') return ruleWords(reason);
+/** @param {Message} obstacle gongji.v1.Obstacle */
+export function obstacleWords(obstacle) {
+  const { kind, reason, release_cause: cause, finished_at: at } = obstacle;
+  if (kind === 'OBSTACLE_KIND_RULE') return ruleWords(reason, obstacle);
   return word('obstacle', kind, at ? { day: day(at), cause: word('cause', cause) } : {});
 }
 
+/** @param {string} text */
+const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** @param {Message} skipped gongji.v1.Skipped: a relative who was passed over. */
+export const skippedWords = skipped => capital(t('obstacle', { who: donorOf(null), why: ruleWords(skipped.reason, skipped) }));
+
 /**
- * The words with the source in front of them.
- * @param {Obstacle} obstacle
+ * One reason for the cash of a payment, with its source in front of it.
+ * @param {Message} obstacle
+ * @param {Message} payment
  */
-export function whoseObstacle(obstacle) {
+export function whyCash(obstacle, payment) {
+  // The ledger knows that an account was empty only if it has taken the last of its money.
+  if (obstacle.kind === 'OBSTACLE_KIND_NO_OWN_MONEY') return t(payment.own && fen(payment.own.amount) ? 'own.used_up' : 'own.unused');
   const who = obstacle.relation ? donorOf(obstacle) : obstacle.reason && t('part.own'), why = obstacleWords(obstacle);
-  const text = who ? t('obstacle', { who, why }) : why;
-  return text.charAt(0).toUpperCase() + text.slice(1);
+  return capital(who ? t('obstacle', { who, why }) : why);
 }

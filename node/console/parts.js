@@ -1,7 +1,7 @@
 // The parts that several pages share.
 import { h, mark, put } from './dom.js';
 import { now, own } from './server.js';
-import { clock, count, fen, money, nodeName, t, textOf } from './words.js';
+import { clock, count, nodeName, t, textOf } from './words.js';
 
 /** What the desk changes in the console's pages: it shows no commands, and it finds a person by a card. */
 export const site = { hasCommands: true, findCard: /** @type {?(number: string) => void} */ (null) };
@@ -66,13 +66,6 @@ export const another = word => h('p', h('button', {
 
 /** A state with its sign. */
 export const badge = (state, word) => h('span.state', { 'data-state': state }, word);
-
-/**
- * Tells what was refunded of a payment, in a list.
- * @param {{[field: string]: any}} payment
- */
-export const refunded = ({ refunded: sum, reversed }) => (reversed || fen(sum) > 0) &&
-  h('p.muted', reversed ? t('part.reversed') : t('part.back', { amount: money(sum) }));
 
 /** A bar of parts with widths in proportion. */
 export function bar(parts) {

@@ -1,16 +1,18 @@
-// 付款查询: the life of one payment.
+// 结算查询: the life of one payment.
 import { area, city } from './areas.js';
+import { backWords, paidOutside, refunded } from './bill.js';
 import { dailyPage } from './daily.js';
 import { h } from './dom.js';
+import { life, seesMonths } from './life.js';
 import { latest, lookup, results } from './lookup.js';
-import { whoseObstacle } from './obstacle.js';
-import { addr, another, answer, asOf, bar, command, facts, refunded } from './parts.js';
+import { skippedWords, whyCash } from './obstacle.js';
+import { addr, another, answer, asOf, bar, command, facts } from './parts.js';
 import { saveButton } from './save.js';
 import { seek } from './seek.js';
 import { find, get, hasRole } from './server.js';
 import { isInstitution } from './target.js';
 import { amountOf } from './typed.js';
-import { donorOf, fen, minute, money, monthName, second, short, t, word, yuan } from './words.js';
+import { donorOf, fen, minute, money, second, short, sum, t, word, yuan } from './words.js';
 
 /** Finds a payment by its id, or by that of its refund or hold. Only a hold may have no payment. */
 async function findBy(id) {
@@ -45,57 +47,24 @@ function sentence(payment, parts) {
     count: aid.length, donor: first.donor, city: city(first.code) });
 }
 
-/** The occasion of a payment, and what was refunded of it. */
+/** The first sentence. The ledger's amount is only the rest of a bill of which a part was paid outside. */
+function headline(payment, parts) {
+  const outside = paidOutside(payment), rest = sentence(payment, parts);
+  return outside && !payment.reversed ? t('payment.rest', { amount: yuan(outside), rest }) : rest;
+}
+
+/** The occasion of a payment, and what has gone back of it. */
 function occasion(payment) {
-  const back = fen(payment.refunded);
+  const back = !payment.reversed && backWords(payment);
   return word('occasion', payment.usage, { area: area(payment.area), year: payment.premium_year }) +
-    (back ? t('occasion.refunded', { amount: yuan(back) }) : t('stop'));
+    (back ? t('occasion.back', { back }) : t('stop')) + (paidOutside(payment) ? t('reader.gap') + t('payment.rest.more') : '');
 }
 
 /** Says that the reader sees only what donors have paid of a payment or a hold. */
 const partNote = ({ partial }) => partial ? t('reader.gap') + t('partial.more') : '';
 
-/** True for readers who have the page of the months, and for those who have that of a person. */
-const seesMonths = () => hasRole('national', 'auditor', 'province'), seesPersons = () => seesMonths() || hasRole('agency');
-
-/** The steps of a payment's share in the clearing of a month. */
-function clearingOf({ month, payer, payee, amount, stage }) {
-  const [from, to] = [payer.slice(0, 2), payee.slice(0, 2)];
-  const values = { month: monthName(month), payer: city(payer), payee: city(payee), amount: money(amount.replace('-', '')) };
-  const step = { more: t(fen(amount) < 0 ? 'refund.less' : 'life.owes', values),
-    href: from !== to && seesMonths() && `#/months/${month}/${from}/${to}` };
-  if (stage === 'CLEARING_STAGE_OPEN') return [{ ...step, title: t('life.open', values), next: true }];
-  return [{ ...step, title: t('life.clearing', values) }, ...{
-    CLEARING_STAGE_UNCONFIRMED: [{ title: t('life.unconfirmed'), next: true }],
-    CLEARING_STAGE_DUE: [{ title: t('life.confirmed') }, { title: t('life.due', values), next: true }],
-    CLEARING_STAGE_PAID: [{ title: t('life.settled', values) }],
-  }[stage] || []];
-}
-
-/** The step of a refund, or of its reversal. */
-function refundOf({ refund, at, amount, cash, own, legs, undoes }, parts) {
-  const aid = parts.filter(part => part.kind === 'aid');
-  const back = [fen(cash) > 0 && [t('part.cash'), cash], ...legs.map(leg => [aid[leg.leg].name, leg.amount]),
-    own && [t('part.own'), own.amount]];
-  return { at, id: refund, title: t(undoes ? 'refund.undone' : 'life.refund', { amount: money(amount) }),
-    more: back.filter(Boolean).map(([name, part]) => `${name} ${money(part)}`).join(t('list.comma')) };
-}
-
-function life(payment, parts, hold) {
-  const names = parts.map(({ name }, at) => at ? name.toLowerCase() : name).join(t('life.then'));
-  const steps = [
-    payment.authorised_at !== payment.at && { at: payment.authorised_at, id: hold && hold.hold, title: t('life.hold') },
-    { at: payment.at, id: payment.payment, title: t('life.paid'), more: parts[1] && t('life.order', { parts: names }) },
-    payment.refunds_missing && { title: t('refund.missing'), more: t('refund.missing.more') },
-    ...payment.refunds.map(refund => refundOf(refund, parts)),
-    payment.reversed && { title: t('life.reversed') },
-    ...payment.clearing.flatMap(clearingOf),
-  ].filter(Boolean);
-  return h('section.life', h('h2', t('life')), h('ol', steps.map(step => h('li', { 'data-next': step.next },
-    h('time', { title: step.at && second(step.at) }, step.at ? minute(step.at) : step.next ? t('life.next') : ''),
-    h('div', h('b', step.href ? h('a', { href: step.href }, step.title) : step.title), step.more && h('p', step.more)),
-    h('code', { title: t('life.place') }, step.id || '')))));
-}
+/** True for readers who have the page of a person. */
+const seesPersons = () => seesMonths() || hasRole('agency');
 
 const split = parts => h('section.split', bar(parts.map(part => ({ kind: part.kind, value: part.amount }))),
   h('ul', parts.map(part => h('li', { css: { 'flex-grow': part.amount } }, h('b', yuan(part.amount)),
@@ -109,11 +78,12 @@ const relationsOf = parts => Promise.all(parts.map(part => seesPersons() &&
   find(`/v1/relations/${part.relation}`).then(reply => reply && reply.relation)));
 
 /** The reasons for the cash. Without any, the relatives who were passed over although others have paid all. */
-function reasons({ obstacles, skipped, cash, partial }) {
-  const found = obstacles.length ? obstacles : skipped.map(one => ({ ...one, kind: 'OBSTACLE_KIND_RULE', kinship: 'UNSPECIFIED' }));
+function reasons(payment) {
+  const { obstacles, skipped, cash, partial } = payment;
+  const found = obstacles.length ? obstacles.map(one => whyCash(one, payment)) : skipped.map(skippedWords);
   return found.length > 0 && h('section.passed',
     h('h2', partial ? t('partial.obstacles') : obstacles.length ? t('overview.cash', { cash: money(cash) }) : t('obstacle.skipped')),
-    h('ul', found.map(one => h('li', whoseObstacle(one)))),
+    h('ul', found.map(words => h('li', words))),
     obstacles.length > 0 && !seesPersons() && h('p.muted', t('obstacle.ask')));
 }
 
@@ -121,17 +91,29 @@ function reasons({ obstacles, skipped, cash, partial }) {
 const receipt = ({ payment }) => saveButton(t('reader.receipt'), `${payment}.tlog-proof`,
   () => get(`/v1/proofs/${payment.replace('-', '/')}`).then(({ proof }) => proof));
 
+/** The institution's own facts of a payment or a hold. Those that it has not given are left out. */
+function invoice(record) {
+  const code = key => record[key] ? [t(`payment.${key}`), h('code', record[key])] : null;
+  const fee = key => record[key] != null && [t(`payment.${key}`), money(record[key])];
+  return [code('institution'), [t('column.place'), area(record.area)], [t('payment.use'), word('use', record.usage)],
+    code('med_type'), code('reference'), code('bill'), fee('total'), fee('fund'),
+    paidOutside(record) > 0 && [t('payment.outside'), yuan(paidOutside(record))]];
+}
+
+function paymentFacts(payment) {
+  const day = key => payment[key] && [t(`payment.${key}`), payment[key]];
+  return facts([[t('payment.payment'), h('code', payment.payment)], person(payment.beneficiary),
+    payment.home && [t('person.insured'), area(payment.home), t('comma'), word('insurance', payment.insurance)],
+    ...invoice(payment), day('treated_on'), day('booked_on')]);
+}
+
 async function show(found) {
   const { payment, header } = found;
   const relations = await relationsOf(payment.legs);
   const parts = partsOf(payment, relations);
-  const code = key => payment[key] && [t(`payment.${key}`), h('code', payment[key])];
-  const fee = key => payment[key] != null && [t(`payment.${key}`), money(payment[key])];
-  return h('div.payment', answer(sentence(payment, parts), occasion(payment) + partNote(payment), payment.reversed ? 'down' : 'well'),
+  return h('div.payment', answer(headline(payment, parts), occasion(payment) + partNote(payment), payment.reversed ? 'down' : 'well'),
     split(parts), h('div.records', reasons(payment), life(payment, parts, found.hold)),
-    h('aside', another(t('payment.another')), facts([
-      code('payment'), person(payment.beneficiary), code('institution'), [t('column.place'), area(payment.area)],
-      [t('payment.use'), word('use', payment.usage)], code('reference'), code('bill'), fee('total'), fee('fund')]),
+    h('aside', another(t('payment.another')), paymentFacts(payment),
     !payment.partial && h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment)),
     asOf(header),
     h('details', h('summary', t('raw')), h('pre', JSON.stringify(payment, null, 2)))),
@@ -140,11 +122,14 @@ async function show(found) {
 
 /** A hold that has not become a payment. */
 function showHold({ hold, header }) {
-  const values = { amount: money(hold.amount), until: second(hold.expires_at) };
+  // The cash of a bill is not held.
+  const values = { amount: yuan(fen(hold.amount) - fen(hold.cash)), until: second(hold.expires_at) };
+  const part = (key, amount) => amount > 0 && [t(key), yuan(amount)];
   return h('div.payment',
     answer(word('hold', hold.state, values),
       t(hold.state === 'HOLD_STATE_HELD' ? 'hold.until' : 'hold.ended', values) + partNote(hold)),
-    h('section', facts([person(hold.beneficiary), [t('payment.institution'), h('code', hold.institution)]])),
+    h('section', facts([person(hold.beneficiary), [t('column.time'), second(hold.at)], ...invoice(hold),
+      part('part.own', fen(hold.own)), part('daily.aid', sum(hold.legs, leg => fen(leg.amount))), part('part.cash', fen(hold.cash))])),
     h('aside', another(t('payment.another')), asOf(header)), command(`gongji query hold ${hold.hold}${addr()}`));
 }
 

@@ -3,12 +3,12 @@ export const zh = {
   // The frame of the page.
   brand: '共济', home: '共济，首页', pages: '页面',
   page: {
-    nation: '全国', flow: '资金流', months: '清算', payment: '付款查询', person: '个人查询', node: '节点', proof: '查验',
+    nation: '全国', flow: '资金流', months: '清算', payment: '结算查询', person: '个人查询', node: '节点', proof: '查验',
   },
   search: {
     '': '结算号、金额、省份', unknown: '无法识别。', examples: '例如：47311206-2、单据号、486.20 元、10 月、江苏 河南',
-    any: '查询结算号、单据号或金额 {reference}', month: '{id} 清算', person: '个人查询', payment: '付款 {id}',
-    reference: '单据号 {reference}', institution: '付给 {id}', amount: '{id} 元的付款',
+    any: '查询结算号、单据号或金额 {reference}', month: '{id} 清算', person: '个人查询', payment: '结算 {id}',
+    reference: '单据号 {reference}', institution: '{id} 的结算', amount: '{id} 元的结算',
   },
   here: '{name}节点', other: 'English', dark: '深色', light: '浅色', keys: '按键：1–7 切换页面，/ 查找，L 语言，D 深浅色',
   copy: '复制', copied: '已复制',
@@ -23,11 +23,12 @@ export const zh = {
   money: '金额，元', ms: '{count} 毫秒',
   person: {
     '': '本人', first: '当前可用 {total} 元', suspended: '已暂停联网结算',
-    'suspended.more': '自 {since} 起，案号 {file}。', deceased: '已登记死亡',
-    'deceased.more': '账户余额只能支付给继承人。', order: '扣款顺序', cash: '不足部分',
+    'suspended.more': '自 {since} 起，原因：{reason}，案号 {file}。', 'suspended.by': '由{office}决定。',
+    former: '曾用参保人编号', 'former.asked': '所查编号为曾用编号，以下为现用编号的记录。',
+    releasing: '共济关系正在解除（{cause}），均已不能使用。', order: '扣款顺序', cash: '不足部分',
     payments: '本人结算记录', more: '更早记录', given: '为亲属设置的额度', another: '查询其他参保人',
-    id: '参保人编号', insured: '参保', insurance: '险种', retired: '，退休', provisional: '，待参保地确认', status: '状态', wallet: '钱包', open: '已开通',
-    closed: '未开通', reserved: '共济冻结', held: '预授权冻结', outside: '由本省记账，余额请向参保地查询',
+    id: '参保人编号', insured: '参保地', insurance: '险种', retired: '，退休', provisional: '，待参保地确认', status: '状态', wallet: '钱包', open: '已开通',
+    closed: '未开通', reserved: '共济冻结', held: '预授权冻结',
     quotas: '共济额度', uncovered: '冻结资金不足，暂停使用',
     names: '账本不保存姓名和证件号码，身份信息请向参保地经办机构查询。',
   },
@@ -85,10 +86,10 @@ export const zh = {
   tile: { leader: '主', behind: '同步中', absent: '暂未参加', others: '台湾、香港、澳门暂未参加。' },
   role: { leader: '主节点', voter: '投票节点', learner: '学习节点', none: '未设节点' },
   nation: {
-    rate: '每秒付款', now: '现在', from: '{seconds} 秒前', commit: '确认用时', today: '今日付款',
+    rate: '每秒结算', now: '现在', from: '{seconds} 秒前', commit: '确认用时', today: '今日结算',
     refused: '最近一分钟拒绝', index: '账本序号', digest: '账目校验码', voters: '投票节点', lately: '最近动态',
     amber: '落后或有提示', quiet: '打开本页以来无变化。', lag: '# 后为账目校验码，+ 后为落后条数。',
-    level: '蓝色高度表示最近的付款笔数。', map: '本图按方位示意，不作为地图使用。',
+    level: '蓝色高度表示最近的结算笔数。', map: '本图按方位示意，不作为地图使用。',
   },
   margin: {
     spare: '{voters} 票需 {needed} 票，还能容忍 {spare} 个节点故障', none: '{voters} 票需 {needed} 票，不能再有节点故障',
@@ -104,8 +105,8 @@ export const zh = {
   // 资金流
   flow: {
     now: '最近一分钟', year: '今年', period: '时段', first: '{when}，跨省支出 {total}',
-    of: '{when}，{name}支出 {paid}，收入 {got}', none: '{when}没有跨省付款', 'none.of': '{when}，{name}没有跨省付款',
-    today: '今日累计 {count} 笔付款。', most: '{from}付给{to}的金额最大。', between: '省际付款',
+    of: '{when}，{name}支出 {paid}，收入 {got}', none: '{when}没有跨省结算', 'none.of': '{when}，{name}没有跨省结算',
+    today: '今日累计 {count} 笔结算。', most: '{from}付给{to}的金额最大。', between: '省际付款',
     grid: '方格图的行为付款省，列为收款省', beat: '，发生付款时高亮',
     key: '连线粗端为付款省，尖端为收款省。实心表示支出大于收入，圆越大，净额越大。点击省份可单独查看。', yuan: '{when}，元',
     month: '本月累计', report: '今年的统计报告',
@@ -149,28 +150,31 @@ export const zh = {
     OTHER: '其他服务',
   },
 
-  // 付款查询
+  // 结算查询
   lookup: {
-    payment: '查询付款', 'payment.more': '查看支付来源、退费金额和清算进度。',
+    payment: '查询结算', 'payment.more': '查看支付来源、退费金额和清算进度。',
     'payment.missing': '未找到 {text}',
-    forms: '请输入以下任一项：结算号、退费或预授权编号、单据号、机构流水号、机构编码、金额。', latest: '最近的付款',
-    older: '更早记录', 'of.text': '与 {value} 有关的付款', 'of.institution': '付给 {value} 的款项', 'of.amount': '{value} 元的付款', 'of.more': '按时间倒序排列，点击可查看办理过程。',
-    people: '最近付款的参保人', person: '查询参保人', 'person.more': '查看当前可用金额及其来源。', 'person.missing': '该参保人未登记',
-    again: '请核对编号后重新查询。', find: '查找',
+    forms: '请输入以下任一项：结算号、退费或预授权编号、单据号、机构流水号、机构编码、金额。', latest: '最近的结算',
+    older: '更早记录', 'of.text': '与 {value} 有关的结算', 'of.institution': '{value} 的结算', 'of.amount': '{value} 元的结算', 'of.more': '按时间倒序排列，点击可查看办理过程。',
+    people: '最近结算的参保人', person: '查询参保人', 'person.more': '查看当前可用金额及其来源。', 'person.missing': '该参保人未登记',
+    again: '请核对编号后重新查询。', freed: '请核对编号后重新查询。已释放的编号不再指向原参保人。', find: '查找',
   },
   // The places in which a payment was not found.
   seek: {
-    all: '已检索全部付款的个人负担金额。', shares: '已检索最近 {count}笔付款的个人负担金额。',
-    sums: '另已检索最近 {count} 笔付款的其他金额。', asked: '已检索最近收款的 {count} 家机构的单据号和机构流水号。',
+    all: '已检索全部结算的个人负担金额。', shares: '已检索最近 {count}笔结算的个人负担金额。',
+    sums: '另已检索最近 {count} 笔结算的其他金额。', asked: '已检索最近收款的 {count} 家机构的单据号和机构流水号。',
     add: '其他机构请先输入机构编码，例如 H41010000001 {text}。',
     institution: '{institution} 无此单据号、机构流水号或金额，请核对后重新查询。',
   },
   payment: {
     aid: '{amount} 元，{part}由{city}的{donor}支付', family: '{amount} 元，{part}由 {count} 位亲属支付',
     own: '{amount} 元，{part}由本人账户支付', all: '全部', some: '其中 {part} 元',
-    cash: '{amount} 元，全部由现金支付', reversed: '{amount} 元，已冲正', several: '有 {count} 笔付款',
-    'several.more': '单据号或机构流水号均为 {reference}，请选择一笔。', another: '查询其他付款', payment: '结算号', institution: '机构编码',
+    cash: '{amount} 元，全部由现金支付', reversed: '{amount} 元，已冲正', several: '有 {count} 笔结算',
+    'several.more': '单据号或机构流水号均为 {reference}，请选择一笔。', another: '查询其他结算', payment: '结算号', institution: '机构编码',
     use: '用途', reference: '机构流水号', bill: '单据号', total: '总费用', fund: '基金支付', check: '凭证',
+    med_type: '医疗类别', treated_on: '就医日期', booked_on: '记账日期', outside: '账本之外支付',
+    besides: '另有 {amount} 元在账本之外支付', rest: '账本之外支付 {amount} 元；其余 {rest}',
+    'rest.more': '账本之外的部分通常由医保平台从本人账户支付，明细请向参保地查询。',
   },
   // A payment of which the reader sees only what donors have paid.
   partial: {
@@ -179,7 +183,7 @@ export const zh = {
   },
   // Why a relative did not pay, as in proto/gongji/v1/reason.proto.
   passed: {
-    ACCOUNT_OUTSIDE: '账户由本省记账，只能使用共济额度',
+    ACCOUNT_OUTSIDE: '账户由本省记账，不经本账本支付',
     ACCOUNT_FROZEN: '账户已冻结', AREA_CLOSED: '统筹区未开通跨省共济', BALANCE_EXCEEDED: '账户没有余额',
     BELOW_FLOOR: '账户只剩安全保障基线', CASE_OPEN: '正在转移接续', DIRECT_LIMIT_REACHED: '设定的限额已用完',
     DIRECT_NOT_ALLOWED: '该省未开通家庭共济', DONOR_NOT_ELIGIBLE: '不是职工医保', FUND_EXCEEDED: '所在省预付金已用完',
@@ -189,24 +193,24 @@ export const zh = {
     QUOTA_UNCOVERED: '冻结资金不足，额度暂停使用', WALLET_INACTIVE: '医保钱包未开通', MONEY_RETAINED: '撤销结算尚待平台应答',
   },
   occasion: {
-    INSTITUTION: '在{area}的医疗机构付款', PHARMACY: '在{area}的药店付款',
+    INSTITUTION: '在{area}的医疗机构结算', PHARMACY: '在{area}的药店结算',
     RESIDENT_PREMIUM: '缴 {year} 年居民医保费，收款方为{area}', CARE_PREMIUM: '缴 {year} 年长护险费，收款方为{area}',
-    OTHER: '在{area}的机构付款', refunded: '，已退费 {amount} 元。',
+    OTHER: '在{area}的机构结算', back: '，{back}。',
   },
   part: {
     own: '本人账户', quota: '{donor}的额度', direct: '{donor}的账户', cash: '现金', counter: '窗口',
-    refunded: '，已退 {amount}', back: '已退 {amount}', reversed: '已冲正',
+    refunded: '，已退 {amount}', back: '已退 {amount}', recovered: '已追回 {amount}', reversed: '已冲正',
   },
   life: {
-    '': '办理过程', hold: '预授权，冻结款项', paid: '付款成功', order: '先用{parts}', then: '，再用',
-    refund: '退回 {amount} 元', reversed: '冲正，付款不再有效', open: '{month}关账后清算',
+    '': '办理过程', hold: '预授权，冻结款项', paid: '结算成功', order: '先用{parts}', then: '，再用',
+    refund: '退费 {amount} 元', reversed: '冲正，结算不再有效', open: '{month}关账后清算',
     clearing: '计入 {month}清算', owes: '{payer}应付{payee} {amount} 元', confirmed: '两省已确认',
     unconfirmed: '待两省确认', due: '待{payer}付款', settled: '{payer}已付清 {month}款项', next: '待办',
     place: '交易位置',
   },
   hold: {
-    HELD: '已冻结 {amount} 元，尚未付款', until: '机构须在 {until} 前确认，否则自动退回。', VOIDED: '预授权已撤销',
-    ended: '{amount} 元已退回，未付款。', TIMED_OUT: '预授权已到期',
+    HELD: '已冻结 {amount} 元，尚未结算', until: '机构须在 {until} 前确认，否则自动退回。', VOIDED: '预授权已撤销',
+    ended: '{amount} 元已退回，未结算。', TIMED_OUT: '预授权已到期',
   },
 
   // 个人查询
@@ -216,7 +220,10 @@ export const zh = {
     DAUGHTERS_CHILD: '外孙子女',
   },
   quota: {
-    parts: '共 {limit}，已用 {used}', held: '，冻结 {held}', direct: '直接支付',
+    parts: '共 {limit}，已用 {used}', held: '预授权冻结 {amount}', direct: '直接支付',
+    historic: '未使用部分含历史额度 {amount}', returned: '已退回共济人 {amount}', until: '有效期至 {time}', month: '本月已用 {amount}',
+    payment_max: '每笔上限 {amount}', month_max: '每月上限 {amount}',
+    applications: '{count} 笔共济申请待本省落实，落实前不计入额度', offers: '{count} 笔额度待被共济人确认',
   },
   insurance: { EMPLOYEE: '职工医保', RESIDENT: '居民医保' },
   insured: {
@@ -246,7 +253,7 @@ export const zh = {
   // 查验
   proof: {
     '': '查验凭证真伪', more: '凭证文件（.tlog-proof）带有各省的签名，查验不依赖任何节点。', signed: '选择文件，查验签名',
-    paper: '仅有纸质凭证', compare: '查询该笔付款，核对金额',
+    paper: '仅有纸质凭证', compare: '查询该笔结算，核对金额',
   },
 
   // The reader's certificate.
@@ -257,13 +264,19 @@ export const zh = {
   },
   // The payments of a day.
   daily: {
-    '': '按日期和状态查询', of: '{day} 的付款', day: '日期', all: '全部状态', show: '筛选', save: '保存为 csv',
-    none: '该日无符合条件的付款。', share: '个人负担', aid: '共济支付', refunded: '已退费', reconcile: '对账命令',
+    '': '按日期和状态查询', of: '{day} 的结算', day: '日期', all: '全部状态', show: '筛选', save: '保存为 csv',
+    none: '该日无符合条件的结算。', share: '个人负担', aid: '共济支付', refunded: '已退费', recovered: '其中追回', reconcile: '对账命令',
     PAID: '已结算', PARTLY_REFUNDED: '部分退费', REFUNDED: '全额退费', REVERSED: '已冲正',
   },
   refund: {
     undone: '撤销退费 {amount} 元', less: '因退费，{payer}应付{payee}减少 {amount} 元', missing: '另有较早的退费未列出',
     'missing.more': '退费计入其发生的月份，以下清算金额未扣除这些退费。',
+    recovered: '{office}追回 {amount} 元，案号 {file}', unrecovered: '撤销追回 {amount} 元，案号 {file}', void: '（已撤销）',
+    account: '（记入共济人账户）', transit: '（记入转移途中的余额）',
+  },
+  cancellation: {
+    confirmed: '医保平台已撤销结算', unanswered: '撤销结算尚待医保平台应答', reversed: '撤销结算已被冲正', failed: '撤销结算未生效',
+    number: '平台编号 {number}',
   },
   dispute: {
     '': '{day} {name}提出异议：{reason}，案号 {file}', SUM_DIFFERS: '金额不符', SETTLEMENT_UNKNOWN: '没有该笔结算',
@@ -277,10 +290,38 @@ export const zh = {
     identity: '账本不保存证件号码，请勿在此输入。请运行 gongji query overview，由证件号码查得参保人编号。',
     short: '这是缩写，请输入完整的参保人编号', available: '账户可用余额', returning: '{day} 退回', credited: '累计划入',
     debited: '累计扣减', paid_out: '累计支取', relation: '共济关系编号', direct: '家庭共济，累计已用 {used}',
-    until: '，有效期至 {time}', returned: '，已退回共济人 {amount}', unused: '未使用 {amount}', to: '共济给{kin}',
-    from: '由{kin}共济', cash: '现金支付 {cash} 元的原因', unpaid: '本人暂无就医购药或缴费记录。', aid: '为亲属支付的记录',
+    unused: '未使用 {amount}', to: '共济给{kin}',
+    from: '由{kin}共济', cash: '现金支付 {cash} 元的原因', unpaid: '账本中暂无本人的就医购药或缴费记录。', aid: '为亲属支付的记录',
     proposed: '待接受的共济关系', 'ended.received': '已结束的共济关系（本人为被共济人）',
     'ended.given': '已结束的共济关系（本人为共济人）', grants: '额度设置记录', used: '累计已用 {used}', stopped: '当前不能使用：{why}',
+  },
+  // The own account, above all one that its province keeps.
+  own: {
+    'outside.first': '本人账户由{province}记账，余额请向参保地查询', 'outside.ask': '账本只记录为亲属冻结的资金，不掌握账户余额。',
+    'outside.more': '本人账户由{province}记账，余额请向参保地查询。', aid: '亲属共济当前可用 {total} 元',
+    'aid.refused': '亲属共济当前不能使用：{why}', balance: '账户余额', unknown: '由本省记账，账本不掌握',
+    home: '本人账户通过本省医保平台支付，不经本账本。', returns: '待退回本省账簿', area: '账户所在地',
+    payments: '本人结算记录（仅含经本账本的部分）', bookings: '划入和扣减（仅含经本账本的部分）',
+    used_up: '本人账户可用余额已用完', unused: '本人账户未经本账本支付',
+  },
+  deceased: {
+    '': '已登记死亡', dated: '已登记死亡，死亡日期 {day}', heirs: '账户余额支付给继承人。', no_account: '本人无个人账户，共济额度不再支付。',
+    bills: '死亡当日及以前的就医费用，可由本人账户结算至 {last}（生前已冻结或终止参保的除外）；其余余额支付给继承人。',
+    late: '生前就医费用的结算期限已于 {last} 届满。', other: '对方已登记死亡',
+    revoked: '该死亡登记已撤销；共济关系不自动恢复，需重新绑定',
+    unseen: '本人当前未登记死亡；死亡登记撤销后，已解除的共济关系不自动恢复',
+  },
+  suspension: { IMPERSONATION: '冒名就医', FALSE_SETTLEMENT: '虚假结算', OTHER: '其他' },
+  transfer: {
+    '': '转移接续 {id}（{from} → {to}）：{state}。', unseen: '有转移接续业务，编号 {id}。', balance: '转移金额 {amount} 元。',
+    due: '应于 {due} 前办结。', overdue: '有步骤已超期，应于 {due} 前办结。', APPLIED: '已申请', ACCEPTED: '已受理', SENT: '余额已转出',
+    RECEIVED: '余额已到账', COMPLETED: '已办结', ABANDONED: '已放弃', FAILED: '已失败',
+  },
+  party: { donor: '共济人', beneficiary: '被共济人' },
+  agency: { area: '{name}经办机构', province: '{name}省级经办机构', national: '国家经办机构' },
+  acted: {
+    '': '由{office}办理', proposed: '由{office}代办申请', accepted: '由{office}代办接受', ended: '由{office}代办解除',
+    imported: '始于 {since}，由{office}导入',
   },
   obstacle: {
     '': '{who}：{why}', NO_OWN_MONEY: '本人账户无可用余额，或未选择使用', NO_QUOTA: '无可用共济额度',
@@ -288,12 +329,15 @@ export const zh = {
     INSTITUTION_UNKNOWN: '该机构未登记', INSTITUTION_CLOSED: '该机构未开通医保钱包支付', INSTITUTION_SUSPENDED: '该机构已暂停联网结算',
     skipped: '未参与支付的亲属', ask: '其他原因请向参保地经办机构查询。',
   },
-  relation: { PROPOSED: '待对方接受', CLOSED: '{day} 结束，未建立', RELEASED: '{day} 解除（{cause}）' },
+  relation: { PROPOSED: '待{who}接受，{time} 前未接受则失效', CLOSED: '{day} 结束，未建立', RELEASED: '{day} 解除（{cause}）' },
   cause: {
-    DONOR: '共济人解除', BENEFICIARY: '被共济人解除', TRANSFER: '一方转移接续', TERMINATION: '一方终止参保', DEATH: '一方死亡',
-    INSURANCE_CHANGE: '一方变更险种', CHANGEOVER: '改为本省记账',
+    DONOR: '共济人解除', BENEFICIARY: '被共济人解除', TRANSFER: '一方转移接续', TERMINATION: '一方终止参保', DEATH: '一方曾登记死亡',
+    INSURANCE_CHANGE: '一方变更险种', CHANGEOVER: '账户改由本省记账',
   },
-  application: { '': '共济申请', OPEN: '待本省落实', FUNDED: '已落实', DECLINED: '已驳回：{reason}', LAPSED: '已失效' },
+  application: {
+    '': '共济申请', OPEN: '待本省落实', FUNDED: '已落实', DECLINED: '已驳回：{reason}', LAPSED: '已失效',
+    id: '申请编号 {id}', lapses: '{time} 前未落实则失效',
+  },
   declined: {
     BALANCE_EXCEEDED: '可用余额不足', BELOW_FLOOR: '低于安全保障基线', ACCOUNT_UNKNOWN: '没有该个人账户',
     ACCOUNT_BLOCKED: '账户已止付', OTHER: '其他',

@@ -4,9 +4,10 @@ import { execFileSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { after, before } from 'node:test';
 import { FATHER } from './family.mjs';
+import { DEAD, FORMER, MOVING, RECOVERED, SUSPENDED } from './rare.mjs';
 
 /** Addresses of all pages. */
-const ADDRESSES = [
+export const ADDRESSES = [
   'nation',
   'flow',
   'flow/32/year',
@@ -20,6 +21,7 @@ const ADDRESSES = [
   'payment/47311206-2',
   'payment/47390517-1',
   'payment/48210011-0',
+  `payment/${RECOVERED}`,
   'payment/1-1',
   'payment/H41010000001',
   'payment/650.00',
@@ -30,6 +32,7 @@ const ADDRESSES = [
   'person',
   `person/${FATHER}`,
   `person/${FATHER}/H41010000001`,
+  ...[FORMER, DEAD, MOVING, SUSPENDED].map(person => `person/${person}`),
   'person/x',
   'node',
   'node/54',

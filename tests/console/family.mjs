@@ -5,7 +5,7 @@ export const FATHER = '6f9619ff-8b86-4011-b42d-00c04fc964ff';
 const DAUGHTER = '0d3e8a52-61c4-4f0e-9a7c-2b8f5d1e7740',
   SON = '7b1c2d3e-4f50-4a6b-8c7d-9e0f1a2b3c4d';
 
-const account = (available, reserved, area) => ({
+export const account = (available, reserved, area) => ({
   available,
   reserved,
   credited: '9000.00',
@@ -16,8 +16,10 @@ const account = (available, reserved, area) => ({
   raised_on: '2026-10-03',
   raises: 1,
   offers: 0,
+  outside: false,
+  uncovered: false,
 });
-const person = (id, area, rest) => ({
+export const person = (id, area, rest) => ({
   person: id,
   insurance: 'INSURANCE_EMPLOYEE',
   area,
@@ -31,6 +33,7 @@ const person = (id, area, rest) => ({
   releasing: 'RELEASE_CAUSE_UNSPECIFIED',
   holds: 0,
   returning: [],
+  former_ids: [],
   ...rest,
 });
 export const persons = {
@@ -43,7 +46,7 @@ export const persons = {
   [SON]: person(SON, '440300', { account: account('905.10', '1200.00', '440300') }),
 };
 
-const relation = (id, donor, limit, used, held, unused) => ({
+export const relation = (id, donor, limit, used, held, unused) => ({
   relation: id,
   donor,
   beneficiary: FATHER,
@@ -63,13 +66,15 @@ const relation = (id, donor, limit, used, held, unused) => ({
   historic: '0.00',
   direct: null,
   returned: '0.00',
+  applications: [],
+  since: '',
 });
 export const relations = {
   '39200417-0': relation('39200417-0', DAUGHTER, '2000.00', '1240.00', '0.00', '760.00'),
   '41877230-5': relation('41877230-5', SON, '1500.00', '300.00', '120.00', '1080.00'),
 };
 
-function payment(id, at, usage, own, aid, cash, rest = {}) {
+export function payment(id, at, usage, own, aid, cash, rest = {}) {
   const fen = text => Math.round(text * 100),
     amount = ((fen(own) + fen(aid) + fen(cash)) / 100).toFixed(2);
   return {
@@ -106,6 +111,7 @@ function payment(id, at, usage, own, aid, cash, rest = {}) {
     skipped: [],
     obstacles: [],
     refunds: [],
+    cancellations: [],
     clearing: [],
     ...rest,
   };
@@ -153,10 +159,10 @@ export const hold = {
   usage: 'USE_INSTITUTION',
   at: '2026-11-12T02:20:00Z',
   expires_at: '2026-11-12T02:50:00Z',
-  amount: '120.00',
+  amount: '150.00',
   own: '0.00',
-  legs: [],
-  cash: '0.00',
+  legs: [{ relation: '41877230-5', donor: SON, amount: '120.00' }],
+  cash: '30.00',
   own_first: true,
   state: 'HOLD_STATE_HELD',
   payment: '',

@@ -13,6 +13,7 @@ import { extname } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { fund, header, months } from './clearing.mjs';
 import { hold, payments, persona, refund, relations } from './family.mjs';
+import { rare } from './rare.mjs';
 import { activity, now, status } from './world.mjs';
 
 const PAGE = new URL('../../node/console/', import.meta.url);
@@ -127,7 +128,8 @@ export async function start(port = 0, scene = {}, secure = false) {
       if (code && paths.test(path)) {
         return send(code, 'application/json', JSON.stringify({ error: { code, message: 'no', reason: '' } }));
       }
-      const found = answer(mock.scene, path.slice(4).split('/').map(decodeURIComponent), url.searchParams);
+      const parts = path.slice(4).split('/').map(decodeURIComponent);
+      const found = rare(parts, url.searchParams) || answer(mock.scene, parts, url.searchParams);
       const missing = {
         error: {
           code: 404,

@@ -88,7 +88,7 @@ scene('the latest payments and their people are a click away', 'payment', {}, as
   }
   await visit('payment/486.21');
   await page.getByText('未找到 486.21').waitFor();
-  assert.match(await text('.answer p'), /^已检索全部付款的个人负担金额。另已检索最近 5 笔付款的其他金额。$/);
+  assert.match(await text('.answer p'), /^已检索全部结算的个人负担金额。另已检索最近 5 笔结算的其他金额。$/);
   await visit('person');
   await page.locator('tbody tr').click();
   await page.getByText('当前可用 2,052.40 元').waitFor();

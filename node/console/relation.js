@@ -1,0 +1,67 @@
+// The words for a relation: its quota, what waits to be decided, and how it began and ended.
+import { officeName } from './office.js';
+import { find } from './server.js';
+import { day, fen, money, second, t, word } from './words.js';
+
+/** @typedef {{[field: string]: any}} Relation gongji.v1.Relation */
+
+/** @param {*[]} parts Those that are not empty become one line. */
+const line = parts => parts.filter(Boolean).join(t('comma'));
+
+/** @type {(key: string, amount: string) => string|false} Names an amount unless it is zero. */
+const unlessZero = (key, amount) => fen(amount) > 0 && t(key, { amount: money(amount) });
+
+/** @param {Relation} relation Its id, which ends it at a counter. */
+export const relationId = ({ relation }) => `${t('overview.relation')} ${relation}`;
+
+/** @param {Relation} relation */
+function directWords({ used, direct: { limits, spent_this_month: spent } }) {
+  return line([t('overview.direct', { used: money(used) }), t('quota.month', { amount: money(spent) }),
+    limits?.payment_max && t('quota.payment_max', { amount: money(limits.payment_max) }),
+    limits?.month_max && t('quota.month_max', { amount: money(limits.month_max) })]);
+}
+
+/** @param {Relation} relation The sums of one that is active. */
+export function quotaWords(relation) {
+  const { direct, limit, used, held, historic, returned, expires_at: until } = relation;
+  return line([direct ? directWords(relation) : t('quota.parts', { limit: money(limit), used: money(used) }),
+    unlessZero('quota.held', held), unlessZero('quota.historic', historic), unlessZero('quota.returned', returned),
+    until && t('quota.until', { time: second(until) })]);
+}
+
+/** @param {Relation} relation The sums of one that was released. */
+export const releasedWords = ({ used, returned }) =>
+  line([t('overview.used', { used: money(used) }), unlessZero('quota.returned', returned)]);
+
+/** @param {Relation} relation The money that was asked for, and is no quota yet. Empty if there is none. */
+export const waitingWords = ({ applications, offers }) => line([
+  applications.length > 0 && t('quota.applications', { count: applications.length }),
+  offers.length > 0 && t('quota.offers', { count: offers.length })]);
+
+/** @param {Relation} relation Its id, and the counters that have acted for its parties. */
+export function originWords(relation) {
+  const { since, proposed_at_counter: proposed, accepted_at_counter: accepted, ended_at_counter: ended } = relation;
+  return line([relationId(relation),
+    proposed && t(since ? 'acted.imported' : 'acted.proposed', { office: officeName(proposed), since }),
+    accepted && !since && t('acted.accepted', { office: officeName(accepted) }),
+    ended && t('acted.ended', { office: officeName(ended) })]);
+}
+
+/** @param {Relation} relation The state of one that is not active. */
+export function stateWords({ state, donor, proposed_by: proposer, lapses_at: lapses, finished_at: end, release_cause: cause }) {
+  if (state !== 'RELATION_STATE_PROPOSED') return word('relation', state, { day: end ? day(end) : '', cause: word('cause', cause) });
+  return word('relation', state, { who: t(proposer === donor ? 'party.beneficiary' : 'party.donor'), time: second(lapses) });
+}
+
+/**
+ * Says whether the death that has ended a relation is still registered. A relation does not record whose death it was.
+ * @param {Relation} relation
+ * @param {{[field: string]: any}} person One of its parties.
+ */
+export async function deathWords({ release_cause: cause, donor, beneficiary }, person) {
+  const isDeceased = (/** @type {{[field: string]: any}} */ one) => one.status === 'INSURANCE_STATUS_DECEASED';
+  if (cause !== 'RELEASE_CAUSE_DEATH' || isDeceased(person)) return '';
+  const other = await find(`/v1/persons/${donor === person.person ? beneficiary : donor}`);
+  if (!other) return t('deceased.unseen');
+  return t(isDeceased(other.person) ? 'deceased.other' : 'deceased.revoked');
+}
