@@ -182,7 +182,7 @@ export const en = {
     CARE_PREMIUM: 'Care premiums', OTHER: 'Other services',
   },
 
-  // 付款查询
+  // 结算查询
   lookup: {
     payment: 'Find a payment',
     'payment.more': 'See who paid it, what was refunded, and how far its clearing has come.',
@@ -214,7 +214,7 @@ export const en = {
     total: 'Whole fee', fund: 'Paid by the fund', check: 'Receipt',
     med_type: 'Kind of treatment', treated_on: 'Treated on', booked_on: 'Booked on', outside: 'Paid outside the ledger',
     besides: 'Another {amount} yuan were paid outside the ledger', rest: '{amount} yuan paid outside the ledger. The rest: {rest}',
-    'rest.more': "The province's platform usually pays that part from the own account, and has its details.",
+    'rest.more': "The province's platform usually pays the first part from the own account, and has its details.",
   },
   // A payment of which the reader sees only what donors have paid.
   partial: {
@@ -244,7 +244,7 @@ export const en = {
   },
   part: {
     own: 'Own account', quota: 'Quota from a {donor}', direct: 'Account of a {donor}', cash: 'Cash',
-    counter: 'At the counter', refunded: ', {amount} refunded', back: '{amount} refunded',
+    counter: 'At the counter', refunded: ', {amount} went back', back: '{amount} refunded',
     recovered: '{amount} recovered', reversed: 'Reversed',
   },
   life: {
@@ -269,7 +269,7 @@ export const en = {
   },
   quota: {
     parts: '{limit} in all, {used} used', held: '{amount} held', direct: 'Paid directly',
-    historic: '{amount} of the rest from the first wallet', returned: '{amount} returned to the donor', until: 'valid until {time}',
+    historic: '{amount} of the rest from the first wallet', returned: 'another {amount} returned to the donor', until: 'valid until {time}',
     month: '{amount} this month', payment_max: 'at most {amount} a payment', month_max: 'at most {amount} a month',
     applications: '{count} {count:application waits|applications wait} for the province, and {count:is|are} no quota yet',
     offers: '{count} {count:offer waits|offers wait} for the beneficiary',
@@ -359,14 +359,14 @@ export const en = {
   },
   // The own account, above all one that its province keeps.
   own: {
-    'outside.first': '{province} keeps this account: ask there for its balance',
+    'outside.first': '{province} keeps this account, and its platform has the balance',
     'outside.ask': 'The ledger knows only the money that is frozen for relatives.',
-    'outside.more': '{province} keeps the own account: ask there for its balance.', aid: '{total} yuan of relatives can be spent now',
-    'aid.refused': 'No money of relatives can be spent now. {why}', balance: 'Balance', unknown: 'Known only to the province',
+    'outside.more': '{province} keeps the own account, and its platform has the balance.', aid: '{total} yuan from relatives can be spent now',
+    'aid.refused': 'No money from relatives can be spent now. {why}', balance: 'Balance', unknown: 'Known only to the province',
     home: "The own account pays through the province's platform, not through the ledger.", returns: "Returns to the province's book",
     area: 'Account kept in', payments: 'Payments (only what the ledger has seen)',
     bookings: 'Credits and debits (only what the ledger has seen)', used_up: 'The own account is used up',
-    unused: 'The ledger has paid nothing from the own account',
+    unseen: 'unknown', unused: 'The ledger has paid nothing from the own account',
   },
   deceased: {
     '': 'Registered as deceased', dated: 'Registered as deceased; died on {day}', heirs: 'The balance belongs to the heirs.',

@@ -1,9 +1,9 @@
 // The lists on the page of a person. Each has the newest rows, and a button for older ones.
+import { agencyName } from './agency.js';
 import { city } from './areas.js';
 import { paidOutside, refunded } from './bill.js';
 import { h } from './dom.js';
 import { obstacleWords, whyCash } from './obstacle.js';
-import { officeName } from './office.js';
 import { deathWords, originWords, quotaWords, relationId, releasedWords, stateWords, waitingWords } from './relation.js';
 import { get } from './server.js';
 import { isOutside } from './standing.js';
@@ -32,7 +32,7 @@ const row = (title, lines, figure, actions) =>
 const warning = text => text && h('p.why', text);
 
 /** @param {Message} record Names the agency that has acted for the person, if one has. */
-const counter = ({ agency }) => agency && t('acted', { office: officeName(agency) });
+const counter = ({ agency }) => agency && t('acted', { office: agencyName(agency) });
 
 /** @param {Message} payment */
 const when = ({ payment, at }) => h('a', { href: `#/payment/${payment}`, title: second(at) }, minute(at));
@@ -42,14 +42,15 @@ const where = ({ area, usage, institution }) => `${city(area)}${t('comma')}${wor
 
 /** @param {Message} one A payment for the person. */
 function payment(one) {
-  const cell = (/** @type {string} */ amount) => h('td.number', fen(amount) ? money(amount) : h('span.muted', '–'));
+  const cell = (/** @type {string} */ amount, none = '–') => h('td.number', fen(amount) ? money(amount) : h('span.muted', none));
   /** @type {Message[]} */
   const obstacles = one.obstacles;
   return h('tr', h('td', when(one)),
     h('td', where(one), paidOutside(one) > 0 && h('p.muted', t('payment.besides', { amount: yuan(paidOutside(one)) })),
       obstacles.length > 0 && h('p.why', t('overview.cash', { cash: money(one.cash) })),
       obstacles.map(obstacle => h('p.muted', whyCash(obstacle, one)))),
-    h('td.number', money(one.amount), refunded(one)), cell(one.own ? one.own.amount : '0'), cell(one.aid), cell(one.cash));
+    h('td.number', money(one.amount), refunded(one)),
+    cell(one.own ? one.own.amount : '0', paidOutside(one) ? t('own.unseen') : '–'), cell(one.aid), cell(one.cash));
 }
 
 /** @type {(one: Message, donor: string) => Element[]} The donor's parts of a payment. */

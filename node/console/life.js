@@ -1,7 +1,7 @@
 // The steps in the life of a payment: its hold, its refunds and recoveries, its cancellations, and its clearing.
+import { agencyName } from './agency.js';
 import { city } from './areas.js';
 import { h } from './dom.js';
-import { officeName } from './office.js';
 import { hasRole } from './server.js';
 import { fen, minute, money, monthName, second, t } from './words.js';
 
@@ -41,7 +41,7 @@ function sharesOf({ cash, own, legs }, parts) {
 /** @type {(refund: Message, payment: Message, parts: Part[]) => Step} A refund, a recovery, or the reversal of one. */
 function refundOf(refund, payment, parts) {
   const first = payment.refunds.find((/** @type {Message} */ other) => other.refund === refund.undoes) || refund;
-  const values = { amount: money(refund.amount), office: first.recovered_by && officeName(first.recovered_by), file: first.file };
+  const values = { amount: money(refund.amount), office: first.recovered_by && agencyName(first.recovered_by), file: first.file };
   const [done, undone] = first.recovered_by ? ['refund.recovered', 'refund.unrecovered'] : ['life.refund', 'refund.undone'];
   return { at: refund.at, id: refund.refund, more: sharesOf(refund, parts),
     title: t(refund.undoes ? undone : done, values) + (refund.undone ? t('refund.void') : '') };

@@ -103,7 +103,7 @@ function invoice(record) {
 function paymentFacts(payment) {
   const day = key => payment[key] && [t(`payment.${key}`), payment[key]];
   return facts([[t('payment.payment'), h('code', payment.payment)], person(payment.beneficiary),
-    payment.home && [t('person.insured'), area(payment.home), t('comma'), word('insurance', payment.insurance)],
+    ...payment.partial ? [] : [[t('person.insured'), area(payment.home)], [t('person.insurance'), word('insurance', payment.insurance)]],
     ...invoice(payment), day('treated_on'), day('booked_on')]);
 }
 

@@ -1,5 +1,5 @@
 // The words for a relation: its quota, what waits to be decided, and how it began and ended.
-import { officeName } from './office.js';
+import { agencyName } from './agency.js';
 import { find } from './server.js';
 import { day, fen, money, second, t, word } from './words.js';
 
@@ -42,9 +42,9 @@ export const waitingWords = ({ applications, offers }) => line([
 export function originWords(relation) {
   const { since, proposed_at_counter: proposed, accepted_at_counter: accepted, ended_at_counter: ended } = relation;
   return line([relationId(relation),
-    proposed && t(since ? 'acted.imported' : 'acted.proposed', { office: officeName(proposed), since }),
-    accepted && !since && t('acted.accepted', { office: officeName(accepted) }),
-    ended && t('acted.ended', { office: officeName(ended) })]);
+    proposed && t(since ? 'acted.imported' : 'acted.proposed', { office: agencyName(proposed), since }),
+    accepted && !since && t('acted.accepted', { office: agencyName(accepted) }),
+    ended && t('acted.ended', { office: agencyName(ended) })]);
 }
 
 /** @param {Relation} relation The state of one that is not active. */

@@ -1,9 +1,9 @@
 // Where a person stands: the page's first sentence, what is under way, and the facts at its side. Of an account that its
 // province keeps, the ledger knows only the money that is frozen for relatives, so nothing here names a balance for it.
+import { agencyName } from './agency.js';
 import { area, city } from './areas.js';
 import { h } from './dom.js';
 import { ruleWords } from './obstacle.js';
-import { officeName } from './office.js';
 import { answer, facts } from './parts.js';
 import { placeOf } from './provinces.js';
 import { find, get, now } from './server.js';
@@ -39,7 +39,7 @@ async function estateWords(person) {
 /** @param {Message} suspension */
 function suspensionWords({ since, file, reason, imposed_by: by }) {
   return sentences([t('person.suspended.more', { since: day(since), file, reason: word('suspension', reason) }),
-    by && t('person.suspended.by', { office: officeName(by) })]);
+    by && t('person.suspended.by', { office: agencyName(by) })]);
 }
 
 /** @type {(spendable: Message, institution: string) => string} The bill for which the amount is computed. */

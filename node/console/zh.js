@@ -174,7 +174,7 @@ export const zh = {
     use: '用途', reference: '机构流水号', bill: '单据号', total: '总费用', fund: '基金支付', check: '凭证',
     med_type: '医疗类别', treated_on: '就医日期', booked_on: '记账日期', outside: '账本之外支付',
     besides: '另有 {amount} 元在账本之外支付', rest: '账本之外支付 {amount} 元；其余 {rest}',
-    'rest.more': '账本之外的部分通常由医保平台从本人账户支付，明细请向参保地查询。',
+    'rest.more': '账本之外的部分通常由医保平台从本人账户支付，明细以医保平台为准。',
   },
   // A payment of which the reader sees only what donors have paid.
   partial: {
@@ -195,11 +195,11 @@ export const zh = {
   occasion: {
     INSTITUTION: '在{area}的医疗机构结算', PHARMACY: '在{area}的药店结算',
     RESIDENT_PREMIUM: '缴 {year} 年居民医保费，收款方为{area}', CARE_PREMIUM: '缴 {year} 年长护险费，收款方为{area}',
-    OTHER: '在{area}的机构结算', back: '，{back}。',
+    OTHER: '在{area}的机构结算', back: '，{back} 元。',
   },
   part: {
     own: '本人账户', quota: '{donor}的额度', direct: '{donor}的账户', cash: '现金', counter: '窗口',
-    refunded: '，已退 {amount}', back: '已退 {amount}', recovered: '已追回 {amount}', reversed: '已冲正',
+    refunded: '，已退回 {amount}', back: '已退 {amount}', recovered: '已追回 {amount}', reversed: '已冲正',
   },
   life: {
     '': '办理过程', hold: '预授权，冻结款项', paid: '结算成功', order: '先用{parts}', then: '，再用',
@@ -221,7 +221,7 @@ export const zh = {
   },
   quota: {
     parts: '共 {limit}，已用 {used}', held: '预授权冻结 {amount}', direct: '直接支付',
-    historic: '未使用部分含历史额度 {amount}', returned: '已退回共济人 {amount}', until: '有效期至 {time}', month: '本月已用 {amount}',
+    historic: '未使用部分含历史额度 {amount}', returned: '另已退回共济人 {amount}', until: '有效期至 {time}', month: '本月已用 {amount}',
     payment_max: '每笔上限 {amount}', month_max: '每月上限 {amount}',
     applications: '{count} 笔共济申请待本省落实，落实前不计入额度', offers: '{count} 笔额度待被共济人确认',
   },
@@ -297,12 +297,12 @@ export const zh = {
   },
   // The own account, above all one that its province keeps.
   own: {
-    'outside.first': '本人账户由{province}记账，余额请向参保地查询', 'outside.ask': '账本只记录为亲属冻结的资金，不掌握账户余额。',
-    'outside.more': '本人账户由{province}记账，余额请向参保地查询。', aid: '亲属共济当前可用 {total} 元',
+    'outside.first': '本人账户由{province}记账，余额以该省医保平台为准', 'outside.ask': '账本只记录为亲属冻结的资金，不掌握账户余额。',
+    'outside.more': '本人账户由{province}记账，余额以该省医保平台为准。', aid: '亲属共济当前可用 {total} 元',
     'aid.refused': '亲属共济当前不能使用：{why}', balance: '账户余额', unknown: '由本省记账，账本不掌握',
     home: '本人账户通过本省医保平台支付，不经本账本。', returns: '待退回本省账簿', area: '账户所在地',
     payments: '本人结算记录（仅含经本账本的部分）', bookings: '划入和扣减（仅含经本账本的部分）',
-    used_up: '本人账户可用余额已用完', unused: '本人账户未经本账本支付',
+    unseen: '不详', used_up: '本人账户可用余额已用完', unused: '本人账户未经本账本支付',
   },
   deceased: {
     '': '已登记死亡', dated: '已登记死亡，死亡日期 {day}', heirs: '账户余额支付给继承人。', no_account: '本人无个人账户，共济额度不再支付。',

@@ -152,7 +152,7 @@ test('an account that its province keeps has no balance', async () => {
   const printed = ['overview', 'person', 'balances'].map(what => gongji('query', what, DAUGHTER));
   for (const text of [page, ...printed]) assert.doesNotMatch(text, BALANCE);
   allSay([page, ...printed], '由本省记账，账本不掌握', '待退回本省账簿');
-  for (const text of [page, printed[0]]) assert.match(text, /^本人账户由..记账，余额请向参保地查询/);
+  for (const text of [page, printed[0]]) assert.match(text, /^本人账户由..记账，余额以该省医保平台为准/);
   const { account } = JSON.parse(gongji('query', 'person', DAUGHTER, '-o', 'json')).person;
   assert.equal(account.available, '4000.00', 'programs get the fields of the API');
 });
@@ -175,7 +175,7 @@ test('a payment behind a gateway is the rest of its bill, and does not call the 
 
 test('a recovery names its agency and its case, and what was reversed does not count', async () => {
   const page = await read('recovered', `payment/${recoveredPayment}`);
-  assert.match(page, /结算，已追回 100\.00。/);
+  assert.match(page, /结算，已追回 100\.00 元。/);
   allSay([page], '退费 40.00 元（已撤销）', '撤销退费 40.00 元', '案号 YB-11（已撤销）', '撤销追回 7.00 元', '郑州经办机构追回 100.00 元，案号 YB-12');
   assert.doesNotMatch(page, /付款/, 'a settlement has the name that it has in the commands');
   allSay([await read('father', `person/${FATHER}`), await read('latest', 'payment')], '已追回 100.00');

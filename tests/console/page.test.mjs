@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { everyPage } from './browser.mjs';
 import { scenes, start } from './mock.mjs';
+import { DEAD, KEPT, MOVING, RECOVERED, SUSPENDED } from './rare.mjs';
 import { scene } from './scene.mjs';
 
 for (const lang of ['zh', 'en']) {
@@ -93,6 +94,27 @@ scene('the latest payments and their people are a click away', 'payment', {}, as
   await page.locator('tbody tr').click();
   await page.getByText('当前可用 2,052.40 元').waitFor();
   assert.match(await text('.list'), /486\.20[^]*已退 60\.00/);
+});
+
+scene("a donor's page says what stops her quota where her relative lives", `person/${KEPT}`, {}, async ({ text }) => {
+  assert.match(await text('.records'), /当前不能使用：统筹区未开通跨省共济/);
+  assert.match(await text('ol.order'), /本月已用 45\.00，每笔上限 300\.00，每月上限 900\.00/);
+});
+
+scene("a person's page says what is under way, and by whose decision", `person/${MOVING}`, {}, async ({ visit, text }) => {
+  assert.match(await text('.notices'), /郑州 → 深圳）：余额已转出。转移金额 812\.00 元。有步骤已超期[^]*共济关系正在解除/);
+  assert.doesNotMatch(await text('ol.order'), /0\.00/, 'a bill that would be refused has no amounts');
+  await visit(`person/${SUSPENDED}`);
+  assert.match(await text('.answer p'), /冒名就医，案号 JC-2026-4。由河南省级经办机构决定/);
+  await visit(`person/${DEAD}`);
+  assert.match(await text('.answer p'), /结算至 2026-11-21/, 'the policy has 20 days');
+});
+
+scene("a payment's page has its cancellations, and a hold has not frozen the cash", `payment/${RECOVERED}`, {}, async opened => {
+  assert.match(await opened.text('.life'), /80\.00（记入共济人账户）[^]*撤销结算尚待医保平台应答/);
+  assert.equal(await opened.text('.passed li'), '亲属：新规则', 'the node has the words for a reason that is newer than the page');
+  await opened.visit('payment/48210011-0');
+  assert.equal(await opened.title(), '已冻结 120.00 元，尚未结算');
 });
 
 scene('the flow of one province has only its own sums', 'flow/32/2026-11', {}, async ({ page, text }) => {

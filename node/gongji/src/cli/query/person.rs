@@ -57,7 +57,7 @@ pub(super) fn headline(person: &Value, spendable: &Value, policy: &Value) -> Str
         [spendable_now(person, spendable), None]
     };
     let outside = is_outside(person)
-        .then(|| tr!("the province keeps the own account in its book: ask there for the balance"));
+        .then(|| tr!("the province keeps the own account in its book, and its platform has the balance"));
     lines.into_iter().chain([outside]).flatten().collect::<Vec<_>>().join("\n")
 }
 
@@ -70,8 +70,8 @@ fn spendable_now(person: &Value, spendable: &Value) -> Option<String> {
         (false, true) => tr!("{amount} yuan would pay a bill in {area} now", amount, area),
         (false, false) => tr!("a bill would be refused now: {refusal}", refusal),
         (true, _) if !has_donors => return None,
-        (true, true) => tr!("{amount} yuan of relatives would pay a bill in {area} now", amount, area),
-        (true, false) => tr!("no money of relatives would pay a bill now: {refusal}", refusal),
+        (true, true) => tr!("{amount} yuan from relatives would pay a bill in {area} now", amount, area),
+        (true, false) => tr!("no money from relatives would pay a bill now: {refusal}", refusal),
     })
 }
 
