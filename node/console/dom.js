@@ -1,12 +1,19 @@
 // Makes elements, and changes only what is new in them.
 
+/**
+ * @template Name
+ * @typedef {Name extends keyof HTMLElementTagNameMap ? HTMLElementTagNameMap[Name] : HTMLElement} Named
+ */
+
 const drawn = new Set(['svg', 'g', 'path', 'rect', 'circle', 'line', 'text', 'animateMotion']);
 
 /**
  * Makes an element: `h('a.tile', { href }, 'text', child)`. Texts never become markup. Styles (`css`) are set through
  * the object model, because the content security policy forbids them in markup.
- * @param {string} tag The name, with classes after dots.
+ * @template {string} Tag
+ * @param {Tag} tag The name, with classes after dots.
  * @param {...*} rest The attributes and listeners, if any, then the children.
+ * @returns {Named<Tag extends `${infer Name}.${string}` ? Name : Tag>}
  */
 export function h(tag, ...rest) {
   const [name, ...classes] = tag.split('.');

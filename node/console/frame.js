@@ -56,7 +56,7 @@ function frame() {
       h('svg', { viewBox: '0 0 24 24', 'aria-hidden': 'true' },
         h('path', { d: 'M3 4h12v12H3z' }), h('path.over', { d: 'M9 8h12v12H9z' })), h('b', t('brand'))),
     h('nav.tabs', { 'aria-label': t('pages') }, site.tabs.map(id =>
-      h('a', { href: `#/${id}`, 'data-page': id }, t(`page.${id}`).split(/(?=查询)/).map((part, at) =>
+      h('a', { href: `#/${id}`, 'data-page': id }, String(t(`page.${id}`)).split(/(?=查询)/).map((part, at) =>
         at ? h('span.wide', part) : part)))), // Narrow menus leave 查询 out.
     search(), site.status(), choice('lang', 'L', 'other'),
     choice('theme', 'D', settings.theme === 'dark' ? 'light' : 'dark')),

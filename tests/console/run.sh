@@ -26,3 +26,4 @@ node --test verify.test.mjs
 node --test roles.test.mjs
 node --test demo.test.mjs
 node --test story.test.mjs
+node --test desk/counter.test.mjs

@@ -54,12 +54,12 @@ function work({ id, person }) {
   const self = enrolment('self'), relative = enrolment('relative');
   // What was said about one relative's insurance is not true of the next one.
   card.element.addEventListener('input', () => {
-    relative.element.querySelectorAll('input').forEach((/** @type {HTMLInputElement} */ input) => { input.checked = false; });
-    relative.element.querySelector('select').value = '';
+    for (const input of relative.element.querySelectorAll('input')) input.checked = false;
+    for (const select of relative.element.querySelectorAll('select')) select.value = '';
     relative.element.hidden = true;
   });
 
-  /** @type {import('./work.js').Work['refused']} */
+  /** @type {(forecast: Message, values: Values) => Mistake|undefined} */
   function refused(forecast, values) {
     const unknown = String(forecast.hint?.unknown_party || ''), own = values.direction === 'gives' ? 'DONOR' : 'BENEFICIARY';
     if (reasonOf(forecast) !== 'PERSON_UNKNOWN' || !unknown) return undefined;

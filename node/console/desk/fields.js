@@ -115,7 +115,7 @@ export function choiceField(naming) {
     h('input', { ...ties, type: 'radio', value: option.value, checked: option.value === value || options.length === 1 }),
     h('span', option.label, option.hint && h('span.muted', option.hint)))), below);
   return { name, element, read() {
-    const chosen = element.querySelector(':checked');
+    const chosen = [...element.querySelectorAll('input')].find(input => input.checked);
     if (!chosen) throw new Mistake(name, t('form.unchosen', { label }));
     return chosen.value;
   } };

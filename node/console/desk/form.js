@@ -46,7 +46,7 @@ function showMistakes(form, mistakes) {
   const shown = [...form.querySelectorAll('[data-field]')].filter(field => !field.closest('[hidden]'));
   for (const { field: name, message, link } of [...mistakes].reverse()) {
     const field = shown.find(one => one.getAttribute('data-field') === name);
-    const error = /** @type {HTMLElement} */ (field ? field.querySelector('.error') : form.querySelector('.error.whole'));
+    const error = /** @type {HTMLElement} */ (field ? field.querySelector('.error') : form.querySelector('.error.general'));
     error.replaceChildren(message, ...link ? [' ', link] : []);
     const own = field ? controls(field) : [];
     own.forEach(control => control.setAttribute('aria-invalid', 'true'));
@@ -96,7 +96,7 @@ export function plainForm({ key, fields, end, submit, changed }) {
   const own = /** @type {Field[]} */ (parts.filter(part => !(part instanceof Element)));
   // With POST, not even a failing script could put a card's number into an address.
   const form = h('form.fields', { method: 'post', novalidate: true, autocomplete: 'off' },
-    parts.map(part => part instanceof Element ? part : part.element), h('p.error.whole', { tabindex: -1, role: 'alert' }), end);
+    parts.map(part => part instanceof Element ? part : part.element), h('p.error.general', { tabindex: -1, role: 'alert' }), end);
   let edition = 0, asked = -1;
   const arrange = () => {
     own.forEach(field => field.arrange?.());
@@ -107,7 +107,7 @@ export function plainForm({ key, fields, end, submit, changed }) {
   form.addEventListener('input', (/** @type {Event} */ event) => {
     edition++;
     clearMistakes(/** @type {Element} */ (event.target).closest('[data-field]') || form);
-    form.querySelector('.error.whole').replaceChildren();
+    form.querySelector('.error.general')?.replaceChildren();
     arrange();
   });
   form.addEventListener('submit', async (/** @type {Event} */ event) => {

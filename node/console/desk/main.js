@@ -14,7 +14,7 @@ import { troubleWords } from './refusals.js';
 /** The pause after which the number of waiting items is asked for again. */
 const COUNT_MS = 30_000;
 
-/** @type {(page: Page) => Page} The console's pages must know the ledger's time and the reader's rights. */
+/** @type {(page: (address: any, frame: any) => ReturnType<Page>) => Page} The console's pages must know the ledger's time and the reader's rights. */
 const withLedger = page => async (address, frame) => {
   await meet();
   return page(address, frame);

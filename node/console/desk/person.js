@@ -42,7 +42,7 @@ function workplace() {
     const task = tasks[name], mine = ++turn, close = () => {
       note(subject, '');
       place.replaceChildren();
-      buttons.querySelector(`[name=${name}]`)?.focus();
+      [...buttons.querySelectorAll('button')].find(button => button.name === name)?.focus();
     };
     const relations = subject.relations.filter(relation => task.fits?.(relation, subject));
     note(subject, name, chosen);
