@@ -302,7 +302,7 @@ export const zh = {
     'aid.refused': '亲属共济当前不能使用：{why}', balance: '账户余额', unknown: '由本省记账，账本不掌握',
     home: '本人账户通过本省医保平台支付，不经本账本。', returns: '待退回本省账簿', area: '账户所在地',
     payments: '本人结算记录（仅含经本账本的部分）', bookings: '划入和扣减（仅含经本账本的部分）',
-    unseen: '不详', used_up: '本人账户可用余额已用完', unused: '本人账户未经本账本支付',
+    used_up: '本人账户可用余额已用完', unseen: '不详', unused: '本人账户未经本账本支付',
   },
   deceased: {
     '': '已登记死亡', dated: '已登记死亡，死亡日期 {day}', heirs: '账户余额支付给继承人。', no_account: '本人无个人账户，共济额度不再支付。',
