@@ -18,6 +18,8 @@ import { get, request } from '../server.js';
  * @property {string} [checked_at]
  * @property {string} [note]
  * @property {string} [checker_note]
+ * @property {'age'|'records'|'maker'} [outdated_by]
+ * @property {boolean} [is_given_up] True if the desk can no longer learn the outcome.
  * @property {Action[]} may
  * @property {Step[]} steps
  */

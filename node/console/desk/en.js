@@ -1,7 +1,7 @@
 // The desk in English. zh.js has the same keys. A text of ../en.js that stands here, too, is replaced.
 export const en = {
   // The frame of the page.
-  brand: 'Gongji desk',
+  brand: 'Gongji desk', home: 'Gongji desk, home',
   page: { counter: 'Counter', month: "Month's end", inbox: 'Inbox', mine: 'My items', item: 'Item', person: 'Person' },
   search: { '': 'Card, payment', examples: "For example: a card's number, 47311206-2, a reference, 486.20 yuan" },
   waiting: 'One moment, please',
@@ -177,7 +177,11 @@ export const en = {
     partly_done: '{what}: {done} of {count} done', 'partly_done.more': 'The others were refused. {why}', rejected: '{what}: rejected',
     'rejected.more': '{checker} has rejected it, and nothing was done. Correct what the reason names, and make it anew.',
     withdrawn: '{what}: withdrawn', 'withdrawn.more': 'Its maker has withdrawn it, and nothing was done.', outdated: '{what}: out of date',
-    'outdated.more': 'The records have changed since its maker saw them, or it has waited too long. Nothing was done. Make it anew if it is still needed.',
+    'outdated.records.more': 'The records have changed since its maker saw them, so nothing was done. Make it anew if it is still needed.',
+    'outdated.age.more': 'It has waited too long, so nothing was done. Make it anew if it is still needed.',
+    'outdated.maker.more': 'Its maker no longer has that role, so nothing was done. Somebody who has it can make it anew.',
+    lost: '{what}: the desk cannot find out the outcome',
+    'lost.more': 'The desk was cut off from the ledger for too long. See in the records whether it was done, and tell your administrator.',
     missing: 'There is no such item', 'missing.more': 'It does not exist, is no longer kept, or belongs to another office.', record: 'Record',
     asked: 'What was asked for', exactly: 'Exactly what will be sent ({count} {count:transaction|transactions})',
     sent: 'As written for the ledger ({count} {count:transaction|transactions})', approve: 'Approve', reject: 'Reject', why: 'Reason for rejecting',

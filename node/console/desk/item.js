@@ -52,7 +52,8 @@ function watch(item, words, { live, again }) {
   /** @param {number} pause */
   async function ask(pause) {
     const latest = document.hidden && item.state !== 'unknown' ? item : await fetchItem(item.id).catch(() => item);
-    const isNew = latest.state !== item.state || words.isPending && !document.hidden && latest.state === 'done' && !(await explain(latest)).isPending;
+    const isNew = latest.state !== item.state || latest.is_given_up !== item.is_given_up ||
+      latest.state === 'done' && !document.hidden && !(await explain(latest)).isPending;
     if (isOver) return;
     if (isNew) again(0);
     else timer = window.setTimeout(ask, pause, Math.min(pause * 1.3, LONGEST_PAUSE_MS));
@@ -68,15 +69,22 @@ function watch(item, words, { live, again }) {
 const reasons = ({ steps }) => [...new Set(steps.map(step => step.result || step.forecast)
   .flatMap(result => result && result.outcome !== 'OUTCOME_DONE' ? [refusalWords(result)] : []))].join(t('reader.gap'));
 
+/** @param {Item} item Names the advice below the headline. */
+function adviceFor({ state, may, maker, outdated_by: cause }) {
+  if (state === 'outdated') return `outdated.${cause || 'records'}`;
+  if (may.includes('approve')) return 'review';
+  return state === 'waiting' && maker.login === me.login && worksAs('approver') ? 'own' : state;
+}
+
 /** @type {(item: Item, words: Explanation) => Element} */
 function headline(item, words) {
   const { state, steps, checker } = item, what = titleOf(item);
   if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isInVain ? 'down' : 'well');
   const done = steps.filter(step => step.result?.outcome === 'OUTCOME_DONE').length;
   const values = { what, done, count: steps.length, checker: checker && clerkName(checker), why: reasons(item) };
-  const isOwn = item.maker.login === me.login;
-  const more = state !== 'waiting' ? state : item.may.includes('approve') ? 'review' : isOwn && worksAs('approver') ? 'own' : state;
-  return answer(t(`item.${state}`, values), t(`item.${more}.more`, values), ['refused', 'partly_done'].includes(state) ? 'down' : 'well');
+  if (item.is_given_up) return answer(t('item.lost', values), t('item.lost.more'), 'behind');
+  const isRefused = state === 'refused' || state === 'partly_done';
+  return answer(t(`item.${state}`, values), t(`item.${adviceFor(item)}.more`, values), isRefused ? 'down' : 'well');
 }
 
 /** @param {string[]} persons The ledger has no names, so an approver compares the card on the papers with the item's ids. */

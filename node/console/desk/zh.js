@@ -1,7 +1,7 @@
 // The desk in Chinese. en.js has the same keys. A text of ../zh.js that stands here, too, is replaced.
 export const zh = {
   // The frame of the page.
-  brand: '共济经办台',
+  brand: '共济经办台', home: '共济经办台，首页',
   page: { counter: '窗口', month: '月结', inbox: '待复核', mine: '我的业务', item: '业务单', person: '参保人' },
   search: { '': '身份证号、结算号', examples: '例如：身份证号码、47311206-2、单据号、486.20 元' },
   waiting: '正在办理，请稍候',
@@ -147,7 +147,10 @@ export const zh = {
     refused: '{what}：未能办理', 'refused.more': '{why}账本未作任何变更。', partly_done: '{what}：{count} 项中已办理 {done} 项',
     'partly_done.more': '其余未能办理：{why}', rejected: '{what}：已退回', 'rejected.more': '{checker}已退回本业务，未办理。请按退回原因改正后重新办理。',
     withdrawn: '{what}：已撤回', 'withdrawn.more': '经办人已撤回本业务，未办理。', outdated: '{what}：已失效',
-    'outdated.more': '有关记录在经办人核对之后发生了变化，或等待时间过长，本业务未办理。如仍需要，请按最新情况重新办理。',
+    'outdated.records.more': '有关记录在经办人核对之后发生了变化，本业务未办理。如仍需要，请按最新情况重新办理。',
+    'outdated.age.more': '等待时间过长，本业务未办理。如仍需要，请重新办理。',
+    'outdated.maker.more': '经办人已调离该岗位，本业务未办理。如仍需要，请由在岗人员重新办理。', lost: '{what}：结果无法自动核实',
+    'lost.more': '经办台与账本的连接中断过久。请先查看有关记录，确认是否已经办理，并告知系统管理员。',
     missing: '未找到该业务单', 'missing.more': '该业务单不存在、已过保存期限，或不属于本单位。', record: '经办记录', asked: '申请内容',
     exactly: '将发送至账本的原文（{count} 条）', sent: '业务原文（{count} 条）', approve: '复核通过', reject: '退回', why: '退回原因',
     withdraw: '撤回', compare: '比对', 'compare.title': '比对申请材料上的证件号码', 'compare.yes': '✓ 与 {id}… 一致',

@@ -110,7 +110,7 @@ export class Clerk {
     await this.sees(/./);
   }
 
-  /** @param {string} name Checks the page as it is: its texts, its width, and axe in light and dark. */
+  /** @param {string} name Checks the page as it is: its texts, its width, and axe in light and dark. See `close`. */
   async inspect(name) {
     const { page } = this, lang = (await page.locator('html').getAttribute('lang')).slice(0, 2);
     const all = await this.text('body');
@@ -123,9 +123,9 @@ export class Clerk {
         document.documentElement.dataset.theme = given.theme;
         return /** @type {any} */ (window).axe.run({ ...given.options, resultTypes: ['violations'] });
       }, { theme, options });
-      const grave = violations.filter((/** @type {any} */ one) => ['serious', 'critical'].includes(one.impact));
-      assert.deepEqual(grave.flatMap((/** @type {any} */ one) => one.nodes.map((/** @type {any} */ at) => `${at.html}: ${at.failureSummary}`)),
-        [], `${name}, ${lang}, ${theme}`);
+      for (const { impact, nodes: [first] } of violations) {
+        if (['serious', 'critical'].includes(impact)) this.wrong.push(`${name}, ${lang}, ${theme}: ${first.html} ${first.failureSummary}`);
+      }
     }
     if (PICTURES) await page.screenshot({ path: `${PICTURES}/${name}-${lang}.png`, fullPage: true });
   }
@@ -143,7 +143,7 @@ export class Clerk {
     }
   }
 
-  /** Fails if a script has failed, or if the page has asked another host. The browser also reports refusals, which are answers. */
+  /** Fails if axe has found something serious, a script has failed, or the page has asked another host. Refusals are answers. */
   async close() {
     await this.closeWindow();
     assert.deepEqual(this.wrong.filter(line => !line.startsWith('Failed to load resource')), []);
