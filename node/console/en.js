@@ -93,6 +93,7 @@ export const en = {
     BACKUP: 'The last backup is old: run gongji backup save. ',
     REPAIR: 'Damaged files were rebuilt: check the disk. ',
     HISTORY: 'Its signed history differs or is late: see gongji status. ', COPY: 'Its disk came back from a copy. ',
+    DAMAGE: 'Damaged files are not repaired yet: see that the other nodes run. ',
   },
   fitness: {
     REMOVED: 'It was removed from the cluster. ', BARRED: 'It does not vote until the others have confirmed its log. ',
