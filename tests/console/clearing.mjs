@@ -128,7 +128,10 @@ export function months(scene, [month, list], query) {
     };
   }
   const pair = found.find(
-    line => line.payer === query.get('payer_province') && line.payee === query.get('payee_province'),
+    line =>
+      query.has('area')
+        ? query.get('area') === `${line.payer}0100`
+        : line.payer === query.get('payer_province') && line.payee === query.get('payee_province'),
   );
   if (list === 'obligations') {
     const uses = [

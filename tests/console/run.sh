@@ -21,6 +21,7 @@ fi
 export CHROMIUM MODULES=$modules/
 [ $# -eq 0 ] || exec node "$@"
 node --test page.test.mjs layout.test.mjs
+node --test fields.test.mjs
 node --test figures.test.mjs
 node --test verify.test.mjs
 node --test roles.test.mjs

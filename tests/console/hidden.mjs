@@ -1,0 +1,97 @@
+// What the API returns and no page of the console shows, by the reason for it. fields.test.mjs compares these lists with what
+// the pages read. `Leg.area,amount` stands for two fields. The fields inside a hidden field or path need no entry.
+
+export const HIDDEN_PATHS = {
+  'They serve programs that send transactions or follow the log.': '/v1/request-id /v1/receipts/{request_id} /v1/watch /v1/feed',
+  'A proof is saved as a file, and checked from that file.': '/v1/proofs/{index}/{place} /v1/head',
+  'The page of a person has these records from its lists.':
+    '/v1/persons/{person}/balances /v1/applications/{application} /v1/areas/{area}/bookings/{reference}',
+  'Only the policy of the pilot has offers. A relation says how many wait.': '/v1/offers/{offer}',
+  'They are settings of the scheme, for `gongji query`. The pages show their effect as reasons.': `/v1/institutions/{institution}
+    /v1/provinces/{province} /v1/areas/{area} /v1/areas/{area}/tariffs/{premium}/{year} /v1/calendars/{year}`,
+  'They are whole books, which commands write into files and compare.': `/v1/institutions/{institution}/days/{day}
+    /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
+    /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
+  'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
+};
+
+export const HIDDEN_FIELDS = {
+  'A page names one log index and the time of the node, and not those of each answer.': `ReplyHeader.node,ledger_time
+    GetPersonResponse.header GetRelationResponse.header GetRefundResponse.header GetCaseResponse.header GetPolicyResponse.header
+    GetFundResponse.header GetPeriodResponse.header ListPaymentsResponse.header ListRelationsResponse.header
+    ListGrantsResponse.header ListApplicationsResponse.header ListBookingsResponse.header ListPositionsResponse.header
+    ListClearingResponse.header ListObligationsResponse.header`,
+  'The page has asked by it, or is about it.': `Spendable.person Booking.person Case.case,person Fund.province,month
+    ClearingLine.month Obligation.month`,
+
+  // Persons and payments.
+  'The sources, their frozen sums and their rows say the same.': 'Person.donors,holds Account.offers Relation.sequence Grant.relation,state',
+  'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',
+  'Its reference finds a booking.': 'Booking.area,position',
+  'The use, the reasons for cash and the steps of the payment say the same.':
+    'Payment.premium,own_skipped,reason_text,reinstated RefundRecord.partial RefundPart.quota',
+  'They serve the programs of institutions. The payment shows them only as recorded.': 'Payment.request_id,booked_as',
+  'They are shown once the hold has become a payment.': 'Hold.own_first,skipped,own_skipped,reason_text HeldLeg.relation,donor',
+  'A hospital may not learn which relative it was.': 'Skipped.relation',
+  'A page takes the explanation in its own language, and no advice.': 'ReasonText.en,hint_zh,hint_en',
+  'The callers that pages name are agencies, and one without a code is the nation.': 'CallerAnswer.national,institution,person,auditor,node',
+  'The counter needs the state, the amount and the deadline. `gongji query case` has the steps.':
+    'Case.applied_at,accepted_at,source_due,ended_at,waiting',
+  'The ledger applies the policy, and the pages show the outcome. `gongji query policy` has the parameters.': `GetPolicyResponse.versions
+    PolicyAnswer.request_window_ms,request_ahead_ms,proposal_days,donors_max,own_account_first,hold_ms,offers,offer_return_minute
+    PolicyAnswer.one_offer_at_a_time,raises_per_day,raise_max,closed_from_minute,closed_until_minute,stopped_may_offer
+    PolicyAnswer.change_releases,refund_days,confirm_before_payment,hard_stop,prepayment_percent,prepayment_months,yellow_percent
+    PolicyAnswer.red_percent,source_days,transfer_days,donor_binds_alone,quotas_are_final`,
+
+  // Clearing.
+  'The page only asks whether the closing has begun.': 'GetPeriodResponse.period',
+  'The page adds up the lines, as the signed sheets do.':
+    'ProvincePosition.province,is_owed,net ClearingLine.refilled,outstanding Obligation.charged,refunded',
+  'The page has the balance and its use in percent. `gongji query fund` has the rest.':
+    'Fund.drawn,funded,returned,used,recommended,recommended_months',
+  'The flow shows amounts.': 'Flow.payments',
+
+  // Nodes.
+  'They serve the libraries.': 'ServerInfoResponse.version,batch_max,message_bytes_max,instance,ledger,applied_index,witness_key',
+  'Operators get them from `gongji status`. The pages show the warnings and the fitness that follow from them.': `Margin.unfit
+    StatusResponse.cluster,term,ledger,rule_level,provinces_without_fund Member.node,peer_address
+    NodeStatus.term,committed_index,leader,changing,ledger_ahead_ms,known_rule_level,applied_a_minute,commit,left_behind
+    NodeStatus.scrubbed_percent,scrubbed_at,repairs`,
+};
+
+/** Fields that pages show, but read from a copy of their message, where no read is recorded. The keys name the modules. */
+export const COPIED = {
+  'clearing.js': 'ProvinceLine.lines,payer_confirmed,payee_confirmed,disputed',
+};
+
+/** @type {{[enumeration: string]: {group: string, except?: string[]}}} The groups of texts that have the words for values. */
+export const WORDS = {
+  ApplicationState: { group: 'application' },
+  BookingKind: { group: 'booking' },
+  CaseState: { group: 'transfer' },
+  CreditKindAnswer: { group: 'booking' },
+  DebitReasonAnswer: { group: 'booking' },
+  DeclineReasonAnswer: { group: 'declined' },
+  DisputeReasonAnswer: { group: 'dispute' },
+  Fitness: { group: 'fitness', except: ['FITNESS_FIT'] },
+  HoldState: { group: 'hold', except: ['HOLD_STATE_CONFIRMED'] },
+  InsuranceAnswer: { group: 'insurance' },
+  InsuranceStatusAnswer: { group: 'insured' },
+  KinshipAnswer: { group: 'kin' },
+  ObstacleKind: { group: 'obstacle', except: ['OBSTACLE_KIND_RULE'] },
+  PaymentStateAnswer: { group: 'daily' },
+  RelationState: { group: 'relation', except: ['RELATION_STATE_ACTIVE'] },
+  ReleaseCause: { group: 'cause' },
+  SuspensionReasonAnswer: { group: 'suspension' },
+  Use: { group: 'use' },
+  Warning: { group: 'warning' },
+};
+
+/** The enumerations that need no such group, with the reason. */
+export const UNWORDED = {
+  Reason: 'The node sends its words in both languages.',
+  CaseStep: 'The page only says that a step is overdue.',
+  ClearingStage: 'It chooses the steps of a payment.',
+  FundLevel: 'It chooses a colour.',
+  Role: 'It is one of the facts from which the state of a node follows.',
+};
