@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the Debian package on a new Debian system without a network, with the commands of the manual. The node joins a
-# cluster, is upgraded, crashes, misses its disk, and is removed. systemd runs in a container for this.
+# cluster, is upgraded, crashes, misses its disk, and is removed. A desk runs beside it. systemd runs in a container for this.
 # Needs root, and Debian's packages debootstrap and systemd-container. Without them, the exit code is 77.
 # GONGJI_TEST_BIN names a program that is built already. Otherwise, the package's program is built.
 set -eu
@@ -29,6 +29,7 @@ follow() { # beginning: runs the command of the page that begins so
 is_well() { gongji status --addr 10.0.11.1:7701 >status && grep -Eq '^ *32000001 .* learner .* [0-9.]+ *$' status; }
 pid() { systemctl show --property MainPID --value gongji; }
 is_new() { [ "$(pid)" != 0 ] && [ "$(pid)" != "$1" ] && systemctl --quiet is-active gongji; }
+desk_is_ready() { (exec 3<>/dev/tcp/127.0.0.1/7708 && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 && grep -q ' 200 ' <&3) 2>/dev/null; }
 ours() { find / -xdev \( -path /srv -o -path /proc -o -path /var/lib/dpkg \) -prune -o -name '*gongji*' -print | sort | xargs; }
 
 # Everything that happens on the new system.
@@ -37,7 +38,7 @@ operate() {
   export GONGJI_CERTS=/srv/operator
   step "install"
   follow 'apt install ./gongji_0.4.0'
-  systemd-analyze verify --man=no gongji.service gongji-bridge.service gongji-gateway.service
+  systemd-analyze verify --man=no gongji.service gongji-bridge.service gongji-gateway.service gongji-desk.service
   sudo -u gongji-bridge gongji-bridge --version
 
   step "the demo, which needs no other files"
@@ -96,6 +97,26 @@ operate() {
   is_new "$before" || fail "the node runs as before"
   is_well || fail "$(cat status)"
 
+  step "a desk"
+  follow 'sudo -u gongji-desk gongji cert request desk/32'
+  cp /etc/gongji/desk/desk-32.csr .
+  follow 'gongji cert sign desk-32.csr desk/32'
+  follow 'install -m 644 desk-32.crt ca.crt'
+  sed -i s/127.0.0.1/10.0.11.1/ /etc/default/gongji-desk
+  cp /etc/gongji/desk{.example,}.toml
+  # Nobody signs in, so any certificates will do.
+  gongji cert ca --out staff
+  gongji person new-key --out person.key
+  for copy in 11/node.crt:tls/server.crt 11/node.key:tls/server.key staff/ca.crt:tls/{staff,proxy}-ca.crt person.key:secrets/person.key; do
+    install -D -o gongji-desk -m 600 "${copy%:*}" "/etc/gongji/desk/${copy#*:}"
+  done
+  follow 'sudo -u gongji-desk gongji desk --config'
+  follow 'systemctl enable --now gongji-desk'
+  wait_for desk_is_ready
+  systemctl reload gongji-desk
+  systemctl kill --signal KILL gongji-desk
+  wait_for desk_is_ready
+
   step "a crash"
   before=$(pid)
   systemctl kill --signal KILL gongji
@@ -112,19 +133,20 @@ operate() {
 
   step "remove, and install again"
   apt remove gongji
-  ! pgrep -u gongji || fail "the node still runs"
+  ! pgrep -u gongji,gongji-desk || fail "the node or the desk still runs"
   follow 'apt install ./gongji_0.5.0'
   follow 'systemctl enable --now gongji'
   is_well || fail "$(cat status)"
 
   step "purge"
   apt purge gongji
-  [ "$(ours)" = "/etc/gongji /var/lib/gongji" ] || fail "purging has left $(ours)"
+  [ "$(ours)" = "/etc/gongji /var/lib/gongji /var/lib/gongji-desk" ] || fail "purging has left $(ours)"
   [ -e /var/lib/gongji/1/VERSION ] && [ -e /etc/gongji/certs/node.key ] || fail "purging has deleted data or keys"
-  rm -r /var/lib/gongji /etc/gongji
+  [ -e /var/lib/gongji-desk/items.redb ] || fail "purging has deleted the desk's items"
+  rm -r /var/lib/gongji /var/lib/gongji-desk /etc/gongji
   follow 'apt install ./gongji_0.5.0'
   apt purge gongji
-  [ -z "$(ours)$(getent passwd gongji gongji-bridge gongji-gateway)" ] || fail "purging has left $(ours)"
+  [ -z "$(ours)$(getent passwd gongji gongji-bridge gongji-gateway gongji-desk)" ] || fail "purging has left $(ours)"
 }
 
 folder=$(mktemp -d)
@@ -139,7 +161,7 @@ step "make a new system"
 codename=$(. /etc/os-release && echo "$VERSION_CODENAME")
 debootstrap --variant=minbase --include=systemd-sysv,sudo,procps,iproute2,needrestart "$codename" "$root" >"$folder/log" || fail "$(tail "$folder/log")"
 cp target/package/gongji_0.4.0_"$(dpkg --print-architecture)".deb "$root/srv"
-cat docs/{install,upgrade,cluster,operation,backup}.md >"$root/srv/README.md"
+cat docs/{install,upgrade,cluster,operation,backup,desk}.md >"$root/srv/README.md"
 mv target/package/gongji_0.5.0_* "$root/srv"
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false"; quiet "2";' >"$root/etc/apt/apt.conf.d/yes"
 echo "127.0.0.1 $(hostname)" >>"$root/etc/hosts"
@@ -150,5 +172,5 @@ systemd-nspawn "${options[@]}" --quiet --private-network --directory "$root" --b
 system=$(wait_for pgrep --parent $!)
 inside() { nsenter --target "$system" --all env --ignore-environment HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"; }
 wait_for inside systemctl is-active --quiet multi-user.target 2>/dev/null
-inside bash -euc "$(declare -f); operate" || { inside journalctl --no-pager --lines 50 --unit gongji; exit 1; }
+inside bash -euc "$(declare -f); operate" || { inside journalctl --no-pager --lines 50 --unit gongji --unit gongji-desk; exit 1; }
 echo "== passed"

@@ -18,6 +18,8 @@ mod draft;
 mod error;
 mod identity_number;
 mod item;
+#[cfg(test)]
+mod manual;
 mod monitor;
 mod results;
 mod routes;

@@ -22,7 +22,7 @@ const DEFAULT_KEEP_ITEMS: Duration = DAY.saturating_mul(5 * 365);
 /// An item counts from its draft, and may wait for a week. Its maker must still find the outcome afterwards.
 const MIN_KEEP_ITEMS: Duration = DAY.saturating_mul(30);
 const DEFAULT_MAX_CONNECTIONS: u32 = 2_000;
-const DEFAULT_LISTEN: ([u8; 4], u16) = ([127, 0, 0, 1], 7705);
+const DEFAULT_LISTEN: ([u8; 4], u16) = ([127, 0, 0, 1], 7707);
 const DEFAULT_USER_HEADER: HeaderName = HeaderName::from_static("x-remote-user");
 
 /// The settings of the desk, which fit each other.
@@ -263,5 +263,5 @@ fn roles(written: &toml::Value) -> Option<BTreeSet<Role>> {
 
 /// The error for settings that cannot be used.
 pub fn invalid(what: impl Display) -> CliError {
-    CliError::usage(what.to_string()).next(tr!("docs/desk-operation.md explains each setting"))
+    CliError::usage(what.to_string()).next(tr!("docs/desk.md and desk.example.toml explain the settings"))
 }

@@ -25,7 +25,7 @@ Gongji (共济) is a replicated ledger for the mutual aid of medical-insurance
 personal accounts across China's provinces. This package runs the node of a
 province, and has all commands for its operators, auditors and finance staff.
 It also has the bridge to a province's own book of personal accounts,
-and the gateway for hospitals.
+the gateway for hospitals, and the desk for clerks.
 
 %install
 cp -a '%{tree}/etc' '%{tree}/usr' '%{buildroot}'
@@ -47,6 +47,7 @@ set -- configure
 %defattr(-,root,root,-)
 %dir /etc/gongji
 %config(noreplace) /etc/gongji/*.toml
+%config(noreplace) /etc/default/gongji-desk
 %config(noreplace) /etc/default/gongji-gateway
 /usr/bin/gongji
 /usr/bin/gongji-bridge

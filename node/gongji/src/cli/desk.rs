@@ -36,7 +36,7 @@ struct DeskSettingsSource {
     /// The settings file (TOML), with the ways to sign in and the staff
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// The address for browsers and the sign-on proxy [default: that of the settings file, or 127.0.0.1:7705]
+    /// The address for browsers and the sign-on proxy [default: that of the settings file, or 127.0.0.1:7707]
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<SocketAddr>,
 }
