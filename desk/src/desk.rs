@@ -2,6 +2,7 @@
 
 use crate::settings::{Settings, invalid};
 use crate::sign_in::{Credentials, SignInFailure};
+use crate::statement::Statements;
 use crate::store::Store;
 use crate::workflow::Workflow;
 use client::trust::{Job, Name, Purpose};
@@ -29,6 +30,7 @@ pub struct Desk {
     /// The folder that replaces the pages in the program.
     pub(crate) console_files: Option<PathBuf>,
     pub(crate) workflow: Arc<Workflow>,
+    pub(crate) statements: Statements,
     credentials: RwLock<Arc<Credentials>>,
     pub(crate) has_current_settings: AtomicBool,
     /// A permit for each connection that may still be accepted.
@@ -55,6 +57,7 @@ impl Desk {
             settings: settings.clone(),
             workflow: Arc::new(Workflow::new(client.clone(), store)),
             client,
+            statements: Statements::new(&settings.data_dir),
             person_key,
             console_files,
             credentials: RwLock::new(Arc::new(credentials)),

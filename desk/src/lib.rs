@@ -27,6 +27,7 @@ mod server;
 mod settings;
 mod sign_in;
 mod staff;
+mod statement;
 mod store;
 mod subject_locks;
 mod verbs;
