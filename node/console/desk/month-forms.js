@@ -2,7 +2,6 @@
 import { h } from '../dom.js';
 import { byProvince, totalOf } from '../lines.js';
 import { answer } from '../parts.js';
-import { remarkList } from '../progress.js';
 import { count, fen, t, word, yuan } from '../words.js';
 import { me } from './api.js';
 import { amountField, choiceField, fileField, Mistake, noteField } from './fields.js';
@@ -88,10 +87,8 @@ function omissions(action, all, covered, batch) {
 }
 
 /** @type {(line: Line) => string} */
-function lineWords(line) {
-  const { amount, paid, outstanding } = totalOf([line]);
-  return t('month.line', { amount: yuan(amount), paid: yuan(paid), outstanding: yuan(outstanding) });
-}
+const lineWords = ({ amount, paid, outstanding }) =>
+  t('month.line', { amount: yuan(amount), paid: yuan(paid), outstanding: yuan(outstanding) });
 
 /** @type {(month: string, subject: string, back: string, ...rest: unknown[]) => Element} */
 const formPage = (month, subject, back, ...rest) => h('div.month.acting',
@@ -125,7 +122,9 @@ export function actionPage({ month, lines }, action, payer, payee) {
   const { verb, fields, values } = PLANS[action](single);
   const intro = single ? [lineWords(single)] : omissions(action, all, covered, batch);
   if (!single && action === 'pay') intro.unshift(t('ask.whole', { count: count(batch.length), amount: yuan(totalOf(batch).outstanding) }));
-  return formPage(month, subject, back, single && remarkList([single]), focusedForm({
+  const disputed = batch.filter(line => line.disputes.length > 0).length;
+  if (!single && disputed) intro.push(t('ask.disputed', { count: count(disputed) }));
+  return formPage(month, subject, back, focusedForm({
     key: action, title: t(`act.${action}`), intro: intro.join(t('reader.gap')) || undefined, fields, fieldOf: FIELD_OF,
     close: () => go(back),
     transactions: typed => batch.map(line => ({ [verb]: { month, payer: line.payer, payee: line.payee, ...values(line, typed) } })),
@@ -133,7 +132,7 @@ export function actionPage({ month, lines }, action, payer, payee) {
 }
 
 /** @param {string} month The nation's form that closes a month. */
-export const closePage = month => formPage(month, t('verb.close_period'), monthLink(month), focusedForm({
+export const closePage = month => formPage(month, t('month.closable'), monthLink(month), focusedForm({
   key: 'close', title: t('verb.close_period'), fields: [], close: () => go(monthLink(month)),
   transactions: () => [{ close_period: { month } }],
 }));

@@ -1,11 +1,12 @@
 // Puts the items of the month's end into words: before they are sent, for their approver, and on their slip.
 import { h } from '../dom.js';
-import { byProvince, directionOf, DIRECTIONS } from '../lines.js';
+import { byProvince, directionOf, DIRECTIONS, linesWhere } from '../lines.js';
+import { remarks } from '../progress.js';
 import { placeOf } from '../provinces.js';
-import { find, get } from '../server.js';
+import { find, get, Problem } from '../server.js';
 import { count, fen, list, money, nameOf, sum, t, word, yuan } from '../words.js';
 import { monthLink, monthWords } from './month-calendar.js';
-import { figureCell, groupName, headings, lineName } from './month-tables.js';
+import { figureCell, groupName, headings, lineName, sumsByDirection } from './month-tables.js';
 import { refusalWords } from './refusals.js';
 import { eventsOf, fieldsOf, verbOf } from './steps.js';
 
@@ -101,8 +102,24 @@ function lines(action, entries) {
 const refusedList = entries => entries.length > 0 && h('section', h('h3', t('entry.refused', { count: count(entries.length) })),
   h('ul', entries.map(entry => h('li', lineName(entry), hasAmount(entry.action) && ` ${yuan(entry.amount)}`, h('p.muted', entry.refusal)))));
 
-/** @type {(item: Item) => Explanation} */
-function explainClearing(item) {
+/**
+ * The amount and the remarks of a single line that is yet to be decided on, such as the dispute that a confirmation ends.
+ * @type {(item: Item) => Promise<Explanation['facts']>}
+ */
+async function lineFacts({ state, steps }) {
+  if (steps.length > 1 || state !== 'draft' && state !== 'waiting') return [];
+  const { month, payer, payee } = fieldsOf(steps[0]);
+  // An item can be read, and withdrawn, also while the ledger is silent.
+  const found = await linesWhere(month, `area=${payer}&payee_province=${payee.slice(0, 2)}`)
+    .catch(problem => problem instanceof Problem ? [] : Promise.reject(problem));
+  const line = found.find(one => one.payer === payer && one.payee === payee);
+  if (!line) return [];
+  const said = remarks(line);
+  return [[t('entry.line'), t('entry.amount', { amount: yuan(line.amount) })], said.length > 0 && [t('months.remarks'), said]];
+}
+
+/** @type {(item: Item) => Promise<Explanation>} */
+async function explainClearing(item) {
   const month = monthOf(item);
   const parts = partsOf(item);
   const tables = parts.map(({ action, entries }) => {
@@ -116,11 +133,10 @@ function explainClearing(item) {
   const back = { href: monthLink(month), label: t('month.onward') };
   return {
     will: parts.flatMap(({ action, entries }) => sentencesOf(action, entries)),
-    facts: [[t('entry.month'), monthWords(month)]],
+    facts: [[t('entry.month'), monthWords(month)], ...await lineFacts(item)],
     details: h('div.entries', tables),
     headline: parts.every(({ action }) => action === 'recall') ? t('entry.asked') : undefined,
     notes: parts.filter(({ action }) => action === 'pay' || action === 'recall').map(({ action }) => t(`effect.${action}.more`)),
-    next: [back],
     back,
   };
 }
@@ -139,7 +155,8 @@ function clearingSubject(item) {
   const entries = item.steps.map(entryOf);
   const names = [...new Set(byProvince(entries, item.office).map(group => nameOf(placeOf(group.province))))];
   const parties = entries.length === 1 ? lineName(entries[0]) : t('entry.many', { names: list(names), count: count(entries.length) });
-  const amount = sum(entries) > 0 && t('entry.amount', { amount: yuan(sum(entries)) });
+  const isConfirmation = entries.some(entry => entry.action === 'confirm');
+  const amount = isConfirmation ? sumsByDirection(entries, item.office) : sum(entries) > 0 && t('entry.amount', { amount: yuan(sum(entries)) });
   return [monthOf(item), parties, amount].filter(Boolean).join(t('comma'));
 }
 
@@ -157,7 +174,7 @@ async function explainClosing(item) {
   const across = sum(positions, /** @type {any} */ ((/** @type {{owes: string}} */ position) => fen(position.owes)));
   const back = { href: monthLink(month), label: t('month.onward') };
   return {
-    will: [t('effect.close', { month: monthWords(month) }), t('effect.close.fund'), t('effect.close.more')],
+    will: [t('effect.close', { month: monthWords(month) }), t('effect.close.more'), t('effect.close.fund')],
     facts: [
       [t('entry.month'), monthWords(month)],
       [t('entry.across'), t('entry.amount', { amount: yuan(across) })],
@@ -166,7 +183,6 @@ async function explainClosing(item) {
     details: positions.length > 0 && positionTable(positions),
     headline: isPending ? t('months.closing', { when: monthWords(month) }) : undefined,
     isPending,
-    next: [back],
     back,
   };
 }

@@ -9,7 +9,7 @@ import {
 } from './month-book.js';
 import { monthLink, monthWords } from './month-calendar.js';
 import { downloads } from './month-files.js';
-import { groupButtons, groupName, lineTables, provinceTables } from './month-tables.js';
+import { groupButtons, groupName, lineTables, provinceTables, sumsByDirection } from './month-tables.js';
 import { itemTask } from './month-tasks.js';
 
 /** @typedef {import('./month-book.js').Book} Book */
@@ -17,16 +17,17 @@ import { itemTask } from './month-tasks.js';
 /** @typedef {import('./month-tasks.js').Task} Task */
 
 /**
- * The kinds of tasks: their lines, and the figure that says how much is at stake.
- * @type {Record<string, {has: (line: Line) => boolean, figure: keyof import('../lines.js').Figures}>}
+ * The kinds of tasks: their lines, and the figure that says how much is at stake. Without one, the lines may go
+ * in several directions, whose amounts are never added to each other.
+ * @type {Record<string, {has: (line: Line) => boolean, figure?: keyof import('../lines.js').Figures}>}
  */
 const KINDS = {
   accept: { has: line => allows('accept', line), figure: 'recall' },
-  confirm: { has: line => coveredBy('confirm', [line]).length > 0, figure: 'amount' },
-  disputed: { has: line => !line.item && line.disputes.length > 0 && !isConfirmed(line), figure: 'amount' },
+  confirm: { has: line => coveredBy('confirm', [line]).length > 0 },
+  disputed: { has: line => !line.item && line.disputes.length > 0 && !isConfirmed(line) },
   pay: { has: line => allows('pay', line), figure: 'outstanding' },
   recalled: { has: line => line.recall > 0 && !weReceive(line), figure: 'recall' },
-  unconfirmed: { has: line => weHaveConfirmed(line) && !isConfirmed(line) && !line.disputes.length, figure: 'amount' },
+  unconfirmed: { has: line => weHaveConfirmed(line) && !isConfirmed(line) && !line.disputes.length },
   unpaid: { has: line => !wePay(line) && isConfirmed(line) && line.toPayee > 0, figure: 'toPayee' },
 };
 
@@ -47,7 +48,8 @@ function nextStep(month, kind, lines) {
 export function officeTasks({ month, lines, items }) {
   const tasks = Object.entries(KINDS).flatMap(([kind, { has, figure }]) => {
     const found = lines.filter(has);
-    const words = t(`todo.${kind}`, { count: count(found.length), amount: yuan(totalOf(found)[figure]) });
+    const amount = figure ? yuan(totalOf(found)[figure]) : sumsByDirection(found, me.office);
+    const words = t(`todo.${kind}`, { count: count(found.length), amount });
     return found.length ? [{ kind, month, words, ...nextStep(month, kind, found) }] : [];
   });
   return [...items.map(item => itemTask(month, item)), ...tasks];

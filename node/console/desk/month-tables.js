@@ -5,9 +5,9 @@ import { byProvince, directionOf, DIRECTIONS, orderOf, stateOf, totalOf } from '
 import { badge, section } from '../parts.js';
 import { remarks } from '../progress.js';
 import { placeOf } from '../provinces.js';
-import { count, nameOf, t, yuan } from '../words.js';
+import { count, nameOf, sum, t, yuan } from '../words.js';
 import { me } from './api.js';
-import { ACTIONS, allows, coveredBy, mayPrepare, partiesOf } from './month-book.js';
+import { ACTIONS, allows, coveredBy, mayPrepare, partiesOf, weHaveConfirmed } from './month-book.js';
 import { monthLink } from './month-calendar.js';
 import { go } from './orders.js';
 
@@ -41,8 +41,8 @@ const BY_LINE = {
   receivable: RECEIVABLE,
   inside: ['amount', 'paid', 'outstanding'],
 };
-/** The states of lines, the most urgent first. */
-const STATES = ['recall', 'disputed', 'unconfirmed', 'due'];
+/** The stages of lines, the most urgent first. */
+const STAGES = ['recall', 'disputed', 'unconfirmed', 'theirs', 'due'];
 
 /** @type {(amount: number, name?: string) => Element} A zero is pale, so that the other figures stand out. */
 export const figureCell = (amount, name) => h(amount ? 'td.number' : 'td.number.zero', { 'data-figure': name }, yuan(amount));
@@ -51,8 +51,12 @@ export const figureCell = (amount, name) => h(amount ? 'td.number' : 'td.number.
 const figureCells = (columns, lines) => columns.map(name => figureCell(FIGURES[name](lines), name));
 
 /** @type {(first: string, columns: string[], ...last: Array<string|false>) => Element} Takes the names of columns. */
-export const headings = (first, columns, ...last) => h('thead', h('tr', h('th', t(`column.${first}`)),
-  columns.map(name => h('th.number', t(`column.${name}`))), last.map(name => name && h('th', t(`column.${name}`)))));
+export function headings(first, columns, ...last) {
+  /** @type {(tag: string, name: string) => Element} */
+  const heading = (tag, name) => h(tag, { 'data-column': name }, t(`column.${name}`));
+  return h('thead', h('tr', heading('th', first), columns.map(name => heading('th.number', name)),
+    last.map(name => name && heading('th', name))));
+}
 
 /** @type {(direction: Direction, columns: string[], first: string, rows: Element[], lines: Line[]) => Element} */
 function table(direction, columns, first, rows, lines) {
@@ -67,20 +71,35 @@ export const actionButton = (action, month, parties, subject) => h('button', {
   onclick: () => go(monthLink(month, action, ...parties)),
 }, t(`act.${action}`));
 
-/** @param {Line[]} lines Counts the lines in each state that needs work, and those in open items. */
+/** @param {Line} line Its state, or `theirs` if only the other side has yet to confirm it. */
+const stageOf = line => stateOf(line) === 'unconfirmed' && weHaveConfirmed(line) ? 'theirs' : stateOf(line);
+
+/** @type {(stage: string, words?: (name: string) => string) => Element} */
+const stageBadge = (stage, words = name => name) =>
+  stage === 'theirs' ? badge('open', words(t('month.theirs'))) : badge(stage, words(t(`line.${stage}`)));
+
+/** @param {Line[]} lines Counts the lines at each stage, those with earlier disputes, and those in open items. */
 function states(lines) {
-  const counted = STATES.map(state => ({ state, number: lines.filter(line => stateOf(line) === state).length }));
+  const counted = STAGES.map(stage => ({ stage, number: lines.filter(line => stageOf(line) === stage).length }));
+  const disputed = lines.filter(line => line.disputes.length > 0 && stateOf(line) !== 'disputed').length;
   const found = counted.filter(({ number }) => number > 0);
   const held = lines.filter(line => line.item).length;
   return [
-    found.map(({ state, number }) => h('p', badge(state, t('month.state', { state: t(`line.${state}`), count: count(number) })))),
+    found.map(({ stage, number }) => h('p', stageBadge(stage, state => t('month.state', { state, count: count(number) })))),
     found.length === 0 && badge('paid', t('line.paid')),
+    disputed > 0 && h('p.muted', t('pair.disputes', { count: count(disputed) })),
     held > 0 && h('p.muted', t('month.held', { count: count(held) })),
   ];
 }
 
 /** @type {(group: {direction: Direction, province: string}) => string} `应付河南`. */
 export const groupName = ({ direction, province }) => t(`group.${direction}`, { name: nameOf(placeOf(province)) });
+
+/** @type {(lines: Array<{payer: string, payee: string, amount: number}>, office: string) => string} A sum for each direction. */
+export const sumsByDirection = (lines, office) => DIRECTIONS.flatMap(direction => {
+  const own = lines.filter(line => directionOf(line, office) === direction);
+  return own.length ? [t(`direction.${direction}.sum`, { amount: yuan(sum(own)) })] : [];
+}).join(t('comma'));
 
 /** @type {(month: string, group: {direction: Direction, province: string, lines: Line[]}) => Element[]} */
 export const groupButtons = (month, group) => /** @type {const} */ (['confirm', 'pay'])
@@ -106,10 +125,9 @@ export const lineName = ({ payer, payee }) => `${area(payer)} → ${area(payee)}
 
 /** @param {Line} line Its state, who has confirmed it, and the open item that has it. */
 function lineState(line) {
-  const state = stateOf(line);
   const side = line.payerConfirmed ? 'payer' : 'payee';
   return [
-    badge(state, t(`line.${state}`)),
+    stageBadge(stageOf(line)),
     line.payerConfirmed !== line.payeeConfirmed && h('p.muted', t(`month.confirmed.${side}`)),
     line.item && h('p.links', h('a', { href: `#/item/${line.item.id}` }, t(`month.item.${line.item.state}`))),
   ];

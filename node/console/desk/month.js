@@ -45,7 +45,7 @@ function unclosedMonth({ months, next, stage }, month) {
 async function nextTasks(calendar) {
   const { next: month, stage } = calendar;
   if (isNation() && stage === 'over') return closingTasks(calendar);
-  return stage === 'running' ? []
+  return stage === 'running' && !isNation() ? []
     : [{ kind: 'unclosed', month, words: t(`todo.${stage}`), href: monthLink(month), label: t('go.look') }];
 }
 
