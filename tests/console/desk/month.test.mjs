@@ -5,8 +5,9 @@ import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
+import { places } from '../../../node/console/provinces.js';
 import { signIn } from './clerk.mjs';
-import { goTo, HOSPITALS, LAST_MONTH as MONTH, LAST_MONTH_AT, query, startLedger, submit } from './ledger.mjs';
+import { dayAt, goTo, HOSPITALS, LAST_MONTH as MONTH, LAST_MONTH_AT, query, startLedger, submit } from './ledger.mjs';
 import { openOffices } from './office.mjs';
 import { path } from './programs.mjs';
 import { sheetsOf, unzip } from './workbook.mjs';
@@ -16,8 +17,7 @@ import { sheetsOf, unzip } from './workbook.mjs';
 
 const NANJING = '320100', SUZHOU = '320500', ZHENGZHOU = '410100', LUOYANG = '410300';
 const FROM_SUZHOU = '江苏苏州 → 河南郑州', FROM_NANJING = '江苏南京 → 河南郑州';
-/** The last month is over by then, on whichever day the test runs. */
-const NEXT_MONTH_AT = LAST_MONTH_AT + 25 * 86_400_000;
+const DAY_MS = 86_400_000;
 
 /** @type {Office} */
 let jiangsu;
@@ -50,7 +50,7 @@ before(async () => {
   spend(SUZHOU, ZHENGZHOU, '650.00');
   spend(LUOYANG, SUZHOU, '120.50');
   spend(NANJING, SUZHOU, '80.00');
-  await goTo(NEXT_MONTH_AT);
+  await goTo(Date.now());
   await openOffices('32', '41', 'national');
 });
 
@@ -188,6 +188,21 @@ test('a download that fails says why on the page', async () => {
   rmSync(folder);
 });
 
+test('a month with more lines than an item takes is confirmed in parts, each with whole provinces', async () => {
+  const { finance } = jiangsu, { page } = finance;
+  const [sample] = query('clearing', MONTH).lines;
+  const others = places.filter(({ code }) => code !== '32');
+  const lines = others.flatMap(({ code }) => Array.from({ length: 90 }, (_, at) => ({ ...sample, payee: `${code}${10 + at}00` })));
+  await page.route('**/clearing?*', (/** @type {any} */ route) => route.fulfill({ json: { lines, next_page_token: '' } }));
+  await look(finance);
+  assert.equal(await page.locator('table.payable tbody tr').count(), 31);
+  const [request] = await Promise.all([page.waitForRequest('**/desk/items'), finance.press('全部确认')]);
+  assert.equal(request.postDataJSON().transactions.length, 22 * 90);
+  assert.match(await finance.text('.intro'), /其余 810 项/);
+  assert.match(await finance.answer(), /该月没有这一清算项/, 'the ledger does not have these lines');
+  await page.unroute('**/clearing?*');
+});
+
 test('a dispute makes the waiting confirmation outdated', async () => {
   const { finance, approver } = jiangsu;
   await look(finance);
@@ -206,10 +221,7 @@ test('a dispute makes the waiting confirmation outdated', async () => {
   await other.choose('金额不符', '重复计算');
   await other.fill('案号', '豫医保异〔2026〕3号');
   assert.match(await other.check(), /异议不能撤销[^]*重复计算，案号 豫医保异〔2026〕3号/);
-  await other.inspectBoth('month-dispute', async () => {
-    await other.press('下一步');
-    await other.answer();
-  });
+  await other.inspectBoth('month-dispute', () => other.check());
   await fourEyes(henan, '提出异议');
 
   await review(approver, '确认清算项');
@@ -233,7 +245,7 @@ test('both sides confirm all but the disputed line at once, and then that one', 
     await follow(office.finance, '办理', '有异议的清算项');
     assert.match(await office.finance.text('main'), /河南提出异议：重复计算，案号 豫医保异〔2026〕3号/);
     await choose(office.finance, '确认', FROM_NANJING);
-    await office.finance.answer();
+    assert.match(await office.finance.answer(), /河南提出异议/);
     await fourEyes(office, '确认清算项');
   }
   await bothRead({ paid: 0, toPayee: 250, toFund: 700, received: 0 });
@@ -249,10 +261,7 @@ test('a part payment goes to the fund first', async () => {
   await finance.fill('本次付款金额', '450');
   await finance.fill('银行流水号', 'GH-0001');
   assert.match(await finance.check(), /付给收方 50\.00 元，归还预付金 400\.00 元[^]*尚有 200\.00 元未付/);
-  await finance.inspectBoth('month-pay-part', async () => {
-    await finance.press('下一步');
-    await finance.answer();
-  });
+  await finance.inspectBoth('month-pay-part', () => finance.check());
   await fourEyes(jiangsu, '标记部分付款');
   assert.match(await approver.text('.slip'), /450\.00\s+50\.00\s+400\.00[^]*GH-0001/);
   await bothRead({ paid: 450, toPayee: 200, toFund: 300, received: 50 });
@@ -271,10 +280,7 @@ async function recall(amount) {
 test('a recall can be withdrawn, and otherwise waits for the payee', async () => {
   const { finance } = jiangsu;
   await recall('450');
-  await finance.inspectBoth('month-recall', async () => {
-    await finance.press('下一步');
-    await finance.answer();
-  });
+  await finance.inspectBoth('month-recall', () => finance.check());
   await fourEyes(jiangsu, '申请撤回付款', '待收方同意');
   await look(finance, `month/${MONTH}/lines/32/41`);
   await finance.inspectBoth('month-lines');
@@ -342,13 +348,16 @@ test('each province is paid with one action, and the nation sees that all is don
     await fourEyes(office, '标记付款');
   }
   await bothRead({ paid: 950, received: 250 });
-  for (const office of [jiangsu, henan, nation]) assert.doesNotMatch(await look(office.finance), /项待办|等待他人/);
+  for (const { finance: clerk } of [jiangsu, henan, nation]) {
+    assert.match(await look(clerk), /含所有月份/);
+    assert.equal(await clerk.page.locator(`.todo a[href*="${MONTH}"]`).count(), 0);
+  }
   assert.equal(query('fund', '32').fund.balance, '700.00');
 });
 
 test('a recall in a month that was paid long ago is found from the page of a later one', async () => {
-  await goTo(NEXT_MONTH_AT + 31 * 86_400_000);
-  const line = { month: MONTH, payer: NANJING, payee: SUZHOU }, later = new Date(NEXT_MONTH_AT).toISOString().slice(0, 7);
+  await goTo(Date.now() + 32 * DAY_MS);
+  const line = { month: MONTH, payer: NANJING, payee: SUZHOU }, later = dayAt(LAST_MONTH_AT + 25 * DAY_MS).slice(0, 7);
   submit({ caller: { national: {} }, close_period: { month: later } },
     { caller: { province: '32' }, recall_clearing: { ...line, amount: '80.00', file: 'YB-2026-10' } });
   await jiangsu.finance.page.reload();
