@@ -28,3 +28,4 @@ node --test roles.test.mjs
 node --test demo.test.mjs
 node --test story.test.mjs
 node --test desk/counter.test.mjs
+node --test desk/month.test.mjs
