@@ -190,7 +190,7 @@ export const zh = {
     DIRECT_NOT_ALLOWED: '该省未开通家庭共济', DONOR_NOT_ELIGIBLE: '不是职工医保', FUND_EXCEEDED: '所在省预付金已用完',
     INSURANCE_STOPPED: '已停保', IN_ARREARS: '参保欠费', INSURANCE_TERMINATED: '参保已终止',
     QUOTA_EXPIRED: '额度已过有效期', QUOTA_USED_UP: '额度已用完', PERSON_DECEASED: '已登记死亡',
-    PERSON_SUSPENDED: '已暂停联网结算', QUOTA_CLOSED: '参保地未开通该类支付', RELEASE_UNDER_WAY: '共济关系正在解除',
+    PERSON_SUSPENDED: '已暂停联网结算', QUOTA_CLOSED: '被共济人的参保地未开通该类支付', RELEASE_UNDER_WAY: '共济关系正在解除',
     QUOTA_UNCOVERED: '冻结资金不足，额度暂停使用', WALLET_INACTIVE: '医保钱包未开通', MONEY_RETAINED: '撤销结算尚待平台应答',
   },
   occasion: {
