@@ -375,7 +375,7 @@ export const en = {
     bills: 'Bills for treatment up to the death are paid from the own account until {last}, unless the insurance was frozen or '
       + 'terminated. The rest belongs to the heirs.',
     late: 'The time for their last bills ended on {last}.', other: 'The relative is registered as deceased',
-    revoked: 'That registration was revoked. The relation stays ended, so the two must bind again',
+    revoked: 'That registration was revoked, which does not restore this relation',
     unseen: 'This person is not registered as deceased now. A relation stays ended when the registration of a death is revoked',
   },
   suspension: { IMPERSONATION: "the use of another person's credential", FALSE_SETTLEMENT: 'a false settlement', OTHER: 'another reason' },
