@@ -18,10 +18,10 @@ export class Problem extends Error {
 /** Asks for a path. Fails with a `Problem`. */
 export const get = path => request(path);
 
-/** The same with further options of `fetch`. */
-export async function request(path, options = {}) {
+/** The same with further options of `fetch`, and with more milliseconds for the answer. */
+export async function request(path, options = {}, extra = 0) {
   const control = new AbortController();
-  const timer = setTimeout(() => control.abort(), PATIENCE_MS);
+  const timer = setTimeout(() => control.abort(), PATIENCE_MS + extra);
   try {
     const headers = { accept: 'application/vnd.gongji+json', ...options.headers };
     const early = window.early.get(path);

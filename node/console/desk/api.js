@@ -42,11 +42,15 @@ export async function askWho() {
 /**
  * @param {string} path
  * @param {object} body
+ * @param {number} [extra] Further milliseconds for the answer.
  * @returns {Promise<any>}
  */
-const post = (path, body) => request(path, {
+const post = (path, body, extra) => request(path, {
   method: 'POST', headers: { 'content-type': 'application/json', 'gongji-desk': '1' }, body: JSON.stringify(body),
-});
+}, extra);
+
+/** The time that the forecast of each transaction may add. The item of a month's end can have thousands. */
+const FORECAST_MS = 60;
 
 /**
  * Returns the id of the person who has a document.
@@ -60,7 +64,7 @@ export const identify = card => post('/desk/identify', card);
  * @param {{transactions: Message[], note?: string}} work
  * @returns {Promise<Item>}
  */
-export const draft = work => post('/desk/items', work);
+export const draft = work => post('/desk/items', work, work.transactions.length * FORECAST_MS);
 
 /** @type {(id: string) => Promise<Item>} */
 export const itemOf = id => get(`/desk/items/${encodeURIComponent(id)}`);

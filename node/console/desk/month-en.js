@@ -82,7 +82,7 @@ export const en = {
     'recalled.most': 'At most the {amount} yuan that were paid can be recalled.',
     reference: "Bank's reference", 'reference.hint': "It stays at the desk as the item's note. The ledger does not store it.",
     reason: 'Reason',
-    disputed: '{count} of them {count:was|were} disputed.',
+    checking: 'Checking with the ledger. Many lines take a while…', disputed: '{count} of them {count:was|were} disputed.',
     whole: 'When the bank has paid, mark the {count} {count:line|lines} that both sides have confirmed as paid in full: {amount} yuan.',
   },
   omitted: {

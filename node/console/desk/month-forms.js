@@ -94,9 +94,10 @@ const lineWords = ({ amount, paid, outstanding }) =>
 const formPage = (month, subject, back, ...rest) => h('div.month.acting',
   h('p.back', h('a', { href: back }, t('month.back'))), answer(`${monthWords(month)}${t('month.colon')}${subject}`), rest);
 
-/** @param {import('./work.js').Work} work The form, with the focus on its first field. */
+/** @param {import('./work.js').Work} work The form, with the focus on its first field. Checking many lines takes a while. */
 function focusedForm(work) {
   const panel = workForm(work);
+  panel.append(h('p.checking', t('ask.checking')));
   panel.querySelector('input')?.setAttribute('data-focus', '');
   return panel;
 }

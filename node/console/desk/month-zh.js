@@ -66,7 +66,7 @@ export const zh = {
     paid: '本次付款金额（元）', 'paid.hint': '部分付款请改为实付金额。款项先归还预付金，其余付给收方。', 'paid.most': '不得超过未付金额 {amount} 元。',
     recalled: '撤回金额（元）', 'recalled.hint': '可撤回全部或部分已付金额。', 'recalled.most': '不得超过已付金额 {amount} 元。',
     reference: '银行流水号', 'reference.hint': '作为业务单的备注保存在经办台，不写入账本。', reason: '异议原因',
-    disputed: '其中 {count} 项曾有异议。',
+    checking: '正在与账本核对，清算项较多时请稍候……', disputed: '其中 {count} 项曾有异议。',
     whole: '银行付款后，将双方已确认的 {count} 项清算项标记为付清，共 {amount} 元。',
   },
   omitted: {

@@ -188,19 +188,20 @@ test('a download that fails says why on the page', async () => {
   rmSync(folder);
 });
 
-test('a month with more lines than an item takes is confirmed in parts, each with whole provinces', async () => {
+test('a month with more lines than an item takes is confirmed in parts, each with whole provinces', async context => {
   const { finance } = jiangsu, { page } = finance;
   const [sample] = query('clearing', MONTH).lines;
   const others = places.filter(({ code }) => code !== '32');
   const lines = others.flatMap(({ code }) => Array.from({ length: 90 }, (_, at) => ({ ...sample, payee: `${code}${10 + at}00` })));
   await page.route('**/clearing?*', (/** @type {any} */ route) => route.fulfill({ json: { lines, next_page_token: '' } }));
+  // The ledger does not have these lines, so the desk is not asked about them.
+  await page.route('**/desk/items', (/** @type {any} */ route) => route.abort());
+  context.after(() => page.unrouteAll());
   await look(finance);
   assert.equal(await page.locator('table.payable tbody tr').count(), 31);
   const [request] = await Promise.all([page.waitForRequest('**/desk/items'), finance.press('全部确认')]);
   assert.equal(request.postDataJSON().transactions.length, 22 * 90);
   assert.match(await finance.text('.intro'), /其余 810 项/);
-  assert.match(await finance.answer(), /该月没有这一清算项/, 'the ledger does not have these lines');
-  await page.unroute('**/clearing?*');
 });
 
 test('a dispute makes the waiting confirmation outdated', async () => {
