@@ -15,6 +15,7 @@ export const en = {
     'confirmed.payer': 'The payer has confirmed', 'confirmed.payee': 'The payee has confirmed',
     'item.waiting': 'Waits for approval', 'item.unknown': 'Sent, outcome unknown',
     lines: '{count} clearing {count:line|lines}. Amounts are in yuan.', together: 'For the whole province:',
+    'lines.many': '{count} lines with these provinces. The rows have their whole amounts. Open a province to see its lines.',
     line: 'The line has {amount} yuan: {paid} paid, {outstanding} outstanding.',
     nothing: 'There is nothing to do here. It is done already, or it is in an open item.',
     city: 'The clearing of {name}', 'city.more': "The province's office confirms and pays these lines.",

@@ -47,7 +47,7 @@ export function nationTasks(month, standings) {
   };
   return Object.entries(late).filter(([, found]) => found.length > 0).map(([kind, found]) => {
     const values = { names: list(found.map(({ place }) => nameOf(place))), amount: yuan(sum(found, 'outstanding')) };
-    return { kind, month, words: t(`todo.${kind}.nation`, values), href: monthLink(month), label: t('go.look') };
+    return { kind, month, words: t(`todo.${kind}.nation`, values), href: monthLink(month, 'figures'), label: t('go.look') };
   });
 }
 
@@ -57,7 +57,7 @@ export async function closingTasks({ next: month, stage }) {
   const items = await openItems(month);
   if (items.length) return items.map(item => itemTask(month, item));
   const step = mayPrepare() ? { href: monthLink(month, 'close'), label: t('verb.close_period') }
-    : { href: monthLink(month), label: t('go.look') };
+    : { href: monthLink(month, 'figures'), label: t('go.look') };
   return [{ kind: 'close', month, words: t('todo.close'), ...step }];
 }
 

@@ -16,6 +16,9 @@ import { itemTask } from './month-tasks.js';
 /** @typedef {import('./month-book.js').Line} Line */
 /** @typedef {import('./month-tasks.js').Task} Task */
 
+/** The most lines of several provinces that one page lists. */
+const MAX_LISTED = 200;
+
 /**
  * The kinds of tasks: their lines, and the figure that says how much is at stake. Without one, the lines may go
  * in several directions, whose amounts are never added to each other.
@@ -62,21 +65,30 @@ export const officeMonth = book => [
   book.lines.length > 0 && h('p.muted', t(isProvince() ? 'month.legend' : 'month.legend.city')),
 ];
 
-/** @type {(month: string, subject: string, lines: Line[], buttons?: Element[]) => Element} */
-const listPage = (month, subject, lines, buttons = []) => h('div.month',
-  h('p.back', h('a', { href: monthLink(month) }, t('month.back'))),
-  answer(`${monthWords(month)}${t('month.colon')}${subject}`, t('month.lines', { count: count(lines.length) })),
-  buttons.length > 0 && h('p.together', h('span', t('month.together')), buttons), lineTables(month, lines));
+/**
+ * A page with some lines of a month. Too many of several provinces are shown as the rows of these provinces.
+ * @type {(book: Book, subject: string, lines: Line[], buttons?: Element[]) => Element}
+ */
+function listPage(book, subject, lines, buttons = []) {
+  const { month } = book;
+  const groups = byProvince(lines, me.office);
+  const isLong = lines.length > MAX_LISTED && groups.length > 1;
+  const tables = !isLong ? lineTables(month, lines) : provinceTables({ ...book,
+    lines: groups.flatMap(group => between(book.lines, partiesOf(group)[0], partiesOf(group)[1])) });
+  return h('div.month', h('p.back', h('a', { href: monthLink(month) }, t('month.back'))),
+    answer(`${monthWords(month)}${t('month.colon')}${subject}`, t(isLong ? 'month.lines.many' : 'month.lines', { count: count(lines.length) })),
+    buttons.length > 0 && h('p.together', h('span', t('month.together')), buttons), tables);
+}
 
 /** @type {(book: Book, payer: string, payee: string) => Element} The lines of one row of the payment order. */
-export function linesPage({ month, lines }, payer, payee) {
-  const found = between(lines, payer, payee);
+export function linesPage(book, payer, payee) {
+  const found = between(book.lines, payer, payee);
   const groups = byProvince(found, me.office);
-  if (groups.length !== 1) return listPage(month, t('group.all'), found);
+  if (groups.length !== 1) return listPage(book, t('group.all'), found);
   const [group] = groups;
-  return listPage(month, groupName(group), found, mayPrepare() && found.length > 1 ? groupButtons(month, group) : []);
+  return listPage(book, groupName(group), found, mayPrepare() && found.length > 1 ? groupButtons(book.month, group) : []);
 }
 
 /** @type {(book: Book, kind: string) => ?Element} The lines of a task, if there is such a kind. */
-export const taskPage = ({ month, lines }, kind) =>
-  Object.keys(KINDS).includes(kind) ? listPage(month, t(`listed.${kind}`), lines.filter(KINDS[kind].has)) : null;
+export const taskPage = (book, kind) =>
+  Object.keys(KINDS).includes(kind) ? listPage(book, t(`listed.${kind}`), book.lines.filter(KINDS[kind].has)) : null;

@@ -128,7 +128,7 @@ function lineState(line) {
   const side = line.payerConfirmed ? 'payer' : 'payee';
   return [
     stageBadge(stageOf(line)),
-    line.payerConfirmed !== line.payeeConfirmed && h('p.muted', t(`month.confirmed.${side}`)),
+    line.payerConfirmed !== line.payeeConfirmed && stageOf(line) !== 'theirs' && h('p.muted', t(`month.confirmed.${side}`)),
     line.item && h('p.links', h('a', { href: `#/item/${line.item.id}` }, t(`month.item.${line.item.state}`))),
   ];
 }

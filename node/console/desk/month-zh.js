@@ -12,6 +12,7 @@ export const zh = {
     state: '{state} {count} 项', held: '{count} 项已提交，待办结', confirmed: '已确认', theirs: '待对方确认',
     'confirmed.payer': '付方已确认', 'confirmed.payee': '收方已确认', 'item.waiting': '已提交，待复核', 'item.unknown': '已发送，结果未知',
     lines: '共 {count} 项清算项，金额单位为元。', together: '整省办理：',
+    'lines.many': '共 {count} 项清算项，涉及以下省份。表中为各省的全部金额，点击省份可逐项查看。',
     line: '清算金额 {amount} 元，已付 {paid} 元，未付 {outstanding} 元。',
     nothing: '没有可办理的清算项：已办理完毕，或已列入尚未办结的业务单。',
     city: '{name}的清算', 'city.more': '确认和付款由省级经办机构办理。',

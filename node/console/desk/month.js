@@ -1,5 +1,5 @@
 // The month's end: what is to be done over all months, and below it one month. The addresses below a month are
-// `lines/PAYER/PAYEE`, `task/KIND`, `ACTION/PAYER/PAYEE`, `close`, and `due`, which goes to the first payment.
+// `lines/PAYER/PAYEE`, `task/KIND`, `ACTION/PAYER/PAYEE`, `close`, and the anchors.
 import { h } from '../dom.js';
 import { answer } from '../parts.js';
 import { Problem } from '../server.js';
@@ -18,6 +18,8 @@ import { officeName } from './names.js';
 
 /** The pause before a month that is being closed is asked for again. */
 const CLOSING_MS = 3000;
+/** Places on the page of a month to which an address can lead: its heading, and its first payment. */
+const ANCHORS = new Map([['figures', '.shown h2'], ['due', '[data-action=pay]']]);
 
 const isNation = () => me.office === 'national';
 
@@ -46,7 +48,7 @@ async function nextTasks(calendar) {
   const { next: month, stage } = calendar;
   if (isNation() && stage === 'over') return closingTasks(calendar);
   return stage === 'running' && !isNation() ? []
-    : [{ kind: 'unclosed', month, words: t(`todo.${stage}`), href: monthLink(month), label: t('go.look') }];
+    : [{ kind: 'unclosed', month, words: t(`todo.${stage}`), href: monthLink(month, 'figures'), label: t('go.look') }];
 }
 
 /** @type {(calendar: Calendar, month: string, frame: import('../frame.js').Frame) => Promise<Element>} */
@@ -58,7 +60,7 @@ async function overview(calendar, month, frame) {
     ? taskBoard([...upcoming, ...shown ? shown.tasks : []], others, async other => (await readMonth(other)).tasks, frame)
     : answer(t('month.city', { name: officeName(me.office) }), t('month.city.more'));
   return h('div.month', head, h('section.shown',
-    h('header', h('h2', monthWords(month)), monthChoice(calendar, month)), shown ? shown.draw() : unclosedMonth(calendar, month)));
+    h('header', h('h2', { tabindex: -1 }, monthWords(month)), monthChoice(calendar, month)), shown ? shown.draw() : unclosedMonth(calendar, month)));
 }
 
 /** @type {(month: string, address: string[]) => Promise<?Element>} A page below a closed month of a province or a city. */
@@ -79,6 +81,7 @@ export async function monthPage([given, ...below], frame) {
   // A form never stands in for that of another month.
   if (month === given && isNation() && below[0] === 'close' && mayPrepare()) return closePage(month);
   const page = !isNation() && closed.includes(given) && await pageBelow(month, below) || await overview(calendar, month, frame);
-  if (below[0] === 'due') page.querySelector('[data-action=pay]')?.setAttribute('data-focus', '');
+  const anchor = ANCHORS.get(below[0]);
+  if (anchor) page.querySelector(anchor)?.setAttribute('data-focus', '');
   return page;
 }

@@ -202,6 +202,8 @@ test('a month with more lines than an item takes is confirmed in parts, each wit
   const [request] = await Promise.all([page.waitForRequest('**/desk/items'), finance.press('全部确认')]);
   assert.equal(request.postDataJSON().transactions.length, 22 * 90);
   assert.match(await finance.text('.intro'), /其余 810 项/);
+  assert.match(await look(finance, `month/${MONTH}/task/confirm`), /共 2,790 项/);
+  assert.equal(await page.locator('tbody tr').count(), 31, 'a long list has a row for each province');
 });
 
 test('a dispute makes the waiting confirmation outdated', async () => {
@@ -288,7 +290,7 @@ test('a recall can be withdrawn, and otherwise waits for the payee', async () =>
   await choose(finance, '取消撤回申请', FROM_SUZHOU);
   await finance.fill('案号', 'YB-2026-9');
   assert.match(await finance.check(), /已付金额保持不变/);
-  await finance.inspect('month-withdraw');
+  await finance.inspectBoth('month-withdraw', () => finance.check());
   await fourEyes(jiangsu, '取消撤回申请');
   assert.doesNotMatch(await look(henan.finance), /申请撤回/);
 
@@ -329,10 +331,12 @@ test('a city sees and downloads only its own lines, and nobody gets buttons that
 test('each province is paid with one action, and the nation sees that all is done', async () => {
   const { finance, approver } = jiangsu;
   await look(finance);
-  await choose(finance, '标记付款', '应付河南');
+  await follow(finance, '标记付款', '月结');
+  assert.equal(await finance.page.locator(':focus').getAttribute('aria-label'), '标记付款：应付河南');
+  await follow(finance, '标记付款', '应付河南');
   await finance.fill('银行流水号', 'GH-0002');
   assert.match(await finance.check(), /应付河南\s+2\s+800\.00\s+250\.00\s+550\.00/);
-  await finance.inspect('month-pay');
+  await finance.inspectBoth('month-pay', () => finance.check());
   await handIn(finance);
   await review(approver, '标记付款');
   await approver.inspectBoth('month-review');
