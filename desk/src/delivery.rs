@@ -182,3 +182,73 @@ fn outcome(item: &Item) -> State {
         _ => State::PartlyDone,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::{clerk, death};
+    use client::{Refused, RequestId};
+
+    fn refusal(reason: Reason) -> Refused {
+        Refused {
+            request_id: RequestId::fresh(),
+            reason,
+            number: reason.into(),
+            index: 7,
+            place: 0,
+            repeated: false,
+            first: None,
+            reversed_by: None,
+            hint: None,
+        }
+    }
+
+    #[test]
+    fn only_the_ledger_can_end_an_unknown_outcome() {
+        let not_sent = || Err(client::Error::NotSent { cause: String::new() });
+        let forbidden = || {
+            let reason = Some(Reason::CallerNotYours);
+            Err(client::Error::Rejected {
+                code: tonic::Code::PermissionDenied,
+                reason,
+                message: String::new(),
+            })
+        };
+        let refused = |reason| Ok(Outcome::Refused(refusal(reason)));
+        assert_eq!(judge(not_sent(), false), Verdict::NotSent);
+        assert!(matches!(judge(forbidden(), false), Verdict::Final(_)));
+        for answer in [not_sent(), forbidden(), refused(Reason::RequestTooEarly), refused(Reason::NotBegun)] {
+            assert_eq!(judge(answer, true), Verdict::Unknown);
+        }
+        assert_eq!(judge(refused(Reason::RequestExpired), true), Verdict::Expired);
+
+        let first = Some(Box::new(Outcome::Refused(refusal(Reason::BalanceExceeded))));
+        let remembered =
+            judge(Ok(Outcome::Refused(Refused { first, ..refusal(Reason::RequestExpired) })), true);
+        assert!(matches!(remembered, Verdict::Final(result) if result.reason() == Reason::BalanceExceeded));
+    }
+
+    #[tokio::test]
+    async fn the_day_of_a_death_is_sent_only_after_the_death_was_done() {
+        let client = Client::connect_lazy(["http://127.0.0.1:1"]).expect("an address");
+        let done = || {
+            Some(results::to_json(&pb::Result { outcome: pb::Outcome::Done.into(), ..Default::default() }))
+        };
+        let refused = || Some(results::to_json(&results::refusal(Reason::PersonDeceased)));
+        for (results, due, state) in [
+            ([None, None], vec![0], None),
+            ([done(), None], vec![1], None),
+            ([refused(), None], vec![], Some(State::Refused)),
+            ([done(), refused()], vec![], Some(State::PartlyDone)),
+            ([done(), done()], vec![], Some(State::Done)),
+        ] {
+            let mut item = death(&clerk("li"), Duration::ZERO);
+            item.steps.iter_mut().zip(results).for_each(|(step, result)| step.result = result);
+            let delivery = Delivery::new(&client, item, true);
+            assert_eq!(delivery.due_steps(), due);
+            if let Some(state) = state {
+                assert_eq!(delivery.run().await.state, state);
+            }
+        }
+    }
+}

@@ -42,11 +42,7 @@ impl Error {
     pub fn malformed(path: &str, problem: &str) -> Error {
         let field = path.split_once('.').map_or(path, |(_, inside)| inside);
         let name = field.rsplit('.').next().unwrap_or_default();
-        let text = || {
-            let name = language::chinese(name).unwrap_or(name);
-            tr!("{name} {problem}", name, FIELD.translate(problem)).trim().to_owned()
-        };
-        Error::bad_request("MALFORMED", text).at(field)
+        Error::bad_request("MALFORMED", || describe(name, problem)).at(field)
     }
 
     /// The error for an address that has nothing, or nothing that this person may see.
@@ -79,6 +75,20 @@ impl Error {
     fn with(mut self, name: &str, value: Value) -> Error {
         self.body[name] = value;
         self
+    }
+}
+
+/// Says what is wrong with a field. Of the values that clerks type, it says how to write them.
+fn describe(name: &str, problem: &str) -> String {
+    if problem.starts_with("is not an amount") {
+        tr!("write the amount in yuan with two decimals, such as 98.60")
+    } else if problem.starts_with("is not a day") {
+        tr!("write a day of the calendar, such as 2026-10-03")
+    } else if problem.starts_with("is not a case number") {
+        tr!("write the case number with 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
+    } else {
+        let name = language::chinese(name).unwrap_or(name);
+        tr!("{name} {problem}", name, FIELD.translate(problem))
     }
 }
 

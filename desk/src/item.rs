@@ -321,3 +321,26 @@ mod office_as_text {
         Office::parse(&String::deserialize(deserializer)?).ok_or_else(|| D::Error::custom("not an office"))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::{clerk, death};
+
+    #[test]
+    fn a_draft_lasts_an_hour_and_a_waiting_item_a_week() {
+        let hours = |count: u64| Duration::from_secs(count * 3_600);
+        let maker = clerk("li");
+        for (state, age, shown) in [
+            (State::Draft, hours(0), "draft"),
+            (State::Draft, hours(2), "outdated"),
+            (State::Waiting, hours(6 * 24), "waiting"),
+            (State::Waiting, hours(8 * 24), "outdated"),
+            (State::Unknown, hours(8 * 24), "unknown"),
+        ] {
+            let item = Item { state, ..death(&maker, age) };
+            assert_eq!(item.to_json(&maker)["state"], shown);
+            assert_eq!(item.actions_of(&maker).is_empty(), ["outdated", "unknown"].contains(&shown));
+        }
+    }
+}

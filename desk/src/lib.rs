@@ -16,6 +16,8 @@ mod delivery;
 mod desk;
 mod draft;
 mod error;
+#[cfg(test)]
+mod examples;
 mod identity_number;
 mod item;
 #[cfg(test)]

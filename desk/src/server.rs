@@ -55,21 +55,21 @@ impl Desk {
     /// Accepts connections for ever. Those beyond the limit wait in the queue of the operating system.
     async fn accept(self: &Arc<Self>, listener: TcpListener, shutdown: &GracefulShutdown) {
         let router = routes::router(self.clone());
-        while let Ok(permit) = self.connections.clone().acquire_owned().await {
-            match listener.accept().await {
-                Ok((stream, peer)) => {
-                    let connection =
-                        self.clone().converse(stream, peer.ip(), router.clone(), shutdown.watcher());
-                    tokio::spawn(async move {
-                        connection.await;
-                        drop(permit);
-                    });
-                }
+        loop {
+            let (stream, peer) = match listener.accept().await {
+                Ok(accepted) => accepted,
                 Err(why) => {
                     tracing::warn!(%why, "a connection cannot be accepted");
                     sleep(ACCEPT_BACKOFF).await;
+                    continue;
                 }
-            }
+            };
+            let permit = self.connections.clone().acquire_owned().await;
+            let connection = self.clone().converse(stream, peer.ip(), router.clone(), shutdown.watcher());
+            tokio::spawn(async move {
+                connection.await;
+                drop(permit);
+            });
         }
     }
 

@@ -127,17 +127,16 @@ impl Workflow {
         if !staff.get(&item.maker.login).is_some_and(|maker| item.could_be_made_by(maker)) {
             return Ok(Some(Outdated::Maker));
         }
-        if item.state == State::Draft {
-            self.refuse_if_in_progress(item)?;
-        }
+        self.refuse_if_in_progress(item)?;
         let is_current = draft::is_current(&self.client.within(QUERY_DEADLINE), item).await?;
         Ok((!is_current).then_some(Outdated::Records))
     }
 
-    /// Refuses a draft while an open item does the same to the same subject.
-    fn refuse_if_in_progress(&self, draft: &Item) -> Result<()> {
-        let is_in_the_way =
-            |open: &Arc<Item>| !open.is_too_old() && !open.subjects.is_disjoint(&draft.subjects);
+    /// Refuses an item while another, open one does the same to the same subject.
+    fn refuse_if_in_progress(&self, item: &Item) -> Result<()> {
+        let is_in_the_way = |open: &Arc<Item>| {
+            open.id != item.id && !open.is_too_old() && !open.subjects.is_disjoint(&item.subjects)
+        };
         let Some(open) = self.store.open_items().into_iter().find(is_in_the_way) else { return Ok(()) };
         let text = || tr!("the same work is in another item, which waits for approval or for its outcome");
         Err(Error::new(StatusCode::CONFLICT, "ITEM_OPEN", text).because_of(open.id))

@@ -145,3 +145,46 @@ impl ItemFile {
 fn first_id_at(time: SystemTime) -> u128 {
     time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() << 80
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::{clerk, death};
+    use std::time::Duration;
+
+    const DAY: Duration = Duration::from_secs(86_400);
+
+    #[test]
+    fn old_drafts_and_old_finished_items_go_and_open_ones_stay() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = ItemFile::open(folder.path(), Office::Province(32)).expect("a file");
+        let put = |login: &str, state: State, days: u32| {
+            let item = Item { state, ..death(&clerk(login), DAY * days) };
+            file.put(&item).expect("stored");
+            item.id
+        };
+        let gone = [put("li", State::Draft, 2), put("li", State::Draft, 50), put("li", State::Done, 40)];
+        let listed = [put("li", State::Done, 20), put("li", State::Unknown, 45)];
+        let others = [put("li", State::Draft, 0), put("lin", State::Done, 1)];
+
+        let now = SystemTime::now();
+        assert_eq!(file.purge(now - DAY, now - DAY * 30).expect("purged"), gone.len());
+        let exists = |id: &ItemId| file.get(*id).expect("read").is_some();
+        assert!(!gone.iter().any(exists) && others.iter().all(exists));
+        let ids = |items: FileResult<Vec<Item>>| {
+            items.expect("read").iter().map(|item| item.id).collect::<Vec<_>>()
+        };
+        assert_eq!(ids(file.made_by("li")), listed);
+        assert_eq!(ids(file.open_items()), listed[1..]);
+    }
+
+    #[test]
+    fn the_file_of_another_office_is_refused_and_left_as_it_is() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let opens = |office| ItemFile::open(folder.path(), office).is_ok();
+        assert_eq!(
+            [Office::National, Office::Province(32), Office::National].map(opens),
+            [true, false, true]
+        );
+    }
+}
