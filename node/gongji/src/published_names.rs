@@ -39,6 +39,15 @@ fn gateway_keys(table: &str, prefix: &str) -> Vec<String> {
     keys.split('`').skip(1).step_by(2).map(|key| format!("gateway {prefix}{key}")).collect()
 }
 
+/// The keys of a table in the desk's settings, in the same way.
+fn desk_keys(table: &str) -> Vec<String> {
+    let (header, prefix) =
+        if table.is_empty() { Default::default() } else { (format!("[{table}]"), format!("{table}.")) };
+    let error = desk::Settings::parse(&format!("{header}\nzzz = 0")).expect_err("no such key").summary();
+    let keys = error.split("the keys are ").nth(1).unwrap_or_else(|| panic!("{error}"));
+    keys.split(", ").map(|key| format!("desk {prefix}{key}")).collect()
+}
+
 #[test]
 fn settings_are_published() {
     let mut names = [
@@ -48,6 +57,9 @@ fn settings_are_published() {
         gateway_keys("[institution.CODE]", "institution.CODE."),
     ]
     .concat();
+    names.extend(
+        ["", "certificates", "proxy", "monitor", "log", "staff.LOGIN"].into_iter().flat_map(desk_keys),
+    );
     for key in KEYS {
         names.push(format!("node {} {}", key.name, key.kind.placeholder()));
         names.push(format!("variable {}", key.variable()));

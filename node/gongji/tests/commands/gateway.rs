@@ -1,6 +1,6 @@
 //! `gongji gateway` as operators run it.
 
-mod process;
+pub mod process;
 
 use crate::family::HOSPITAL;
 use crate::single_node::{SingleNode, address};
@@ -208,26 +208,30 @@ async fn metrics_of_the_gateway_are_published() {
         .await
         .wait_for_page("/metrics", &["# EOF"])
         .await;
-    let series = text.lines().filter_map(|line| line.strip_prefix("gongji_gateway_")?.split(' ').next());
-    let series: BTreeSet<&str> =
-        series.filter_map(|name| name.split("{le=").next()?.split("{version=").next()).collect();
-    let names: BTreeSet<&str> = series.iter().filter_map(|name| name.split('{').next()).collect();
     let pages = [
         include_str!("../../../../docs/gateway-operation.md"),
         include_str!("../../../../docs/zh/gateway-operation.md"),
     ];
+    check_metrics("gateway", &text, pages, include_str!("../../../../docs/monitoring/gateway-alerts.yml"));
+}
+
+/// Checks that the metrics of a service are published and in its manual, and that its alerts use no others.
+pub fn check_metrics(service: &str, text: &str, pages: [&str; 2], alerts: &str) {
+    let prefix = format!("gongji_{service}_");
+    let series = text.lines().filter_map(|line| line.strip_prefix(&prefix)?.split(' ').next());
+    let series: BTreeSet<&str> =
+        series.filter_map(|name| name.split("{le=").next()?.split("{version=").next()).collect();
+    let names: BTreeSet<&str> = series.iter().filter_map(|name| name.split('{').next()).collect();
     for name in names.iter().filter(|name| !["_sum", "_count"].iter().any(|end| name.ends_with(end))) {
         let name = format!("`{}`", name.trim_end_matches("_bucket"));
         assert!(pages.iter().all(|page| page.contains(&name)), "{name}");
     }
-    for after_prefix in
-        include_str!("../../../../docs/monitoring/gateway-alerts.yml").split("gongji_gateway_").skip(1)
-    {
+    for after_prefix in alerts.split(&prefix).skip(1) {
         let name = after_prefix
             .split(|letter: char| !letter.is_ascii_lowercase() && letter != '_')
             .next()
             .expect("a name");
         assert!(names.contains(name), "{name}");
     }
-    published::check("gateway-metrics", series.into_iter().map(|name| format!("gongji_gateway_{name}")));
+    published::check(&format!("{service}-metrics"), series.into_iter().map(|name| format!("{prefix}{name}")));
 }

@@ -9,6 +9,7 @@ mod chinese;
 mod clocks;
 mod console;
 mod debug;
+mod desk;
 mod export;
 #[path = "../../../tests/in_process/family.rs"]
 #[allow(dead_code, reason = "the tests of the node use the rest")]

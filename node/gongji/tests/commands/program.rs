@@ -3,6 +3,7 @@
 use crate::single_node::{NODE, SingleNode, address, settings};
 use client::trust::Name;
 use client::{Client, Keyring};
+use node::platform::clock::Clock;
 use node::trust::issue::{self, Authority};
 use node::{Node, Settings};
 use serde_json::Value;
@@ -12,6 +13,8 @@ use std::time::Duration;
 
 /// The timeout of every wait. Only something that hangs takes that long.
 pub const HANG_TIMEOUT: Duration = Duration::from_secs(60);
+
+const CERTIFICATE_LIFETIME: Duration = Duration::from_secs(86_400);
 
 /// The result of a run.
 #[derive(Debug)]
@@ -46,12 +49,13 @@ impl CommandOutput {
 /// Runs the program in English, without settings from the environment.
 pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> CommandOutput {
     let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_gongji"));
-    command
-        .args(arguments)
-        .env("GONGJI_LANG", "en")
-        .env_remove("GONGJI_ADDR")
-        .stdin(std::process::Stdio::null())
-        .kill_on_drop(true);
+    command.args(arguments).env("GONGJI_LANG", "en").env_remove("GONGJI_ADDR");
+    run(command).await
+}
+
+/// Runs a command to its end.
+pub async fn run(mut command: tokio::process::Command) -> CommandOutput {
+    command.stdin(std::process::Stdio::null()).kill_on_drop(true);
     let result = tokio::time::timeout(HANG_TIMEOUT, command.output()).await;
     let output = result.expect("it ends in time").expect("the program runs");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
@@ -121,19 +125,35 @@ pub async fn shutdown(nodes: impl IntoIterator<Item = Node>) {
     }
 }
 
+/// Makes a folder with a key, and a certificate for some names with spaces between them.
+pub fn issue_into(authority: &Authority, authority_folder: &Path, folder: &Path, names: &str) {
+    let names: Vec<Name> = names.split(' ').map(|name| name.parse().expect("a name")).collect();
+    issue::request(folder, "own", &names[0]).expect("a key");
+    let key = issue::read_request_key(&folder.join("own.csr")).expect("its request");
+    let certificate = authority.issue(&names, &[], &key, issue::from_now(CERTIFICATE_LIFETIME));
+    std::fs::write(folder.join("own.crt"), certificate.expect("a certificate")).expect("written");
+    std::fs::copy(authority_folder.join("ca.crt"), folder.join("ca.crt")).expect("copied");
+}
+
 /// A cluster of one node with certificates, and a folder of certificates for each province.
 pub struct Secured {
     pub dir: tempfile::TempDir,
     /// Its client may do everything.
     pub cluster: SingleNode,
+    authority: Authority,
 }
 
 impl Secured {
     pub async fn new() -> Secured {
+        Secured::with_clock(Clock::default()).await
+    }
+
+    pub async fn with_clock(clock: Clock) -> Secured {
         let dir = tempfile::tempdir().expect("a folder");
         let path = |name: &str| dir.path().join(name).display().to_string();
-        let valid = || issue::from_now(Duration::from_secs(86_400));
-        let authority = Authority::create(Path::new(&path("ca")), "gongji", valid()).expect("an authority");
+        let authority =
+            Authority::create(Path::new(&path("ca")), "gongji", issue::from_now(CERTIFICATE_LIFETIME));
+        let authority = authority.expect("an authority");
         let own = format!("node/{NODE}");
         for (folder, names) in [
             ("own", own.as_str()),
@@ -143,17 +163,10 @@ impl Secured {
             ("320500", "agency/320500"),
             ("H41010000001", "institution/H41010000001"),
         ] {
-            let names: Vec<Name> = names.split(' ').map(|name| name.parse().expect("a name")).collect();
-            let folder = dir.path().join(folder);
-            issue::request(&folder, "own", &names[0]).expect("a key");
-            let key = issue::read_request_key(&folder.join("own.csr")).expect("its request");
-            let certificate = authority.issue(&names, &[], &key, valid()).expect("a certificate");
-            std::fs::write(folder.join("own.crt"), certificate).expect("written");
-            std::fs::copy(path("ca/ca.crt"), folder.join("ca.crt")).expect("copied");
+            issue_into(&authority, &dir.path().join("ca"), &dir.path().join(folder), names);
         }
         let keyring = Some(Keyring::open(path("own")).expect("a keyring"));
-        let settings = Settings { keyring, ..settings(NODE, Path::new(&path("node"))) };
-        let clock = settings.clock.clone();
+        let settings = Settings { keyring, clock: clock.clone(), ..settings(NODE, Path::new(&path("node"))) };
         let node = Node::start(settings).await.expect("it starts");
         let address = node.api_address().to_string();
         let voter = format!("{NODE}={},{address}", node.peer_address());
@@ -161,7 +174,12 @@ impl Secured {
             .await
             .done("");
         let client = Client::connect_with(&Keyring::open(path("certs")).expect("a keyring"), [address]).await;
-        Secured { cluster: SingleNode { node, clock, client: client.expect("a client") }, dir }
+        Secured { cluster: SingleNode { node, clock, client: client.expect("a client") }, dir, authority }
+    }
+
+    /// Makes one more folder of certificates.
+    pub fn issue(&self, folder: &str, names: &str) {
+        issue_into(&self.authority, &self.dir.path().join("ca"), &self.dir.path().join(folder), names);
     }
 
     /// The path of a file in the folder.

@@ -1,0 +1,13 @@
+//! `gongji desk`: the real program, with certificates, in front of real nodes.
+
+mod authority;
+mod browser;
+mod clearing;
+mod counter;
+mod four_eyes;
+mod kills;
+mod ledger;
+mod operation;
+mod outages;
+mod process;
+mod sign_in;
