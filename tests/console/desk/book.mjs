@@ -45,7 +45,7 @@ export async function startBridge() {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
   ledgerCertificate('bridge/32');
-  writeFileSync(path('bridge.toml'), `province = "32"
+  writeFileSync(path('bridge.toml'), `province = 32
     ledger = { nodes = ["${node.api}"], certs = "bridge-32" }
     book = { url = "http://127.0.0.1:${port}", plain = true, store = "bridge-store", checks_per_second = 1 }
     monitor = { listen = "127.0.0.1:0" }`);

@@ -243,7 +243,8 @@ test('a quota that is too large is refused beside its field, and a mistyped one 
 
   await serve(zhengzhou, CARDS.son);
   await begin(zhengzhou, '收回误设额度');
-  await zhengzhou.page.keyboard.type('2250\tYB-2026-12');
+  await zhengzhou.page.keyboard.type('2250');
+  await zhengzhou.fill('案号', 'YB-2026-12');
   const item = await finish(zhengzhou, /收回未使用的额度 2,250\.00 元[^]*双人复核/, '待复核');
   assert.equal(given('son')[0].unused, '2500.00');
   await as('guo.wei', approver => approve(approver, item, '已收回额度 2,250.00 元'));
@@ -311,8 +312,9 @@ test('ending a relation says beforehand what returns', async () => {
 async function fillDeath(clerk, number, note = '') {
   await serve(clerk, number);
   await begin(clerk, '登记死亡');
-  await clerk.page.keyboard.type(`${dayAt(Date.now()).replace(/-/g, '')}\tSW-7\t`);
-  await clerk.page.keyboard.insertText(note);
+  await clerk.page.keyboard.type(dayAt(Date.now()).replace(/-/g, ''));
+  await clerk.fill('案号', 'SW-7');
+  await clerk.fill('备注', note);
 }
 
 /** @type {(clerk: Clerk, action: string) => Promise<number>} Posts a form from a page of another origin. Returns the status. */
