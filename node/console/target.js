@@ -31,6 +31,8 @@ const MONTHS = [/(?<!\d)(?:(20\d\d) ?年 ?)?(\d\d?) ?月份?/, /(?<![\w./-])(20\
 const DAYS = [/^(20\d\d)[年/.-](\d\d?)[月/.-](\d\d?)日?(?: [\d:]+)?$/, /^()(\d\d?)月(\d\d?)日?$/];
 /** The number of an identity card, with its date of birth. It must get into no address. */
 const IDENTITY = /(?<![a-z\d])\d{6}(?:(?:19|20)\d\d[01]\d[0-3]\d{4}[\dx]|\d\d[01]\d[0-3]\d{4})(?![a-z\d])/;
+/** The same with a digit or two too few or too many. The desk invites such numbers, so it must not seek them as references. */
+const MISTYPED = /^(?!20)\d{5,7}(?:19|20)\d{7,10}[\dx]$/i;
 const isCard = text => [plain(text), plain(text).replace(/ /g, '')].some(form => IDENTITY.test(form.toLowerCase()));
 
 /** True for a day of the calendar: `2026-10-03`. */
@@ -117,7 +119,7 @@ export function target(text) {
 
 /** Goes where a text leads. Returns what to say if it leads nowhere. */
 export function follow(text) {
-  if (site.findCard && isCard(text)) {
+  if (site.findCard && (isCard(text) || MISTYPED.test(plain(text).replace(/ /g, '')))) {
     site.findCard(text);
     return '';
   }

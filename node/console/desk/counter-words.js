@@ -2,7 +2,7 @@
 import { area } from '../areas.js';
 import { h } from '../dom.js';
 import { get } from '../server.js';
-import { day, donorOf, fen, money, short, sum, t, word, yuan } from '../words.js';
+import { day, donorOf, fen, money, second, short, sum, t, word, yuan } from '../words.js';
 import { maskOf } from './card.js';
 import { premiumName } from './premium.js';
 import { eventsOf, fieldsOf } from './steps.js';
@@ -30,7 +30,7 @@ async function relationOf(id) {
 }
 
 /** @type {(term: string, id?: string) => any[]|false} */
-const personRow = (term, id) => !!id && [t(term), maskOf(id) && h('b.mask', maskOf(id)), h('code', id)];
+const personRow = (term, id) => !!id && [t(term), maskOf(id) && h('b.mask', maskOf(id)), ' ', h('code', id)];
 /** @type {(term: string, amount: string) => any[]} */
 const amountRow = (term, amount) => [term, h('b', t('fact.yuan', { amount: money(amount) }))];
 /** @param {Message} fields */
@@ -63,7 +63,8 @@ async function binding(fields, step) {
     party: t(one.person === fields.donor ? 'fact.donor' : 'fact.beneficiary') }));
   return {
     ...about(relation), back: partyPage(fields), next: await quotaNext(relation, isDone && isActive),
-    will: [t(isActive ? 'will.bind' : 'will.propose'), ...enrolled.map(values => t('will.enrol', values)),
+    will: [t(isActive ? 'will.bind' : 'will.propose'), isActive && served.person === fields.beneficiary && t('will.bind.consent'),
+      ...enrolled.map(values => t('will.enrol', values)),
       eventsOf(step, 'wallet_activated').length > 0 && t('will.wallets'), isActive && t('will.bind.quota')],
     headline: t(isActive ? 'did.bind' : 'did.propose'),
     notes: [t(isActive ? 'will.bind.quota' : 'did.propose.note'), ...enrolled.map(values => t('did.enrol', values))],
@@ -87,7 +88,7 @@ async function declining(fields) {
 async function application(made, isDone) {
   const found = isDone && (await lookUp(`/v1/applications/${made.application}`)).application;
   const state = found ? found.state.replace('APPLICATION_STATE_', '') : 'OPEN';
-  const values = { amount: money(made.amount), day: day(made.lapses_at), reason: found && word('declined', found.reason) };
+  const values = { amount: money(made.amount), time: second(made.lapses_at), reason: found && word('declined', found.reason) };
   return { will: [t('will.apply', values), t('will.final')], headline: t(`applied.${state}`, values),
     notes: [t(`applied.${state}.note`, values)], isPending: state === 'OPEN', isInVain: state === 'DECLINED' || state === 'LAPSED' };
 }

@@ -69,7 +69,7 @@ export const en = {
     new: 'The person may also be new to the ledger.',
   },
   task: {
-    '': 'Tasks', bind: 'Bind a relative', accept: 'Accept a proposal', decline: 'Decline a proposal', offer: 'Accept an offer', quota: 'Set a quota',
+    '': 'Tasks', bind: 'Bind a relative', accept: 'Accept a proposal', decline: 'Decline or withdraw a proposal', offer: 'Accept an offer', quota: 'Set a quota',
     release: 'End a relation', wallet: 'Open the wallet', premium: 'Pay a premium', recall: 'Take back a quota', death: 'Register a death',
     date: 'Correct the day of death', revoke: 'Revoke the death', correct: 'Correct the id',
     'recall.intro': 'This is only for a mistyped quota. Unused quota returns to the donor, and the relation stays.',
@@ -105,7 +105,7 @@ export const en = {
   // An item in words.
   verb: {
     propose_relation: 'Bind a relative', enrol_and_propose: 'Bind a relative', accept_relation: 'Accept a proposal',
-    decline_relation: 'Decline a proposal', accept_offer: 'Accept an offer', activate_wallet: 'Open the wallet', set_quota: 'Set a quota',
+    decline_relation: 'Decline or withdraw a proposal', accept_offer: 'Accept an offer', activate_wallet: 'Open the wallet', set_quota: 'Set a quota',
     release_relation: 'End a relation', pay_premium: 'Pay a premium', recall_import: 'Take back a quota', register_death: 'Register a death',
     date_death: 'Correct the day of death', revoke_death: 'Revoke a death', replace_id: 'Change to a new number',
     free_id: 'Correct a wrong number', undo_join: 'Undo a join',
@@ -119,7 +119,7 @@ export const en = {
   },
   will: {
     bind: 'The relation begins at once.', 'bind.quota': 'The beneficiary can pay with it once the donor has set a quota.',
-    wallets: 'A wallet that is not open yet opens with it.',
+    wallets: 'A wallet that is not open yet opens with it.', 'bind.consent': 'Your office acts for the donor, too. Make sure that the donor agrees.',
     propose: "The donor gets a proposal. The relation begins when the donor, or the donor's agency, accepts it.",
     enrol: '{party}: will be enrolled ({insurance}; {area}), until that agency confirms it.', decline: 'The proposal ends, and no relation begins.',
     quota: "{amount} yuan of the donor's account are frozen. The beneficiary can use them at once.",
@@ -132,7 +132,7 @@ export const en = {
     recall: '{amount} yuan of unused quota return to the donor. The relation stays.',
     wallet: "The wallet opens. The person can then pay from the own account and from relatives' quotas.",
     premium: '{name} is paid with {amount} yuan.', cash: 'You collect {amount} yuan in cash.', 'cash.none': 'No cash is needed.',
-    death: 'The person is registered as deceased, and the account is frozen.',
+    death: 'The person is registered as deceased, and an account of the person is frozen.',
     'death.relations': '{count} {count:relation ends|relations end} for good, even if the death is revoked.',
     'death.many': 'All relations end for good in several steps, even if the death is revoked.', date: 'The registered day of the death is corrected.',
     revoke: 'The death is revoked. The person is insured as before, with what is in the account.',
@@ -155,7 +155,7 @@ export const en = {
     part: 'The join is undone',
   },
   applied: {
-    OPEN: "The quota of {amount} yuan waits for the province's book", 'OPEN.note': 'It cannot be used yet. If it is not funded by {day}, it lapses.',
+    OPEN: "The quota of {amount} yuan waits for the province's book", 'OPEN.note': 'It cannot be used yet. If it is not funded by {time}, it lapses.',
     FUNDED: 'The quota of {amount} yuan is funded',
     'FUNDED.note': "The province's book has frozen the money. Unused quota returns to the donor when the relation ends.",
     DECLINED: "The province's book has declined the quota: {reason}", 'DECLINED.note': 'Nothing was added, and no money is frozen.',

@@ -111,7 +111,7 @@ export function selectField(naming) {
  */
 export function choiceField(naming) {
   const { name, label, value, options } = naming, { ties, below } = notes(naming);
-  const element = h('fieldset.field', { 'data-field': name }, h('legend', label), options.map(option => h('label.option',
+  const element = h(options.some(option => option.hint) ? 'fieldset.field' : 'fieldset.field.beside', { 'data-field': name }, h('legend', label), options.map(option => h('label.option',
     h('input', { ...ties, type: 'radio', value: option.value, checked: option.value === value || options.length === 1 }),
     h('span', option.label, option.hint && h('span.muted', option.hint)))), below);
   return { name, element, read() {

@@ -18,7 +18,11 @@ import { exactly, record, slip } from './slip.js';
 
 /** The first and the longest pause between two questions about an open item. */
 const FIRST_PAUSE_MS = 500, LONGEST_PAUSE_MS = 10_000;
-const OPEN = ['draft', 'waiting', 'unknown'];
+
+/** @param {Item} item */
+const hasSlip = ({ state }) => state === 'done' || state === 'partly_done';
+/** @param {Item} item True while it can still be sent. Afterwards, its forecast says nothing true. */
+const isUnsent = ({ state }) => state === 'draft' || state === 'waiting';
 
 /** @type {Map<string, Problem>} Why the desk has refused an order, until the item's page has said so. */
 const refusedOrders = new Map();
@@ -39,7 +43,8 @@ async function fetchItem(id) {
     return item;
   } catch (problem) {
     if (!(problem instanceof Problem)) throw problem;
-    if (!problem.status || problem.status >= 500) return { ...given.item, state: 'unknown', may: [] };
+    // Without a reason, the answer is not the desk's own.
+    if (!problem.reason && (!problem.status || problem.status >= 500)) return { ...given.item, state: 'unknown', may: [] };
     orders.delete(id);
     refusedOrders.set(id, problem);
     return itemOf(id);
@@ -79,7 +84,7 @@ function adviceFor({ state, may, maker, outdated_by: cause }) {
 /** @type {(item: Item, words: Explanation) => Element} */
 function headline(item, words) {
   const { state, steps, checker } = item, what = titleOf(item);
-  if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isInVain ? 'down' : 'well');
+  if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isInVain ? 'down' : words.isPending ? 'behind' : 'well');
   const done = steps.filter(step => step.result?.outcome === 'OUTCOME_DONE').length;
   const values = { what, done, count: steps.length, checker: checker && clerkName(checker), why: reasons(item) };
   if (item.is_given_up) return answer(t('item.lost', values), t('item.lost.more'), 'behind');
@@ -118,21 +123,20 @@ function review(item, words) {
 
 /** @type {(item: Item, words: Explanation) => Element} Where the work goes on. */
 function onward(item, words) {
-  const isOwn = item.maker.login === me.login, hasSlip = item.state === 'done' || item.state === 'partly_done';
+  const isOwn = item.maker.login === me.login;
   const links = [...isOwn && item.state === 'done' && words.next || [],
     isOwn && words.persons && { href: '#/counter', label: t('next.counter') },
     !isOwn && worksAs('approver') && { href: '#/inbox', label: t('next.inbox') }, words.back];
-  return h('p.buttons.onward', hasSlip && h('button.primary', { type: 'button', onclick: () => print() }, t('slip.print')),
+  return h('p.buttons.onward', hasSlip(item) && h('button.primary', { type: 'button', onclick: () => print() }, t('slip.print')),
     links.map(link => link && h('a.button', { href: link.href }, link.label)));
 }
 
 /** @type {(item: Item, words: Explanation) => any[]} */
 function body(item, words) {
-  if (item.state === 'done' || item.state === 'partly_done') return [h('div.paper', onward(item, words), slip(item, words), exactly(item, false))];
+  if (hasSlip(item)) return [h('div.paper', onward(item, words), slip(item, words), exactly(item, false))];
   const mayCompare = item.may.includes('approve') && me.has_person_key && words.persons;
   const aside = h('aside', section(t('item.record'), record(item)), mayCompare && comparison(mayCompare));
-  if (item.state === 'draft' || item.state === 'waiting') return [h('div.paper', review(item, words), onward(item, words)), aside];
-  // The forecast of an item that was not done says nothing true.
+  if (isUnsent(item)) return [h('div.paper', review(item, words), onward(item, words)), aside];
   return [h('div.paper', onward(item, words), h('div.preview', h('h2', t('item.asked')), facts(words.facts), words.details),
     exactly(item, false)), aside];
 }
@@ -143,11 +147,10 @@ export async function itemPage([id = ''], frame) {
   if (!item) {
     return h('div.lookup', answer(t('item.missing'), t('item.missing.more')), h('p.links', h('a', { href: '#/' }, t('reader.home'))));
   }
-  const isForecastTrue = OPEN.includes(item.state) && item.state !== 'unknown';
-  const words = await explain(isForecastTrue ? item : { ...item, steps: item.steps.map(step => ({ ...step, forecast: undefined })) });
+  const words = await explain(isUnsent(item) ? item : { ...item, steps: item.steps.map(step => ({ ...step, forecast: undefined })) });
   const refusal = refusedOrders.has(id) && mistakeOf(refusedOrders.get(id));
   refusedOrders.delete(id);
-  if (OPEN.includes(item.state) || item.state === 'done' && words.isPending) watch(item, words, frame);
+  if (isUnsent(item) || item.state === 'unknown' || item.state === 'done' && words.isPending) watch(item, words, frame);
   return h('div.item', { 'data-stage': item.state }, headline(item, words),
     refusal && h('p.error.foot', { role: 'alert' }, refusal.message, ' ', refusal.link), body(item, words));
 }

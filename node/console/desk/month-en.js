@@ -64,7 +64,7 @@ export const en = {
     payable: 'Payable to {name}', receivable: 'Receivable from {name}', inside: 'Inside {name}', all: 'All lines',
     'total.payable': 'Total payable', 'total.receivable': 'Total receivable',
   },
-  column: {
+  heading: {
     province: 'Province', own: 'Province', line: 'Payer → payee', lines: 'Lines', amount: 'Amount', advanced: 'Advanced by the fund',
     paid: 'Paid', outstanding: 'Outstanding', received: 'Received', awaited: 'Awaited', unconfirmed: 'Not yet confirmed',
     toPayee: 'To the payee', toFund: 'Back to the fund', leftToPayee: 'Left for the payee', leftToFund: 'Left for the fund',

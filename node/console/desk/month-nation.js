@@ -76,7 +76,7 @@ export function nationMonth(month, standings) {
     COLUMNS.map(name => figureCell(standing[name], name)),
     h('td.number', `${count(standing.confirmed)} / ${count(standing.lines)}`),
     h(standing.disputed ? 'td.number' : 'td.number.zero', count(standing.disputed)), h('td', state(standing))));
-  const total = h('tr', h('th', { scope: 'row' }, t('column.total')), COLUMNS.map(name => figureCell(sum(standings, name), name)),
+  const total = h('tr', h('th', { scope: 'row' }, t('heading.total')), COLUMNS.map(name => figureCell(sum(standings, name), name)),
     h('td', { colspan: 3 }));
   return [
     h('div.scroll', h('table.figures', headings('own', [...COLUMNS, 'confirmed', 'disputed'], 'state'), h('tbody', rows), h('tfoot', total))),

@@ -53,14 +53,14 @@ const figureCells = (columns, lines) => columns.map(name => figureCell(FIGURES[n
 /** @type {(first: string, columns: string[], ...last: Array<string|false>) => Element} Takes the names of columns. */
 export function headings(first, columns, ...last) {
   /** @type {(tag: string, name: string) => Element} */
-  const heading = (tag, name) => h(tag, { 'data-column': name }, t(`column.${name}`));
+  const heading = (tag, name) => h(tag, { 'data-column': name }, t(`heading.${name}`));
   return h('thead', h('tr', heading('th', first), columns.map(name => heading('th.number', name)),
     last.map(name => name && heading('th', name))));
 }
 
 /** @type {(direction: Direction, columns: string[], first: string, rows: Element[], lines: Line[]) => Element} */
 function table(direction, columns, first, rows, lines) {
-  const total = h('tr', h('th', { scope: 'row' }, t('column.total')), figureCells(columns, lines), h('td'), mayPrepare() && h('td'));
+  const total = h('tr', h('th', { scope: 'row' }, t('heading.total')), figureCells(columns, lines), h('td'), mayPrepare() && h('td'));
   return section(t(`direction.${direction}`), h('div.scroll', h(`table.figures.${direction}`,
     headings(first, columns, 'state', mayPrepare() && 'actions'), h('tbody', rows), rows.length > 1 && h('tfoot', total))));
 }

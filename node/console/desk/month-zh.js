@@ -53,7 +53,7 @@ export const zh = {
     payable: '应付{name}', receivable: '应收{name}', inside: '{name}省内', all: '全部清算项', 'total.payable': '应付合计',
     'total.receivable': '应收合计',
   },
-  column: {
+  heading: {
     province: '对方省份', own: '省份', line: '付方 → 收方', lines: '清算项数', amount: '金额', advanced: '预付金垫付', paid: '已付',
     outstanding: '未付', received: '已收', awaited: '未收', unconfirmed: '待双方确认', toPayee: '付给收方', toFund: '归还预付金',
     leftToPayee: '尚需付给收方', leftToFund: '尚需归还预付金', payable: '应付', receivable: '应收', confirmed: '本省已确认项数',

@@ -24,9 +24,9 @@ export const record = item => facts([
 
 /** @type {(item: Item, isOpen: boolean) => Element} The transactions as the ledger gets them. */
 export function exactly({ steps, state }, isOpen) {
-  const isFew = steps.length <= 2, text = steps.map(step => JSON.stringify(step.transaction, null, isFew ? 2 : 0)).join('\n');
+  const text = steps.map(step => JSON.stringify(step.transaction)).join('\n');
   const title = t(state === 'draft' || state === 'waiting' ? 'item.exactly' : 'item.sent', { count: steps.length });
-  return h('details.exactly', { open: isOpen && isFew }, h('summary', title),
+  return h('details.exactly', { open: isOpen && steps.length <= 2 }, h('summary', title),
     h('pre', { tabindex: 0, role: 'group', 'aria-label': title }, text));
 }
 

@@ -60,7 +60,7 @@ export const zh = {
     bind: '在本地参保但账本尚未登记的，可直接绑定亲属，同时登记参保信息。', new: '参保信息也可能尚未登记到账本。',
   },
   task: {
-    '': '办理业务', bind: '绑定亲属', accept: '接受申请', decline: '拒绝或撤销申请', offer: '确认额度', quota: '设置额度',
+    '': '办理业务', bind: '绑定亲属', accept: '接受申请', decline: '拒绝或撤回申请', offer: '确认额度', quota: '设置额度',
     release: '解除共济', wallet: '开通钱包', premium: '缴纳保费', recall: '收回误设额度', death: '登记死亡', date: '更正死亡日期',
     revoke: '撤销死亡登记', correct: '更正证件号码',
     'recall.intro': '仅用于更正录入错误。未使用的额度退回共济人，共济关系保留。', 'revoke.intro': '仅用于参保人被误登记死亡的情形。',
@@ -89,7 +89,7 @@ export const zh = {
 
   // An item in words.
   verb: {
-    propose_relation: '绑定亲属', enrol_and_propose: '绑定亲属', accept_relation: '接受共济申请', decline_relation: '拒绝或撤销共济申请',
+    propose_relation: '绑定亲属', enrol_and_propose: '绑定亲属', accept_relation: '接受共济申请', decline_relation: '拒绝或撤回共济申请',
     accept_offer: '确认额度', activate_wallet: '开通医保钱包', set_quota: '设置额度', release_relation: '解除共济关系',
     pay_premium: '缴纳保费', recall_import: '收回误设额度', register_death: '登记死亡', date_death: '更正死亡日期',
     revoke_death: '撤销死亡登记', replace_id: '变更证件号码', free_id: '更正错误号码', undo_join: '撤销参保人合并',
@@ -103,6 +103,7 @@ export const zh = {
   },
   will: {
     bind: '共济关系立即生效。', 'bind.quota': '共济人设置额度后，被共济人方可使用。', wallets: '尚未开通的医保钱包同时开通。',
+    'bind.consent': '本单位同时代共济人办理，请确认已取得其同意。',
     propose: '向共济人发出申请，经其本人或其参保地经办机构接受后生效。',
     enrol: '{party}将登记为{area}的{insurance}参保人，待参保地确认。', decline: '该申请即告结束，不建立共济关系。',
     quota: '从共济人的个人账户冻结 {amount} 元，被共济人立即可用。', offer: '从共济人的个人账户冻结 {amount} 元，被共济人确认后可用。',
@@ -112,7 +113,7 @@ export const zh = {
     'return.later': '未使用的额度 {amount} 元于 {day} 退回共济人。', 'return.none': '没有需要退回的额度。',
     recall: '收回未使用的额度 {amount} 元，退回共济人。共济关系保留。', wallet: '开通医保钱包。此后本人可用个人账户和亲属的额度支付。',
     premium: '缴纳 {name} {amount} 元。', cash: '须向参保人收取现金 {amount} 元。', 'cash.none': '无需收取现金。',
-    death: '登记该参保人死亡，并冻结其个人账户。', 'death.relations': '同时解除 {count} 个共济关系；即使撤销死亡登记，也不会恢复。',
+    death: '登记该参保人死亡。其个人账户（如有）同时冻结。', 'death.relations': '同时解除 {count} 个共济关系；即使撤销死亡登记，也不会恢复。',
     'death.many': '其全部共济关系将分批解除；即使撤销死亡登记，也不会恢复。', date: '更正已登记的死亡日期。',
     revoke: '撤销死亡登记，恢复原参保状态和个人账户。', 'revoke.relations': '已解除的共济关系不会恢复，须重新绑定。',
     'revoke.province': '本业务由省级复核人复核。', replace: '改用新号码。账户、共济关系和记录不变，原号码仍可查到本人。',
@@ -128,7 +129,7 @@ export const zh = {
     revoke: '死亡登记已撤销', replace: '证件号码已更正', part: '合并已撤销',
   },
   applied: {
-    OPEN: '已申请额度 {amount} 元，待本省账簿落实', 'OPEN.note': '落实前不能使用。{day} 仍未落实的，申请失效。',
+    OPEN: '已申请额度 {amount} 元，待本省账簿落实', 'OPEN.note': '落实前不能使用。{time} 前仍未落实的，申请失效。',
     FUNDED: '额度 {amount} 元已落实', 'FUNDED.note': '本省账簿已冻结该笔资金。额度未使用的部分在解除共济关系时退回。',
     DECLINED: '额度申请被本省账簿驳回：{reason}', 'DECLINED.note': '额度未增加，未冻结资金。',
     LAPSED: '额度申请已失效', 'LAPSED.note': '额度未增加。如仍需要，请重新设置。',

@@ -117,8 +117,8 @@ export class Clerk {
     assert.doesNotMatch(all, /undefined|NaN|\bnull\b|\[object|\{\w+\}|gongji [a-z]|systemctl/, name);
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide`);
     if (!await page.evaluate(() => 'axe' in window)) await page.evaluate(axe.source);
-    // Only the colours differ between the themes.
-    for (const [theme, options] of [['dark', { runOnly: ['color-contrast'] }], ['light', {}]]) {
+    // Only the colours differ between the themes, and they are the same in both languages.
+    for (const [theme, options] of [...lang === 'zh' ? [['dark', { runOnly: ['color-contrast'] }]] : [], ['light', {}]]) {
       const { violations } = await page.evaluate((/** @type {any} */ given) => {
         document.documentElement.dataset.theme = given.theme;
         return /** @type {any} */ (window).axe.run({ ...given.options, resultTypes: ['violations'] });

@@ -173,7 +173,10 @@ test('a wrong check digit is told beside the field, and an odd number is taken o
 
 test('a relative who is new to the ledger is enrolled, and what was typed is kept', async () => {
   await suzhou.page.keyboard.press('/');
-  await suzhou.page.keyboard.type(`${CARDS.daughter}\n`);
+  await suzhou.page.keyboard.type(`${CARDS.daughter.slice(0, 17)}\n`);
+  assert.match(await suzhou.answer(), /应为 18 位/, 'the search does not take a mistyped card for a reference');
+  await suzhou.fill('证件号码', CARDS.daughter);
+  await suzhou.page.keyboard.press('Enter');
   await suzhou.page.locator('.person').waitFor();
   await fillBinding(suzhou, CARDS.mother, '父母');
   await suzhou.press('下一步');
@@ -220,7 +223,7 @@ test('relatives in another province open their wallets and propose, and the dono
   await suzhou.choose('共济给兄弟姐妹', `共济给兄弟姐妹 ${ids.sister.slice(0, 8)}`);
   await finish(suzhou, new RegExp(`立即生效[^]*${ids.sister}`), '共济关系已建立');
   await serve(suzhou, CARDS.daughter);
-  await begin(suzhou, '拒绝或撤销申请');
+  await begin(suzhou, '拒绝或撤回申请');
   await finish(suzhou, new RegExp(`不建立共济关系[^]*${ids.brother}`), '共济申请已结束');
   assert.deepEqual(given('daughter').map((/** @type {any} */ one) => one.beneficiary).sort(), [ids.mother, ids.father, ids.sister].sort());
 });
@@ -326,6 +329,7 @@ async function postFromElsewhere(clerk, action) {
   try {
     await page.goto(`http://127.0.0.1:${/** @type {import('node:net').AddressInfo} */ (other.address()).port}`);
     const [response] = await Promise.all([page.waitForResponse(action), page.getByRole('button').click()]);
+    await page.waitForURL(action);
     return response.status();
   } finally {
     await page.close();

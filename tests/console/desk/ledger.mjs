@@ -10,8 +10,9 @@ const HOUR_MS = 3600_000;
 
 /** @param {number} time The day in Beijing. */
 export const dayAt = time => new Date(time + 8 * HOUR_MS).toISOString().slice(0, 10);
+const TODAY = new Date(dayAt(Date.now()));
 /** Noon of the 10th of the last month, and that month. */
-export const LAST_MONTH_AT = Date.UTC(new Date().getUTCFullYear(), new Date().getUTCMonth() - 1, 10, 4);
+export const LAST_MONTH_AT = Date.UTC(TODAY.getUTCFullYear(), TODAY.getUTCMonth() - 1, 10, 4);
 export const LAST_MONTH = dayAt(LAST_MONTH_AT).slice(0, 7);
 
 /** The node, while it runs. */

@@ -11,7 +11,7 @@ import { command, root } from '../browser.mjs';
 
 /** @typedef {import('node:child_process').ChildProcess} Child */
 
-/** Nothing should take nearly as long as this, even on a busy machine. */
+/** Nothing should take nearly as long as this, even on a busy machine. A shorter time shows a failure sooner. */
 export const PATIENCE_MS = Number(process.env.PATIENCE_MS) || 120_000;
 
 const folder = mkdtempSync(join(tmpdir(), 'gongji-desk-'));
