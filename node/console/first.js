@@ -17,7 +17,7 @@
   document.documentElement.dataset.theme = kept || (dark ? 'dark' : 'light');
   const isEnglish = lang ? lang === 'en' : !/^zh/i.test(navigator.language);
   document.documentElement.lang = isEnglish ? 'en' : 'zh-CN';
-  const texts = { rel: 'modulepreload', href: isEnglish ? 'en.js' : 'zh.js' };
+  const texts = { rel: 'modulepreload', href: isEnglish ? 'first-en.js' : 'first-zh.js' };
   document.head.append(Object.assign(document.createElement('link'), texts));
 
   const control = new AbortController(), headers = { accept: 'application/vnd.gongji+json' };

@@ -2,7 +2,7 @@
 import { h, put } from './dom.js';
 import { answer } from './parts.js';
 import { get, Problem } from './server.js';
-import { settings, speak, t } from './words.js';
+import { settings, speak, t, withTexts } from './words.js';
 
 /** @typedef {{live(stop: () => void): void, again(pause: number): void}} Frame What a page may ask of the frame. */
 /** @typedef {(address: string[], frame: Frame) => Element | Promise<Element>} Page */
@@ -25,13 +25,13 @@ let site;
 /** The pause before a page without an answer is tried again, and the time from which the page says that it waits. */
 const AGAIN_MS = 2000, WAIT_MS = 600;
 /** The module that reads what is searched for. */
-const reader = () => import('./target.js');
+const reader = () => withTexts(import('./target.js'));
 /** @param {string} selector */
 const one = selector => /** @type {HTMLElement} */ (document.querySelector(selector));
 
 function search() {
   const hint = h('output');
-  const input = h('input', { type: 'search', placeholder: t('search'), 'aria-label': t('lookup.find'),
+  const input = h('input', { type: 'search', placeholder: t('search'), 'aria-label': t('search.label'),
     autocomplete: 'off', spellcheck: 'false', onblur: () => put(hint, ''), oninput: async () => {
       const { target } = await reader(), found = target(input.value);
       put(hint, !input.value ? '' : !found ? t('search.examples') : found.href ? `↵ ${found.word}` : found.word);

@@ -21,8 +21,21 @@ async function load(lang) {
 
 /** Chooses a language, and loads its texts. */
 export async function speak(lang) {
-  texts[lang] = texts[lang] || await load(lang);
+  texts[lang] = await load(lang);
   settings.lang = lang;
+}
+
+/**
+ * Waits for a module, and for all texts: the console begins with those of its first page alone.
+ * @template Module
+ * @param {Promise<Module>} module
+ */
+export async function withTexts(module) {
+  const { lang } = settings;
+  catalogues[0] = './';
+  const [found, all] = await Promise.all([module, load(lang)]);
+  texts[lang] = all;
+  return found;
 }
 
 /** Finds the text of a key: `copy`, or `verdict.well` in the group `verdict`. */

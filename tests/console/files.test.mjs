@@ -4,19 +4,31 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { areas } from '../../node/console/areas.js';
+import { en as deskEn } from '../../node/console/desk/en.js';
+import { en as monthEn } from '../../node/console/desk/month-en.js';
+import { zh as monthZh } from '../../node/console/desk/month-zh.js';
+import { zh as deskZh } from '../../node/console/desk/zh.js';
 import { en } from '../../node/console/en.js';
+import { zh as firstZh } from '../../node/console/first-zh.js';
 import { places } from '../../node/console/provinces.js';
 import { about, fen, monthsUntil, yuan } from '../../node/console/words.js';
 import { zh } from '../../node/console/zh.js';
 import { words as story } from '../../node/gongji/src/demo/page/words.js';
 
 const read = path => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
-const names = readdirSync(new URL('../../node/console/', import.meta.url)).filter(name => name !== 'desk');
-const files = new Map(names.map(name => [name, read(`node/console/${name}`)]));
-const code = [...files]
-  .filter(([name]) => name.endsWith('.js') && !['zh.js', 'en.js'].includes(name))
-  .map(([, text]) => text)
-  .join('\n');
+const filesIn = folder =>
+  new Map(
+    readdirSync(new URL(`../../node/console/${folder}`, import.meta.url))
+      .filter(name => name.includes('.'))
+      .map(name => [folder + name, read(`node/console/${folder}${name}`)]),
+  );
+const files = filesIn(''),
+  deskFiles = filesIn('desk/');
+const codeOf = found =>
+  [...found]
+    .filter(([name]) => name.endsWith('.js') && !/\b(zh|en)\.js$/.test(name))
+    .map(([, text]) => text)
+    .join('\n');
 
 /** All texts by their keys, as the page asks for them. */
 const flat = texts =>
@@ -29,15 +41,34 @@ const flat = texts =>
   );
 const chinese = flat(zh),
   english = flat(en);
+const deskChinese = new Map([...flat(deskZh), ...flat(monthZh)]),
+  deskEnglish = new Map([...flat(deskEn), ...flat(monthEn)]);
 
 test('both languages have the same texts with the same values', () => {
   assert.deepEqual([...english.keys()], [...chinese.keys()]);
+  assert.deepEqual([...deskEnglish.keys()].sort(), [...deskChinese.keys()].sort());
   const values = text => new Set([...text.matchAll(/\{(\w+)/g)].map(([, name]) => name));
-  for (const [key, text] of chinese) {
-    if (key === 'list.more') continue; // 北京等 4 省; Beijing and 3 others
-    for (const name of values(text))
-      assert.ok(values(english.get(key)).has(name), `{${name}} of ${key} is not in English`);
+  for (const [ours, theirs] of [
+    [chinese, english],
+    [deskChinese, deskEnglish],
+  ]) {
+    for (const [key, text] of ours) {
+      if (key === 'list.more') continue; // 北京等 4 省; Beijing and 3 others
+      for (const name of values(text))
+        assert.ok(values(theirs.get(key)).has(name), `{${name}} of ${key} is not in English`);
+    }
   }
+});
+
+test("the desk replaces only those texts of the console that speak of nodes, certificates and the console's pages", () => {
+  const replaced = [...deskChinese.keys()].filter(key => chinese.has(key));
+  const expected = `brand home page.person search search.examples waiting silent.first denied.401 denied.403
+    reader.several reader.unseen reader.other overview.identity`;
+  assert.deepEqual(replaced, expected.split(/\s+/));
+  const twice = [...flat(monthZh).keys()].filter(key => flat(deskZh).has(key));
+  assert.deepEqual(twice, []);
+  for (const [group, found] of [...Object.entries(deskZh), ...Object.entries(monthZh)])
+    for (const earlier of [zh, deskZh]) assert.equal(typeof (earlier[group] ?? found), typeof found, group);
 });
 
 test('the story has the same texts in both languages', () => {
@@ -46,20 +77,34 @@ test('the story has the same texts in both languages', () => {
 
 test('the Chinese has no English words but commands and names of files', () => {
   const allowed = /\{\w+\}|(gongji|systemctl)( [a-z-]+)+|\.tlog-proof|\b(csv|English)\b/g;
-  for (const [key, text] of [...chinese, ...Object.entries(story.zh)])
+  for (const [key, text] of [...chinese, ...deskChinese, ...Object.entries(story.zh)])
     assert.doesNotMatch(text.replace(allowed, ''), /[a-z]{3}/, key);
 });
 
-test('every text is used, and every used one exists', () => {
+/** Checks that code uses all its own texts, and only known ones. */
+function checkUse(code, own, known) {
   const used = new Set([...code.replace(/\bh\('[\w.]+'/g, '').matchAll(/'([\w.]+)'/g)].map(([, key]) => key));
   const begun = [...code.matchAll(/`([\w.]+\.)\$\{/g), ...code.matchAll(/word\('(\w+)'/g)].map(([, begin]) =>
     begin.replace(/\.?$/, '.'),
   );
-  for (const key of chinese.keys())
-    assert.ok(used.has(key) || begun.some(begin => key.startsWith(begin)), `${key} is not used`);
-  const groups = new Set(Object.keys(zh).filter(group => typeof zh[group] === 'object'));
-  for (const key of used)
-    assert.ok(!key.includes('.') || !groups.has(key.split('.')[0]) || chinese.has(key), `${key} is missing`);
+  const unused = own.filter(key => !used.has(key) && !begun.some(begin => key.startsWith(begin)));
+  const groups = new Set(known.filter(key => key.includes('.')).map(key => key.split('.')[0]));
+  const missing = [...used].filter(key => key.includes('.') && groups.has(key.split('.')[0]) && !known.includes(key));
+  assert.deepEqual({ unused, missing }, { unused: [], missing: [] });
+}
+
+test('every text is used, and every used one exists', () => {
+  const keys = [...chinese.keys()],
+    deskKeys = [...deskChinese.keys()];
+  checkUse(codeOf(files), keys, keys);
+  checkUse(codeOf([...files, ...deskFiles]), deskKeys, [...keys, ...deskKeys]);
+});
+
+test('the first page needs only its own texts', () => {
+  // The words for relatives stand in words.js, but only other pages ask for them.
+  const code = codeOf([...needed('main.js')].map(name => [name, files.get(name)])).replace(/`kin\.|\/\*\*.*/g, '');
+  const found = [...code.matchAll(/\b(?:t|word|textOf)\(['`](\w+)/g), ...code.matchAll(/(?<!\bh\()['`](\w+)\.[\w$]/g)];
+  assert.deepEqual(found.map(([, group]) => group).filter(group => group in zh && !(group in firstZh)), []);
 });
 
 test('names and reasons are those of the program', () => {
@@ -96,12 +141,12 @@ test('the first page asks for all its modules at once', () => {
 
 test('the page is small', () => {
   const bytes = names => [...names].reduce((all, name) => all + gzipSync(files.get(name)).length, 0);
-  const first = bytes(['index.html', 'first.js', 'console.css', 'zh.js', ...needed('main.js')]),
+  const first = bytes(['index.html', 'first.js', 'console.css', 'first-zh.js', ...needed('main.js')]),
     all = bytes(files.keys());
-  assert.ok(first < 40_000, `${first} compressed bytes for the first page`);
+  assert.ok(first < 37_000, `${first} compressed bytes for the first page`);
   assert.ok(all < 110_000, `${all} compressed bytes in all`);
-  for (const [name, text] of files) {
-    const most = /\.css$|^(zh|en)\.js$/.test(name) ? 500 : 300;
+  for (const [name, text] of [...files, ...deskFiles]) {
+    const most = /\.css$|\b(zh|en)\.js$/.test(name) ? 500 : 300;
     assert.ok(text.split('\n').length <= most, `${name} has more than ${most} lines`);
   }
 });
@@ -126,7 +171,7 @@ test('nothing is newer than Chromium 86, breaks the content security policy, or 
     /^await /m,
   ];
   const forbidden = [/innerHTML/, /\bstyle="/, /\beval\b/, /url\(/, /@import/];
-  for (const [name, text] of files) {
+  for (const [name, text] of [...files, ...deskFiles]) {
     for (const pattern of [...newer, ...forbidden]) assert.doesNotMatch(text, pattern, name);
     for (const [address] of text.matchAll(/https?:\/\/[\w.]+/g)) assert.equal(address, 'http://www.w3.org', name);
   }

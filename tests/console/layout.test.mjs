@@ -127,8 +127,8 @@ for (const lang of ['zh', 'en'])
     'nation',
     {},
     async ({ page, mock }) => {
-      assert.equal(await page.locator(`link[rel="modulepreload"][href="${lang}.js"]`).count(), 1);
-      assert.ok(!mock.asked.includes(lang === 'zh' ? '/en.js' : '/zh.js'));
+      assert.equal(await page.locator(`link[rel="modulepreload"][href="first-${lang}.js"]`).count(), 1);
+      assert.ok(!mock.asked.some((/** @type {string} */ path) => path.endsWith(lang === 'zh' ? 'en.js' : 'zh.js')));
     },
     { lang },
   );

@@ -142,7 +142,7 @@ export async function start(port = 0, scene = {}, secure = false) {
       return send(found ? 200 : 404, 'application/json', path === '/v1/cluster' ? pack(text) : text);
     }
     const name = path === '/' ? 'index.html' : path.slice(1);
-    const file = /^[\w.]+$/.test(name) && (await readFile(new URL(name, PAGE)).catch(() => null));
+    const file = /^[\w.-]+$/.test(name) && (await readFile(new URL(name, PAGE)).catch(() => null));
     if (!file) return send(404, 'text/plain', 'not found');
     return send(200, `${TYPES[extname(name)]}; charset=utf-8`, pack(file));
   }

@@ -298,8 +298,8 @@ fn one_thing_has_one_word() {
     let handbook = read(Path::new("docs/zh/README.md"));
     let (_, list) = handbook.split_once("## 用语").expect("the list of terms");
     let mut texts = vec![read(Path::new("README.zh.md"))];
-    let folders =
-        "docs docs/zh proto/gongji/v1 node/console node/src/console node/gongji/src/demo/page language/src";
+    let folders = "docs docs/zh proto/gongji/v1 node/console node/console/desk node/src/console \
+        node/gongji/src/demo/page language/src";
     for folder in folders.split(' ') {
         let files =
             fs::read_dir(root.join(folder)).expect("a folder").map(|file| file.expect("a file").path());
