@@ -36,11 +36,11 @@ function typeCode(field, text) {
 
 /**
  * A document's number and type. Its value is the person's id, which may also be typed instead.
- * @param {{name: string, label: string, value?: string}} naming
+ * @param {import('./fields.js').Naming} naming
  * @returns {import('./fields.js').Field}
  */
-export function cardField({ name, label, value }) {
-  const number = textField({ name, label: me.has_person_key ? label : t('person.id'), value, attributes: { class: 'card' } });
+export function cardField({ name, label, value, isOptional }) {
+  const number = textField({ name, label: me.has_person_key ? label : t('person.id'), value, isOptional, attributes: { class: 'card' } });
   const type = selectField({ name: `${name}-type`, label: t('card.type'), value: TYPES[0],
     options: [...TYPES, 'other'].map(code => ({ value: code, label: t(`document.${code}`) })) });
   const code = textField({ name: `${name}-code`, label: t('card.code'), hint: t('card.code.hint'), attributes: { class: 'short' },
@@ -60,6 +60,7 @@ export function cardField({ name, label, value }) {
   }
   async function read() {
     const text = number.read();
+    if (!text) return undefined;
     if (isPerson(plain(text))) return plain(text).toLowerCase();
     if (!me.has_person_key) throw new Mistake(name, t('card.keyless'));
     const card = { type: type.read() === 'other' ? code.read() : type.read(), number: text, allow_odd: odd.read() };

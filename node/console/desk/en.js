@@ -76,6 +76,8 @@ export const en = {
     'revoke.intro': 'This is only for a person who was registered as deceased by mistake.',
   },
   field: {
+    relative: "Choose or check it by the relative's card", 'relative.none': 'None of these relations is with that person.',
+    'relative.other': "The relation that you have chosen is not that of the card's holder.",
     relation: 'Relation', quota: 'Amount to add (yuan)', 'quota.inside': 'The account has {amount} yuan available.',
     'quota.outside': "The province's own book keeps the account, and decides whether it has enough.", recall: 'Amount to take back (yuan)',
     offer: 'Offer', died: 'Day of death',

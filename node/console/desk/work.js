@@ -72,7 +72,7 @@ export function focusForm(panel) {
   const shown = /** @type {HTMLInputElement[]} */ ([...panel.querySelectorAll('input, select, button')])
     .filter(control => !control.closest('[hidden]'));
   const isOpen = (/** @type {HTMLInputElement} */ control) => control.type === 'radio'
-    ? !control.closest('fieldset')?.querySelector(':checked') : !control.value;
+    ? !control.closest('fieldset')?.querySelector(':checked') : !control.value && control.getAttribute('aria-required') !== 'false';
   const first = shown.find(isOpen);
   first?.setAttribute('data-focus', ''); // For the frame, if the form is not on the page yet.
   first?.focus();

@@ -66,6 +66,7 @@ export const zh = {
     'recall.intro': '仅用于更正录入错误。未使用的额度退回共济人，共济关系保留。', 'revoke.intro': '仅用于参保人被误登记死亡的情形。',
   },
   field: {
+    relative: '用亲属的证件号码选择或核对', 'relative.none': '以上共济关系中没有该亲属。', 'relative.other': '所选共济关系与证件号码不是同一位亲属。',
     relation: '共济关系', quota: '增加额度（元）', 'quota.inside': '账户可用余额 {amount} 元。',
     'quota.outside': '账户由本省记账，余额是否足够由本省账簿核定。', recall: '收回金额（元）', offer: '待确认额度编号', died: '死亡日期',
   },

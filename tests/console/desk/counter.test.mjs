@@ -221,6 +221,13 @@ test('relatives in another province open their wallets and propose, and the dono
   await serve(suzhou, CARDS.daughter);
   await begin(suzhou, '接受申请');
   await suzhou.choose('共济给兄弟姐妹', `共济给兄弟姐妹 ${ids.sister.slice(0, 8)}`);
+  await suzhou.fill('用亲属的证件号码', CARDS.brother);
+  assert.match(await suzhou.check(), /不是同一位亲属/);
+  await suzhou.page.keyboard.press('Escape');
+  await begin(suzhou, '接受申请');
+  await suzhou.fill('用亲属的证件号码', CARDS.sister);
+  await suzhou.check();
+  await suzhou.inspectBoth('accept', recheck(suzhou));
   await finish(suzhou, new RegExp(`立即生效[^]*${ids.sister}`), '共济关系已建立');
   await serve(suzhou, CARDS.daughter);
   await begin(suzhou, '拒绝或撤回申请');
