@@ -60,7 +60,7 @@ async function binding(fields, step) {
   // A forecast's ids are not those that the ledger will give.
   const relation = { ...fields, relation: isDone && eventsOf(step, 'relation_proposed')[0]?.relation };
   const enrolled = eventsOf(step, 'person_enrolled').map(one => ({ insurance: word('insurance', one.insurance), area: area(one.area),
-    party: t(one.person === fields.donor ? 'fact.donor' : 'fact.beneficiary') }));
+    party: t(one.person === fields.donor ? 'fact.donor' : 'fact.beneficiary').toLowerCase() }));
   return {
     ...about(relation), back: partyPage(fields), next: await quotaNext(relation, isDone && isActive),
     will: [t(isActive ? 'will.bind' : 'will.propose'), isActive && served.person === fields.beneficiary && t('will.bind.consent'),

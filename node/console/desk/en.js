@@ -123,7 +123,7 @@ export const en = {
     bind: 'The relation begins at once.', 'bind.quota': 'The beneficiary can pay with it once the donor has set a quota.',
     wallets: 'A wallet that is not open yet opens with it.', 'bind.consent': 'Your office acts for the donor, too. Make sure that the donor agrees.',
     propose: "The donor gets a proposal. The relation begins when the donor, or the donor's agency, accepts it.",
-    enrol: '{party}: will be enrolled ({insurance}; {area}), until that agency confirms it.', decline: 'The proposal ends, and no relation begins.',
+    enrol: 'The {party} will be enrolled in {area} ({insurance} insurance). That agency confirms it later.', decline: 'The proposal ends, and no relation begins.',
     quota: "{amount} yuan of the donor's account are frozen. The beneficiary can use them at once.",
     offer: "{amount} yuan of the donor's account are frozen. The beneficiary can use them after accepting them.",
     apply: "The province's book is asked to freeze {amount} yuan. The beneficiary can use them once it has done so.",
@@ -149,7 +149,7 @@ export const en = {
   did: {
     bind: 'The relative is bound', propose: 'The proposal waits for the donor',
     'propose.note': 'The beneficiary can pay with it once the donor has accepted it and set a quota.',
-    enrol: '{party}: was enrolled ({insurance}; {area}), until that agency confirms it.', decline: 'The proposal has ended',
+    enrol: 'The {party} was enrolled in {area} ({insurance} insurance). That agency confirms it later.', decline: 'The proposal has ended',
     quota: '{amount} yuan were added to the quota', offer: '{amount} yuan wait for the beneficiary to accept them',
     release: 'The relation has ended', recall: '{amount} yuan of quota were taken back', wallet: 'The wallet is open',
     premium: 'The premium is paid, without cash', 'premium.cash': 'The premium is booked, with {amount} yuan due in cash',

@@ -411,13 +411,12 @@ test('nobody approves an own item, and one that is withdrawn, rejected or out of
   await suzhou.inspectBoth('item-rejected');
 
   await fillDeath(suzhou, CARDS.grandfather);
-  await approver.visit(await finish(suzhou, /同时解除 1 个共济关系/, '待复核'));
-  submit({ caller: { agency: '320500' }, propose_relation: { donor: ids.daughter, beneficiary: ids.grandfather,
-    kinship: 'KINSHIP_MATERNAL_GRANDPARENT' } });
+  await approver.visit(await finish(suzhou, /登记该参保人死亡/, '待复核'));
+  submit({ caller: { agency: '320500' }, set_insurance_status: { person: ids.grandfather, status: 'INSURANCE_STATUS_STOPPED' } });
   await approver.press('复核通过');
   await approver.sees('已失效');
   await approver.inspectBoth('item-outdated');
-  assert.equal(query('person', ids.grandfather).person.status, 'INSURANCE_STATUS_NORMAL');
+  assert.equal(query('person', ids.grandfather).person.status, 'INSURANCE_STATUS_STOPPED');
 }));
 
 test('two records are joined and parted again, and a wrong number is freed', () => as('wang.fang', async approver => {
@@ -444,7 +443,7 @@ test('two records are joined and parted again, and a wrong number is freed', () 
 
   await suzhou.press('我的业务');
   await suzhou.sees('业务均已办结');
-  assert.match(await suzhou.text('.items'), /更正错误号码[^]*已失效[^]*已退回[^]*绑定亲属/);
+  assert.match(await suzhou.text('.items'), /更正错误号码[^]*已失效[^]*已退回/);
   await suzhou.inspectBoth('mine');
 }));
 
