@@ -1,34 +1,45 @@
 //! All parties of the country, and what the steps need to act for them.
 
 use crate::calendar::Clock;
+use crate::deployment::desk::{Clerk, Desk, NATIONAL};
 use crate::deployment::ledger::{Done, Ledger, Role};
 use crate::money::Fen;
 use crate::parties::bill::Bill;
+use crate::parties::clerks::{self, Ending, SentItem, Team, Work};
 use crate::parties::hospital::{Hospital, Message};
-use crate::parties::people::{Person, Relation};
+use crate::parties::people::{Person, Relation, id_of};
 use crate::parties::province::Province;
 use crate::story::{Story, Subject};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 use serde_json::Value;
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 use time::Date;
+
+pub const DESK_KILLED: &str = "killed: a desk, after a clerk has sent an item";
+pub const DESK_CUT_OFF: &str = "a desk is killed before it has answered";
+/// The share of the items during which their desk is killed.
+const DESK_KILL_PROBABILITY: f64 = 0.15;
 
 pub struct Country {
     pub rng: StdRng,
     pub clock: Clock,
     pub folder: PathBuf,
     pub ledger: Ledger,
+    pub desks: Vec<Desk>,
     pub story: Story,
     pub provinces: Vec<Province>,
     pub hospitals: Vec<Hospital>,
     pub people: Vec<Person>,
     pub relations: Vec<Relation>,
     pub bills: Vec<Bill>,
+    pub sent_items: Vec<SentItem>,
+    /// The numbers of all cards, by the ids that the gateways compute for them.
+    pub cards: RefCell<BTreeMap<String, String>>,
     /// The numbers of cards that were freed today. Their true owners come on the next working day.
     pub freed_numbers: Vec<String>,
     /// The days on which anything has happened.
@@ -50,8 +61,11 @@ impl Country {
         self.story.tell(self.clock.today(), text);
     }
 
-    /// Sends a transaction that may be refused.
+    /// Sends a transaction that may be refused. Whatever a desk offers, the role's clerks do there.
     pub async fn ask(&mut self, role: &Role, verb: &str, fields: Value) -> Option<Done> {
+        if let Some(team) = Team::of(role, verb) {
+            return self.ask_at_desk(team, verb, &[fields]).await?.pop();
+        }
         let result = self.ledger.submit(role, verb, &fields).await;
         let outcome = result.as_ref().map_or_else(String::as_str, |_| "done");
         self.tell(format!("{role}: {verb} {fields}: {outcome}"));
@@ -60,10 +74,67 @@ impl Country {
 
     /// Sends a transaction that nothing may prevent, such as the correction of a mistake.
     pub async fn demand(&mut self, role: &Role, verb: &str, fields: Value) -> Done {
-        let done = self.ask(role, verb, fields).await;
-        done.unwrap_or_else(|| {
-            panic!("{verb} must not be refused:\n{}", self.story.about(&self.story.subject))
-        })
+        self.ask(role, verb, fields).await.unwrap_or_else(|| self.fail_on_refusal(verb))
+    }
+
+    /// Sends transactions about the clearing of a month as one item. Nothing may prevent them.
+    pub async fn demand_together(&mut self, role: &Role, verb: &str, fields: &[Value]) {
+        let team = Team::of(role, verb).expect("the desk offers the verb");
+        if !fields.is_empty() && self.ask_at_desk(team, verb, fields).await.is_none() {
+            self.fail_on_refusal(verb);
+        }
+    }
+
+    fn fail_on_refusal(&self, verb: &str) -> ! {
+        panic!("{verb} must not be refused:\n{}", self.story.about(&self.story.subject))
+    }
+
+    /// Lets a team send an item, while its desk is killed now and then. Returns none unless all of it was done.
+    async fn ask_at_desk(&mut self, team: Team, verb: &str, fields: &[Value]) -> Option<Vec<Done>> {
+        self.read_cards(team.maker, fields).await;
+        let delay = Duration::from_micros(1 << self.rng.random_range(9..17));
+        let kill_after = self.chance(DESK_KILL_PROBABILITY).then_some(delay);
+        let desk = self.desk(team.maker);
+        desk.broken_requests.set(0);
+        let ending = Work { team, verb, fields, kill_after }.carry_out(desk).await;
+        let was_cut_off = desk.broken_requests.get() > 0;
+
+        let results = match ending {
+            Ending::Foreseen { reason } => Err(format!("{reason} in the forecast")),
+            Ending::Sent(item) => {
+                let results = item.results.iter().cloned().map(Done::of).collect();
+                self.sent_items.push(item);
+                if kill_after.is_some() {
+                    self.note_desk_kill(was_cut_off);
+                }
+                results
+            }
+        };
+        let outcome = results.as_ref().map_or_else(String::as_str, |_| "done");
+        self.tell(format!("{} at the desk: {verb} {}: {outcome}", team.maker.name(), Value::from(fields)));
+        results.ok()
+    }
+
+    fn note_desk_kill(&mut self, was_cut_off: bool) {
+        for kind in [DESK_KILLED].into_iter().chain(was_cut_off.then_some(DESK_CUT_OFF)) {
+            self.tell(kind.into());
+            self.story.counts.add(kind);
+        }
+    }
+
+    /// A clerk types the card of each person in her transactions. The nation has no counter, and gets ids.
+    async fn read_cards(&self, clerk: Clerk, fields: &[Value]) {
+        let values = fields.iter().filter_map(Value::as_object).flat_map(|fields| fields.values());
+        for id in values.filter_map(Value::as_str).filter(|_| clerk.office != NATIONAL) {
+            let Some(number) = self.cards.borrow().get(id).cloned() else { continue };
+            let found = clerks::identify(self.desk(clerk), clerk, &number).await;
+            assert_eq!(found, id, "the ids of the card {number} at the desk and at the gateway");
+        }
+    }
+
+    /// The desk at which a clerk works.
+    pub fn desk(&self, clerk: Clerk) -> &Desk {
+        self.desks.iter().find(|desk| clerk.office.starts_with(desk.office)).expect("a desk")
     }
 
     pub async fn read(&self, role: &Role, path: &str) -> Value {
@@ -83,7 +154,9 @@ impl Country {
     }
 
     pub fn card_number(&self) -> String {
-        format!("TEST-ID-{}", self.next_serial())
+        let number = format!("TEST-ID-{}", self.next_serial());
+        self.cards.borrow_mut().insert(id_of(&number), number.clone());
+        number
     }
 
     /// A new message of an institution.

@@ -1,7 +1,7 @@
 //! The whole country in one test: three months go by, and the books of all parties must agree.
 //!
-//! * [`deployment`] runs the real programs, each role with its own certificate: nodes, gateways and bridges.
-//! * [`parties`] are those who use them, each with books of its own: provinces, platforms, hospitals and people.
+//! * [`deployment`] runs the real programs, each role with its own certificate: nodes, gateways, bridges and desks.
+//! * [`parties`] are those who use them, each with books of its own: provinces, clerks, platforms, hospitals and people.
 //! * [`steps`] are the things that happen in the [`country`], and [`run`] draws them from a seed.
 //! * [`judge`] compares the parties' books. It never asks for the ledger's audit.
 //! * [`story`] keeps what has happened, for the report of a failure and for the coverage.

@@ -2,11 +2,13 @@
 
 use crate::calendar::{self, Clock};
 use crate::country::Country;
+use crate::deployment::desk::Desk;
 use crate::deployment::processes::{Processes, Victim};
 use crate::judge;
 use crate::steps::{self, STEPS, Step, clearing, founding, ids};
 use crate::story::Counts;
 use futures::FutureExt;
+use futures::future::join_all;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
@@ -104,11 +106,14 @@ impl Run {
         self.begin_day(calendar::add_days(first, LAST_DAY)).await;
         clearing::clear(&mut self.country, last_month.expect("a month has passed")).await;
         judge::compare_books(&self.country).await;
+        judge::compare_items(&self.country).await;
         judge::compare_senders(&self.country, &mut self.processes).await;
     }
 
     async fn begin_day(&mut self, day: Date) {
+        self.country.desks.iter().for_each(Desk::kill);
         self.processes.pass_night(&self.country.ledger, day).await;
+        join_all(self.country.desks.iter().map(Desk::restart)).await;
         self.country.days.push(day);
         self.country.story.begin_step();
         ids::enrol_true_owners(&mut self.country).await;
@@ -123,6 +128,7 @@ impl Run {
             judge::compare_books(&self.country).await;
         }
         judge::compare_days(&self.country, self.country.clock.today()).await;
+        judge::compare_items(&self.country).await;
     }
 
     async fn step(&mut self) {

@@ -1,7 +1,8 @@
-//! The national authority, which gives each role a certificate of its own, and those of the provinces' servers.
+//! The national authority, which gives each role a certificate of its own, and those of the provinces' servers and staff.
 
 use client::trust::Name;
 use node::trust::issue::{self, Authority};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -33,6 +34,45 @@ impl KeyPair {
         write_secret(&files.key_file, &made.signing_key.serialize_pem());
         files
     }
+}
+
+/// An agency's own authority for its staff. The nodes do not know it.
+pub struct StaffAuthority {
+    folder: PathBuf,
+    issuer: CertifiedIssuer<'static, rcgen::KeyPair>,
+}
+
+impl StaffAuthority {
+    pub fn create(folder: &Path) -> StaffAuthority {
+        let mut params = named("staff authority");
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let issuer = CertifiedIssuer::self_signed(params, rcgen::KeyPair::generate().expect("a key"));
+        let authority = StaffAuthority { folder: folder.to_owned(), issuer: issuer.expect("an authority") };
+        fs::write(authority.ca_file(), authority.issuer.pem()).expect("written");
+        authority
+    }
+
+    pub fn ca_file(&self) -> PathBuf {
+        self.folder.join("staff-ca.crt")
+    }
+
+    /// Makes a personal certificate.
+    pub fn issue(&self, login: &str) -> KeyPair {
+        let mut params = named(login);
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        let key = rcgen::KeyPair::generate().expect("a key");
+        let files = KeyPair::at(&self.folder.join(login.replace('.', "-")));
+        fs::write(&files.cert_file, params.signed_by(&key, &self.issuer).expect("issued").pem())
+            .expect("written");
+        write_secret(&files.key_file, &key.serialize_pem());
+        files
+    }
+}
+
+fn named(common_name: &str) -> CertificateParams {
+    let mut params = CertificateParams::default();
+    params.distinguished_name.push(DnType::CommonName, common_name);
+    params
 }
 
 /// Writes a file that only its owner can read.
@@ -68,6 +108,13 @@ impl Certificates {
             self.issue(&folder, "client", name, &[]);
         }
         folder
+    }
+
+    /// The serial number of the certificate with a name, from the authority's own list.
+    pub fn serial_of(&self, name: &str) -> String {
+        let issued = fs::read_to_string(self.root.join("authority/issued")).expect("the list");
+        let line = issued.lines().find(|line| line.split_whitespace().any(|word| word == name));
+        line.and_then(|line| line.split_whitespace().next()).expect("it was issued").to_owned()
     }
 
     fn issue(&self, folder: &Path, file: &str, name: &str, hosts: &[String]) {

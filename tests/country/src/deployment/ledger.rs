@@ -16,7 +16,7 @@ use std::time::Duration;
 use tests::harness::wait_for;
 
 /// The longest wait for an answer. It only ends a test that hangs.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
+pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Role {
@@ -29,7 +29,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// The name in the certificate with which it sends. Agencies act through their staff.
+    /// The name in the certificate with which it sends. Agencies have one for what their desks do not offer.
     pub fn name(&self) -> String {
         match self {
             Role::Nation => "staff/national/clerk".into(),
@@ -73,6 +73,15 @@ impl fmt::Display for Role {
 pub struct Done(Value);
 
 impl Done {
+    /// Reads a result. The error is the reason of a refusal.
+    pub fn of(result: Value) -> Result<Done, String> {
+        if result["outcome"] == "OUTCOME_DONE" {
+            Ok(Done(result))
+        } else {
+            Err(text(&result["reason"]).into())
+        }
+    }
+
     pub fn request_id(&self) -> &str {
         text(&self.0["request_id"])
     }
@@ -106,12 +115,7 @@ impl Ledger {
         let transaction = json!({"request_id": request_id, "caller": role.caller(), verb: fields});
         let answer = self.exchange(role, Method::POST, "/v1/transactions", transaction.to_string()).await;
         let mut answer = answer.unwrap_or_else(|error| panic!("{transaction}: {error}"));
-        let result = answer["result"].take();
-        if result["outcome"] == "OUTCOME_DONE" {
-            Ok(Done(result))
-        } else {
-            Err(text(&result["reason"]).into())
-        }
+        Done::of(answer["result"].take())
     }
 
     /// Reads a record or a list. The error says why there is none.

@@ -66,7 +66,7 @@ impl Daemon {
             panic!("the process of {} has ended by itself: {exit}", self.log.display());
         }
         if let Kind::Gateway(balancer) = &self.kind {
-            balancer.remove(gateway_address(&service));
+            balancer.remove(service.address("gateway"));
         }
     }
 
@@ -77,15 +77,10 @@ impl Daemon {
         }
         let service = self.invocation.start(clock, &self.log).await;
         if let Kind::Gateway(balancer) = &self.kind {
-            balancer.add(gateway_address(&service));
+            balancer.add(service.address("gateway"));
         }
         self.running = Some(service);
     }
-}
-
-fn gateway_address(service: &Service) -> &str {
-    let mut words = service.ready_line.split(' ');
-    words.find_map(|word| word.strip_prefix("gateway=")).expect("a gateway names its address")
 }
 
 pub struct Processes {

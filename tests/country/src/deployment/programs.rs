@@ -68,7 +68,16 @@ impl Invocation {
 /// A running service. Dropping it kills it.
 pub struct Service {
     pub server: Server,
-    pub ready_line: String,
+    ready_line: String,
+}
+
+impl Service {
+    /// An address from the line in which it has said that it is ready, such as that of `gateway`.
+    pub fn address(&self, name: &str) -> &str {
+        let mut words = self.ready_line.split(' ');
+        let address = words.find_map(|word| word.strip_prefix(name)?.strip_prefix('='));
+        address.unwrap_or_else(|| panic!("no address of {name} in {:?}", self.ready_line))
+    }
 }
 
 impl Drop for Service {

@@ -6,10 +6,12 @@
 mod accounts;
 mod bills;
 mod days;
+mod desks;
 mod provinces;
 mod readings;
 mod senders;
 
+pub use desks::compare_items;
 pub use senders::compare_senders;
 
 use crate::country::Country;

@@ -1,5 +1,6 @@
 //! Checks that every decision names a sender whose job it was, and that a restored cluster knows the same.
 
+use super::desks::{compare_decisions, decision_id};
 use crate::country::Country;
 use crate::deployment::ledger::Ledger;
 use crate::deployment::processes::Processes;
@@ -32,8 +33,9 @@ pub async fn compare_senders(country: &Country, processes: &mut Processes) {
             line["sender"]["serial"].is_string() || name.starts_with("node/"),
             "no certificate in {line}"
         );
-        exported.insert(format!("{}-{}", text(&line["index"]), line["place"]), line["sender"].clone());
+        exported.insert(decision_id(line), line["sender"].clone());
     }
+    compare_decisions(country, &lines);
 
     let restored = processes.restore_from_backup(ledger).await;
     let mut by_name: BTreeMap<&str, Vec<(&String, &Value)>> = BTreeMap::new();

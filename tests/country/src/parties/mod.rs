@@ -2,6 +2,7 @@
 
 pub mod bill;
 pub mod book;
+pub mod clerks;
 pub mod hospital;
 pub mod people;
 pub mod platform;

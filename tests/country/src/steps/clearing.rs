@@ -1,12 +1,14 @@
-//! A month is closed, confirmed and paid, by the statements that the provinces write.
+//! A month is closed, confirmed and paid, at the desks of the nation and the provinces.
 
 use crate::calendar;
 use crate::country::Country;
+use crate::deployment::desk::Clerk;
 use crate::deployment::ledger::Role;
 use crate::deployment::programs::Invocation;
 use crate::money::{self, Fen, fen, items, text, yuan};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::io::Cursor;
 use tests::program;
 use time::Date;
 
@@ -19,17 +21,17 @@ pub async fn clear(country: &mut Country, first_day: Date) {
     let month = calendar::month(first_day);
     country.demand(&Role::Nation, "close_period", json!({"month": month})).await;
     let provinces: Vec<&str> = country.provinces.iter().map(|province| province.code).collect();
-    let mut lines = Vec::new();
+    let mut lines = BTreeMap::new();
     for province in &provinces {
-        let role = Role::Province(province);
-        let listed = country.read(&role, &format!("/v1/months/{month}/clearing?province={province}")).await;
-        for line in items(&listed["lines"]) {
-            country.demand(&role, "confirm_clearing", about(line, fen(&line["amount"]))).await;
-            lines.extend(text(&line["payer"]).starts_with(province).then(|| line.clone()));
-        }
+        lines.insert(*province, confirm(country, &month, province).await);
     }
-    for line in &lines {
-        pay(country, line).await;
+    for (province, lines) in lines {
+        let mut payments = Vec::new();
+        for line in lines.iter().filter(|line| text(&line["payer"]).starts_with(province)) {
+            let paid = pay_part_by_chance(country, line).await;
+            payments.push(about(line, fen(&line["amount"]) - paid));
+        }
+        country.demand_together(&Role::Province(province), "pay_clearing", &payments).await;
     }
 
     let mut statements = BTreeMap::new();
@@ -57,13 +59,28 @@ pub async fn clear(country: &mut Country, first_day: Date) {
     }
 }
 
+fn finance(province: &'static str) -> Clerk {
+    Clerk { office: province, role: Clerk::FINANCE }
+}
+
+/// A province confirms all its lines of a month. Returns them.
+async fn confirm(country: &mut Country, month: &str, province: &'static str) -> Vec<Value> {
+    let clerk = finance(province);
+    let path = format!("/v1/months/{month}/clearing?province={province}");
+    let lines = items(&country.desk(clerk).get(clerk, &path).await.json()["lines"]).to_vec();
+    let amounts: Vec<Value> = lines.iter().map(|line| about(line, fen(&line["amount"]))).collect();
+    country.demand_together(&Role::Province(province), "confirm_clearing", &amounts).await;
+    lines
+}
+
 /// The fields of a transaction about a clearing line.
 fn about(line: &Value, amount: Fen) -> Value {
     json!({"month": line["month"], "payer": line["payer"], "payee": line["payee"], "amount": yuan(amount)})
 }
 
-/// Pays a line. Now and then, a part is marked in the statement, recalled, and marked again with the same reference.
-async fn pay(country: &mut Country, line: &Value) {
+/// Now and then, a part of a line is marked in a sheet for `gongji statement submit`, recalled at the desk, and marked
+/// again with the same reference. Returns what has been paid.
+async fn pay_part_by_chance(country: &mut Country, line: &Value) -> Fen {
     let payer = country.province(text(&line["payer"])).code;
     let payee = country.province(text(&line["payee"])).code;
     let amount = fen(&line["amount"]);
@@ -77,7 +94,7 @@ async fn pay(country: &mut Country, line: &Value) {
         approve_part_payment(country, payer, line, part).await;
         country.story.counts.add(PAYMENT_RECALLED);
     }
-    country.demand(&Role::Province(payer), "pay_clearing", about(line, amount - part)).await;
+    part
 }
 
 /// One person marks a part payment in the sheet of lines, and another one approves it by its code.
@@ -104,14 +121,13 @@ async fn statement_command(country: &Country, province: &'static str, arguments:
     invocation.and(&["--certs", &certs.to_string_lossy(), "--addr", &nodes]).run(&country.clock).await
 }
 
-/// Writes the statement of a province, and returns its rows by the other provinces.
+/// Downloads the statement of a province, and returns its rows by the other provinces.
 async fn statement(country: &Country, month: &str, province: &'static str) -> BTreeMap<String, StatementRow> {
-    let folder = country.folder.join("statements");
-    let build = ["build", month, "--province", province, "--out", &folder.to_string_lossy()];
-    statement_command(country, province, &build).await;
-
-    let file = folder.join(format!("gongji-{month}-{province}-provinces.csv"));
-    let mut reader = csv::Reader::from_path(file).expect("a statement");
+    let clerk = finance(province);
+    let download = country.desk(clerk).get(clerk, &format!("/desk/statements/{month}/files.zip")).await;
+    let mut files = zip::ZipArchive::new(Cursor::new(download.success())).expect("an archive");
+    let file = files.by_name(&format!("gongji-{month}-{province}-provinces.csv")).expect("a statement");
+    let mut reader = csv::Reader::from_reader(file);
     let english = |heading: &str| heading.split_once(' ').expect("two languages").1.to_owned();
     let headings: Vec<String> = reader.headers().expect("headings").iter().map(english).collect();
     let rows = reader.records().map(|record| {

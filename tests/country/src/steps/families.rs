@@ -43,7 +43,8 @@ pub async fn bind_newcomer(country: &mut Country) -> Option<()> {
         "donor": giver.id, "beneficiary": newcomer.id, "kinship": "KINSHIP_SIBLING",
         "beneficiary_enrolment": {"insurance": newcomer.insurance.name(), "area": newcomer.area},
     });
-    let proposed = country.ask(&giver.app(), "enrol_and_propose", fields).await?;
+    let role = app_or_counter(country, &giver);
+    let proposed = country.ask(&role, "enrol_and_propose", fields).await?;
     country.people.push(newcomer.clone());
     if proposed.find("relation_accepted").is_none() {
         country.demand(&newcomer.app(), "activate_wallet", json!({"person": newcomer.id})).await;
@@ -55,7 +56,8 @@ pub async fn bind_newcomer(country: &mut Country) -> Option<()> {
 async fn begin(country: &mut Country, donor: usize, beneficiary: usize, proposed: &Done) -> Option<()> {
     let id = text(&proposed.event("relation_proposed")["relation"]).to_owned();
     if proposed.find("relation_accepted").is_none() {
-        country.demand(&country.people[beneficiary].app(), "accept_relation", json!({"relation": id})).await;
+        let role = app_or_counter(country, &country.people[beneficiary].clone());
+        country.demand(&role, "accept_relation", json!({"relation": id})).await;
     }
     let relation = Relation { id, donor, beneficiary, is_active: true };
     country.relations.push(relation.clone());

@@ -4,6 +4,7 @@ use super::enrolment::{FAMILIES, enrol, new_person, pay_opening_balance};
 use super::families;
 use crate::calendar::{self, Clock};
 use crate::country::Country;
+use crate::deployment::desk::{Desk, NATIONAL};
 use crate::deployment::ledger::{Ledger, Role};
 use crate::deployment::programs::Invocation;
 use crate::parties::book::Book;
@@ -58,17 +59,23 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
             filed_days: Default::default(),
         }
     });
+    let desk = |office, areas: &[&'static str]| Desk::install(folder, &ledger, &clock, office, areas);
+    let desks = provinces.iter().map(|province| desk(province.code, &province.areas));
+    let desks = desks.chain([desk(NATIONAL, &[])]).collect();
     Country {
         rng,
         clock,
         folder: folder.to_owned(),
         ledger,
+        desks,
         story: Default::default(),
         provinces,
         hospitals: hospitals.into(),
         people: Vec::new(),
         relations: Vec::new(),
         bills: Vec::new(),
+        sent_items: Vec::new(),
+        cards: Default::default(),
         freed_numbers: Vec::new(),
         days: Vec::new(),
         statements: Default::default(),

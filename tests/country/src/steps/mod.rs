@@ -14,7 +14,7 @@ mod institutions;
 mod lives;
 mod till;
 
-use crate::country::Country;
+use crate::country::{Country, DESK_CUT_OFF, DESK_KILLED};
 use futures::future::LocalBoxFuture;
 
 pub struct Step {
@@ -78,6 +78,8 @@ pub static STEPS: &[Step] = steps![
 /// The outcomes inside of steps that a long run must meet, too.
 pub fn rare_outcomes() -> Vec<String> {
     let named = [
+        DESK_CUT_OFF,
+        DESK_KILLED,
         clearing::PAYMENT_RECALLED,
         families::EXPIRY_SET,
         ids::TRUE_OWNER_ENROLLED,

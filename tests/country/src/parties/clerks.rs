@@ -1,0 +1,163 @@
+//! The staff of the agencies, who work at their desks, and the register of what they have sent.
+
+use crate::deployment::desk::{Clerk, Desk, NATIONAL};
+use crate::deployment::ledger::{ANSWER_TIMEOUT, Role};
+use crate::money::{items, text};
+use serde_json::{Value, json};
+use std::time::Duration;
+use tests::harness::wait_for;
+
+/// What a counter sends by itself.
+const AT_ONCE: [&str; 9] = [
+    "propose_relation",
+    "enrol_and_propose",
+    "accept_relation",
+    "decline_relation",
+    "accept_offer",
+    "activate_wallet",
+    "set_quota",
+    "release_relation",
+    "pay_premium",
+];
+/// What a counter prepares for a second person.
+const CORRECTIONS: [&str; 7] =
+    ["recall_import", "register_death", "date_death", "revoke_death", "replace_id", "free_id", "undo_join"];
+/// What finance prepares for a second person.
+const CLEARING: [&str; 6] = [
+    "confirm_clearing",
+    "dispute_clearing",
+    "pay_clearing",
+    "recall_clearing",
+    "confirm_recall",
+    "close_period",
+];
+/// The most drafts for one piece of work. Only bridges change records meanwhile, and they soon come to rest.
+const MAX_DRAFTS: usize = 20;
+
+/// Those who do a piece of work.
+#[derive(Clone, Copy, Debug)]
+pub struct Team {
+    pub maker: Clerk,
+    /// The second person, if four eyes are due.
+    pub approver: Option<Clerk>,
+}
+
+impl Team {
+    /// The staff who send a verb for a role. None if that is the job of a program.
+    pub fn of(role: &Role, verb: &str) -> Option<Team> {
+        let office = match role {
+            Role::Nation => NATIONAL,
+            Role::Province(code) | Role::Agency(code) => code,
+            Role::Institution(_) | Role::App(_) => return None,
+        };
+        let clerk = |role| Clerk { office, role };
+        let approver = Some(clerk(Clerk::APPROVER));
+        if AT_ONCE.contains(&verb) {
+            Some(Team { maker: clerk(Clerk::COUNTER), approver: None })
+        } else if CORRECTIONS.contains(&verb) {
+            Some(Team { maker: clerk(Clerk::COUNTER), approver })
+        } else {
+            CLEARING.contains(&verb).then_some(Team { maker: clerk(Clerk::FINANCE), approver })
+        }
+    }
+}
+
+/// An item that has reached the ledger.
+pub struct SentItem {
+    pub id: String,
+    pub team: Team,
+    pub verb: String,
+    /// The result of each of its transactions, as the desk has shown it.
+    pub results: Vec<Value>,
+}
+
+/// A piece of work: transactions of one verb.
+pub struct Work<'a> {
+    pub team: Team,
+    pub verb: &'a str,
+    pub fields: &'a [Value],
+    /// The time from the click on "send" until the desk is killed, if it is.
+    pub kill_after: Option<Duration>,
+}
+
+/// The end of a piece of work.
+pub enum Ending {
+    /// The forecast has this refusal, so nothing was sent.
+    Foreseen {
+        reason: String,
+    },
+    Sent(SentItem),
+}
+
+impl Work<'_> {
+    /// Drafts an item and sees it through. One that the desk no longer accepts is made again.
+    pub async fn carry_out(mut self, desk: &Desk) -> Ending {
+        let transactions: Vec<Value> = self.fields.iter().map(|fields| json!({self.verb: fields})).collect();
+        let request = json!({"transactions": transactions});
+        for _ in 0..MAX_DRAFTS {
+            let draft = desk.post(self.team.maker, "/desk/items", &request).await.json();
+            if let Some(reason) = foreseen_refusal(&draft) {
+                return Ending::Foreseen { reason };
+            }
+            assert_eq!(draft["needs_approval"], self.team.approver.is_some(), "{draft}");
+            let id = text(&draft["id"]);
+            let kill_after = self.kill_after.take();
+            let kill = async {
+                let Some(delay) = kill_after else { return };
+                tokio::time::sleep(delay).await;
+                desk.restart().await;
+            };
+            if let (Some(item), ()) = tokio::join!(self.send(desk, id), kill) {
+                let results = items(&item["steps"]).iter().map(|step| step["result"].clone()).collect();
+                return Ending::Sent(SentItem {
+                    id: id.into(),
+                    team: self.team,
+                    verb: self.verb.into(),
+                    results,
+                });
+            }
+        }
+        panic!("{MAX_DRAFTS} items in a row were outdated: {request}");
+    }
+
+    /// Sends a draft, has it approved, and waits for its outcome. Returns none if it is outdated.
+    async fn send(&self, desk: &Desk, id: &str) -> Option<Value> {
+        let Team { maker, approver } = self.team;
+        let path = format!("/desk/items/{id}");
+        let mut item = desk.post(maker, &format!("{path}/send"), &json!({})).await.json();
+        if let Some(approver) = approver.filter(|_| item["state"] == "waiting") {
+            let inbox = desk.get(approver, "/desk/items?list=inbox").await.json();
+            assert!(
+                items(&inbox["items"]).iter().any(|waiting| waiting["id"] == id),
+                "{id} is not in {inbox}"
+            );
+            item = desk.post(approver, &format!("{path}/approve"), &json!({})).await.json();
+        }
+        if item["state"] == "unknown" {
+            let resolved =
+                async || Some(desk.get(maker, &path).await.json()).filter(|item| item["state"] != "unknown");
+            item = wait_for(ANSWER_TIMEOUT, format!("the outcome of {item}"), resolved).await;
+        }
+        match text(&item["state"]) {
+            "done" | "refused" | "partly_done" => Some(item),
+            "outdated" => None,
+            _ => panic!("the item has not ended: {item}"),
+        }
+    }
+}
+
+/// The reason why a draft cannot be sent.
+fn foreseen_refusal(draft: &Value) -> Option<String> {
+    if items(&draft["may"]).contains(&"send".into()) {
+        return None;
+    }
+    let refused = items(&draft["steps"]).iter().find(|step| step["forecast"]["outcome"] == "OUTCOME_REFUSED");
+    let refused = refused.unwrap_or_else(|| panic!("no refusal explains why this cannot be sent: {draft}"));
+    Some(text(&refused["forecast"]["reason"]).to_owned())
+}
+
+/// The id that a desk finds for the number of a card.
+pub async fn identify(desk: &Desk, clerk: Clerk, number: &str) -> String {
+    let found = desk.post(clerk, "/desk/identify", &json!({"type": "01", "number": number})).await.json();
+    text(&found["person"]).to_owned()
+}
