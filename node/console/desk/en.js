@@ -26,7 +26,7 @@ export const en = {
 
   // Forms.
   form: {
-    optional: 'optional', empty: 'Fill in “{label}”.', unchosen: 'Choose one.', choose: 'Choose',
+    optional: 'optional', empty: 'Fill this in: {label}.', unchosen: 'Choose one.', choose: 'Choose',
     amount: 'Write an amount in yuan with at most two decimals, such as 200 or 200.50.', zero: 'The amount must be more than zero.',
     day: 'That is no day. Write it like 2026-10-03.', 'day.hint': 'Such as 2026-10-03 or 20261003',
     file: 'Case number', 'file.hint': "Your office's number, such as YB-2026-12. Write no name and no card's number.",
@@ -171,7 +171,7 @@ export const en = {
   },
   item: {
     draft: '{what}: not sent yet', 'draft.more': 'Nothing has been done. {why}', waiting: '{what}: waits for approval',
-    'waiting.more': 'It takes effect when it is approved. You can go on with other work, and find the outcome in “My items”.',
+    'waiting.more': 'It takes effect when it is approved. You can go on with other work, and find the outcome under My items.',
     'review.more': 'Compare it with the papers. It takes effect as soon as you approve it.',
     'own.more': 'Nobody approves their own item, so another approver decides it.', unknown: '{what}: the outcome is not known yet',
     'unknown.more': 'It may have been done. Do not do it again, and take no cash yet. This page shows the outcome as soon as it is known.',
@@ -201,6 +201,6 @@ export const en = {
     what: 'Item', own: 'Waits for somebody else', others: 'Waits for the province', inbox: '{count} {count:item waits|items wait} for your approval',
     'inbox.none': 'Nothing waits for your approval', 'inbox.more': 'Clearing, deaths and corrections need a second person. The oldest comes first.',
     mine: '{count} of your items {count:is|are} still open', 'mine.closed': 'None of your items is open', 'mine.none': 'You have sent nothing yet',
-    'mine.more': 'After an interruption, find the outcome here, or print a slip again. What is not listed here was not sent.',
+    'mine.more': 'These are your latest items. If your work was interrupted and is not listed, it was not sent.',
   },
 };
