@@ -3,6 +3,7 @@
 mod guard;
 mod items;
 mod ledger;
+mod statements;
 
 pub use guard::Peer;
 
@@ -11,7 +12,6 @@ use crate::error::{Error, Result, json_response};
 use crate::identity_number::{self, TypedDocument};
 use crate::item::Action;
 use crate::staff::Clerk;
-use crate::statement;
 use axum::extract::{Request, State};
 use axum::http::Method;
 use axum::middleware::{from_fn_with_state, map_response};
@@ -33,7 +33,7 @@ pub fn router(desk: Arc<Desk>) -> Router {
         .route("/desk/items", get(items::list).post(items::draft))
         .route("/desk/items/{id}", get(items::show))
         .route("/desk/items/{id}/{action}", post(items::act))
-        .route("/desk/statements/{month}/{file}", get(statement::download))
+        .route("/desk/statements/{month}/{file}", get(statements::download))
         .route("/v1/{*path}", get(ledger::pass_on))
         .route_layer(from_fn_with_state(desk.clone(), guard::require_sign_in))
         .fallback(page)

@@ -1,11 +1,7 @@
-//! Downloads: the statement and the payment order of a closed month, for the office of whoever asks.
+//! Downloads: the statement and the payment order of a closed month.
 
-use crate::desk::Desk;
 use crate::error::{Error, Result};
-use crate::staff::{Clerk, Role};
-use axum::Extension;
 use axum::body::Body;
-use axum::extract::{Path as Address, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use client::Client;
@@ -40,7 +36,7 @@ pub struct Statements {
 
 /// The files that can be downloaded.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+pub enum Kind {
     Workbook,
     Order,
     /// The workbook and the csv files.
@@ -48,17 +44,17 @@ enum Kind {
 }
 
 /// What somebody has asked for.
-struct Job {
+pub struct Job {
     /// Names that person to the nodes.
-    client: Client,
-    month: Month,
-    owner: Owner,
-    kind: Kind,
+    pub client: Client,
+    pub month: Month,
+    pub owner: Owner,
+    pub kind: Kind,
 }
 
 /// A file that is open, and is in no folder any more.
-struct Download {
-    name: String,
+pub struct Download {
+    pub name: String,
     file: File,
     bytes: u64,
 }
@@ -89,7 +85,7 @@ impl Statements {
     }
 
     /// Writes a file on a thread of its own. That thread owns the folder, so it is removed even if the browser has left.
-    async fn write(&self, job: Job) -> Result<Download> {
+    pub async fn write(&self, job: Job) -> Result<Download> {
         let permit = self.permits.clone().acquire_owned().await.map_err(|_| Error::bug())?;
         let dir = self.dir.join(Uuid::now_v7().to_string());
         let task = tokio::task::spawn_blocking(move || {
@@ -101,25 +97,9 @@ impl Statements {
     }
 }
 
-/// Answers `/desk/statements/MONTH/FILE`.
-pub async fn download(
-    State(desk): State<Arc<Desk>>,
-    Extension(clerk): Extension<Clerk>,
-    Address((month, file)): Address<(String, String)>,
-) -> Result<Response> {
-    clerk.require_any(&[Role::Finance, Role::Approver])?;
-    let kind = Kind::of(&file).ok_or_else(Error::not_found)?;
-    let month = wire::month_from_proto("month", &month).map_err(|_| Error::not_found())?;
-    // The nation owes nothing, and has no statement.
-    let owner = Owner::from_code(&clerk.office.to_string()).ok_or_else(Error::not_found)?;
-    let client = desk.client.on_behalf_of(&clerk.ledger_name());
-    let download = desk.statements.write(Job { client, month, owner, kind }).await?;
-    tracing::info!(login = clerk.login, file = download.name, "a statement is downloaded");
-    Ok(download.into_response(kind))
-}
-
 impl Kind {
-    fn of(file: &str) -> Option<Kind> {
+    /// The kind that the last part of an address names.
+    pub fn of(file: &str) -> Option<Kind> {
         match file {
             "statement.xlsx" => Some(Kind::Workbook),
             "order.xlsx" => Some(Kind::Order),
@@ -223,7 +203,7 @@ fn unwritten(cause: impl Display) -> Error {
 
 impl Download {
     /// Sends the file piece by piece. Its length lets the browser notice if it is cut off.
-    fn into_response(self, kind: Kind) -> Response {
+    pub fn into_response(self, kind: Kind) -> Response {
         let chunks = futures::stream::try_unfold(tokio::fs::File::from_std(self.file), |mut file| async {
             let mut chunk = Vec::with_capacity(CHUNK_BYTES);
             let bytes = file.read_buf(&mut chunk).await?;

@@ -1,0 +1,28 @@
+//! The addresses of statements.
+
+use crate::desk::Desk;
+use crate::error::{Error, Result};
+use crate::staff::{Clerk, Role};
+use crate::statement::{Job, Kind};
+use axum::Extension;
+use axum::extract::{Path, State};
+use axum::response::Response;
+use statement::data::Owner;
+use std::sync::Arc;
+
+/// Answers with a file of the office of whoever asks.
+pub async fn download(
+    State(desk): State<Arc<Desk>>,
+    Extension(clerk): Extension<Clerk>,
+    Path((month, file)): Path<(String, String)>,
+) -> Result<Response> {
+    clerk.require_any(&[Role::Finance, Role::Approver])?;
+    let kind = Kind::of(&file).ok_or_else(Error::not_found)?;
+    let month = wire::month_from_proto("month", &month).map_err(|_| Error::not_found())?;
+    // The nation owes nothing, and has no statement.
+    let owner = Owner::from_code(&clerk.office.to_string()).ok_or_else(Error::not_found)?;
+    let client = desk.client.on_behalf_of(&clerk.ledger_name());
+    let download = desk.statements.write(Job { client, month, owner, kind }).await?;
+    tracing::info!(login = clerk.login, file = download.name, "a statement is downloaded");
+    Ok(download.into_response(kind))
+}
