@@ -23,7 +23,7 @@ use time::Date;
 pub const DESK_KILLED: &str = "killed: a desk, after a clerk has sent an item";
 pub const DESK_CUT_OFF: &str = "a desk is killed before it has answered";
 /// The share of the items during which their desk is killed.
-const DESK_KILL_PROBABILITY: f64 = 0.15;
+const DESK_KILL_PROBABILITY: f64 = 0.2;
 
 pub struct Country {
     pub rng: StdRng,
@@ -92,11 +92,10 @@ impl Country {
     /// Lets a team send an item, while its desk is killed now and then. Returns none unless all of it was done.
     async fn ask_at_desk(&mut self, team: Team, verb: &str, fields: &[Value]) -> Option<Vec<Done>> {
         self.read_cards(team.maker, fields).await;
-        let delay = Duration::from_micros(1 << self.rng.random_range(9..17));
-        let kill_after = self.chance(DESK_KILL_PROBABILITY).then_some(delay);
+        let kill_at = self.chance(DESK_KILL_PROBABILITY).then(|| self.rng.random());
         let desk = self.desk(team.maker);
         desk.broken_requests.set(0);
-        let ending = Work { team, verb, fields, kill_after }.carry_out(desk).await;
+        let ending = Work { team, verb, fields, kill_at }.carry_out(desk).await;
         let was_cut_off = desk.broken_requests.get() > 0;
 
         let results = match ending {
@@ -104,7 +103,7 @@ impl Country {
             Ending::Sent(item) => {
                 let results = item.results.iter().cloned().map(Done::of).collect();
                 self.sent_items.push(item);
-                if kill_after.is_some() {
+                if kill_at.is_some() {
                     self.note_desk_kill(was_cut_off);
                 }
                 results

@@ -4,7 +4,7 @@ use crate::deployment::desk::{Clerk, Desk, NATIONAL};
 use crate::deployment::ledger::{ANSWER_TIMEOUT, Role};
 use crate::money::{items, text};
 use serde_json::{Value, json};
-use std::time::Duration;
+use std::time::Instant;
 use tests::harness::wait_for;
 
 /// What a counter sends by itself.
@@ -76,8 +76,8 @@ pub struct Work<'a> {
     pub team: Team,
     pub verb: &'a str,
     pub fields: &'a [Value],
-    /// The time from the click on "send" until the desk is killed, if it is.
-    pub kill_after: Option<Duration>,
+    /// The moment at which the desk is killed, if it is: from 0 at the click on "send" to 1 at about the outcome.
+    pub kill_at: Option<f64>,
 }
 
 /// The end of a piece of work.
@@ -95,13 +95,17 @@ impl Work<'_> {
         let transactions: Vec<Value> = self.fields.iter().map(|fields| json!({self.verb: fields})).collect();
         let request = json!({"transactions": transactions});
         for _ in 0..MAX_DRAFTS {
+            let started = Instant::now();
             let draft = desk.post(self.team.maker, "/desk/items", &request).await.json();
             if let Some(reason) = foreseen_refusal(&draft) {
                 return Ending::Foreseen { reason };
             }
             assert_eq!(draft["needs_approval"], self.team.approver.is_some(), "{draft}");
             let id = text(&draft["id"]);
-            let kill_after = self.kill_after.take();
+            // Each click takes up to twice as long as the draft, however fast the machine is.
+            let clicks = 1 + u32::from(self.team.approver.is_some());
+            let kill_after =
+                self.kill_at.take().map(|moment| (started.elapsed() * 2 * clicks).mul_f64(moment));
             let kill = async {
                 let Some(delay) = kill_after else { return };
                 tokio::time::sleep(delay).await;
