@@ -180,12 +180,23 @@ fn line_facts(line: &pb::ClearingLine, purpose: LineUse, province: &str) -> Valu
     }
 }
 
-/// Whose money pays a premium, and how much is left in cash, by a forecast. None for every other forecast.
-pub fn promised_parts(forecast: &Outcome) -> Option<Value> {
+/// What a forecast promises beyond the records: whose money pays a premium, or which relations a death ends. None for
+/// every other forecast.
+pub fn promise(forecast: &Outcome) -> Option<Value> {
     let Outcome::Done(receipt) = forecast else { return None };
-    receipt.events.iter().find_map(|event| {
-        let Some(Kind::Settled(settled)) = &event.kind else { return None };
-        let legs: Vec<Value> = settled.legs.iter().map(|leg| json!([leg.relation, leg.amount])).collect();
-        Some(json!({"own": settled.own, "legs": legs, "cash": settled.cash}))
+    let events = || receipt.events.iter().filter_map(|event| event.kind.as_ref());
+    events().find_map(|event| match event {
+        Kind::Settled(settled) => {
+            let legs: Vec<Value> = settled.legs.iter().map(|leg| json!([leg.relation, leg.amount])).collect();
+            Some(json!({"own": settled.own, "legs": legs, "cash": settled.cash}))
+        }
+        Kind::DeathRegistered(_) => {
+            Some(json!({"ends": events().filter_map(ended_relation).collect::<Vec<_>>()}))
+        }
+        _ => None,
     })
+}
+
+fn ended_relation(event: &Kind) -> Option<&str> {
+    if let Kind::RelationReleased(released) = event { Some(&released.relation) } else { None }
 }

@@ -147,7 +147,7 @@ fn belong_together(steps: &[Checked]) -> bool {
 impl Checked {
     fn to_step(&self) -> Step {
         let transaction = JsonCodec::of("Transaction").write_short(&self.message);
-        Step { transaction, forecast: None, promised_parts: None, request_id: None, result: None }
+        Step { transaction, forecast: None, promise: None, request_id: None, result: None }
     }
 }
 
@@ -170,7 +170,7 @@ pub async fn complete(client: &Client, item: &mut Item) -> Result<()> {
         {
             continue;
         }
-        step.promised_parts = basis::promised_parts(&forecast);
+        step.promise = basis::promise(&forecast);
         let result = pb::Result { request_id: String::new(), ..results::to_proto(forecast) };
         step.forecast = Some(results::to_json(&result));
     }
@@ -180,8 +180,8 @@ pub async fn complete(client: &Client, item: &mut Item) -> Result<()> {
 /// True if the records and the promises of an item are still those of its draft.
 pub async fn is_current(client: &Client, item: &Item) -> Result<bool> {
     let sender = client.on_behalf_of(&item.sender());
-    for step in item.steps.iter().filter(|step| step.promised_parts.is_some()) {
-        if basis::promised_parts(&forecast(&sender, step).await?) != step.promised_parts {
+    for step in item.steps.iter().filter(|step| step.promise.is_some()) {
+        if basis::promise(&forecast(&sender, step).await?) != step.promise {
             return Ok(false);
         }
     }

@@ -87,8 +87,8 @@ pub struct Step {
     /// The transaction, without a request id.
     pub transaction: Value,
     pub forecast: Option<Value>,
-    /// The parts of a premium, as the forecast has promised them.
-    pub promised_parts: Option<Value>,
+    /// The part of the forecast that must still hold when the item goes on.
+    pub promise: Option<Value>,
     /// It is made when the item is released, and stored before anything is sent.
     pub request_id: Option<String>,
     /// The final result.

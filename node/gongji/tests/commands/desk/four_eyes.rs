@@ -118,3 +118,13 @@ async fn a_city_registers_a_death_with_its_day_and_only_the_province_revokes_it(
     assert_eq!(person().await["person"], new_id);
     wang.click("approve", &stale).await.in_state("outdated");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_death_is_outdated_when_it_would_end_other_relations_than_its_approver_reads() {
+    let ledger = Ledger::new().await;
+    let desk = ledger.desk("32").await;
+    let li = desk.browser("li");
+    let item = li.prepare(json!({"register_death": {"person": DAUGHTER}})).await;
+    li.carry_out(json!({"release_relation": {"relation": ledger.relation}})).await;
+    desk.browser("wang").click("approve", &item).await.in_state("outdated");
+}
