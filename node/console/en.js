@@ -92,6 +92,7 @@ export const en = {
     BACKUP: 'The last backup is old: run gongji backup save. ',
     REPAIR: 'Damaged files were rebuilt: check the disk. ',
     HISTORY: 'Its signed history differs or is late: see gongji status. ', COPY: 'Its disk came back from a copy. ',
+    NO_CANDIDATE: 'A voter is absent, and no learner can replace it: see gongji status. ',
   },
   fitness: {
     REMOVED: 'It was removed from the cluster. ', BARRED: 'It does not vote until the others have confirmed its log. ',

@@ -75,6 +75,7 @@ export const zh = {
     CHECKPOINT: '检查点写入过慢，请检查磁盘。', BACKUP: '长时间未备份，请运行 gongji backup save。',
     REPAIR: '文件曾损坏，现已修复，请检查磁盘。',
     HISTORY: '签名的历史不一致或滞后，详见 gongji status。', COPY: '磁盘由副本恢复。',
+    NO_CANDIDATE: '有投票节点缺席，且没有可接替的学习节点，详见 gongji status。',
   },
   fitness: {
     REMOVED: '已被移出集群。', BARRED: '其他节点确认其日志之前不投票。', INSTALLING: '账本安装完成前不参与投票。',

@@ -18,6 +18,7 @@
 //! * [`service`] has the gRPC services, and the same by HTTP.
 //! * [`tasks`] are the background tasks.
 //! * `shared` has the parts that all services and tasks use.
+//! * [`autopilot`] decides when a voter is replaced, and when the lead moves to a preferred node.
 //! * `notary` keeps a tree of hashes over all decisions, and signs its root. So a decision can be
 //!   proved without trusting a node.
 //! * [`offline`] opens, audits and restores data directories.
@@ -28,6 +29,7 @@
 //!
 //! The crates [`state`], [`wire`] and [`platform`] lie below all of them.
 
+pub mod autopilot;
 pub mod console;
 pub mod health;
 pub mod listener;

@@ -22,7 +22,7 @@ use crate::raft::{Consensus, Member, NodeId, SnapshotProgress};
 use crate::read::Reads;
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, Shared, until_stop};
-use crate::tasks::{divergence, heads, progress, promise_check, scrub, tick, trail};
+use crate::tasks::{autopilot, divergence, heads, progress, promise_check, scrub, tick, trail};
 use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
 use client::trust::{Audience, Keyring};
@@ -255,6 +255,7 @@ impl Node {
             progress: Default::default(),
             surveys: Default::default(),
             scrub_status: Default::default(),
+            autopilot: Default::default(),
             commit: settings.commit,
             notary,
             seals,
@@ -273,6 +274,7 @@ impl Node {
         fatal.spawn_critical("the ticks", tick::run(shared.clone()));
         fatal.spawn_critical("the progress", progress::run(shared.clone()));
         fatal.spawn_critical("the replay", record_replay(shared.clone(), last_log_index));
+        fatal.spawn_critical("the autopilot", autopilot::run(shared.clone()));
         fatal.spawn_critical("the notary", heads::run(shared.clone()));
         fatal.spawn_critical("the scrubber", scrub::run(shared.clone(), settings.state.scrub_interval));
         let keep_entries = settings.raft.keep_entries;
@@ -304,7 +306,7 @@ impl Node {
 
     /// This node's entry in a membership, with these addresses.
     pub fn member(&self, peer: String, api: String) -> Member {
-        Member { peer, api, instance: self.shared.pool.instance() }
+        Member { peer, api, instance: self.shared.pool.instance(), eligibility: None }
     }
 
     /// This node's part in consensus.

@@ -1,5 +1,6 @@
 //! The parts of a running node that its services and background tasks share.
 
+use crate::autopilot::AutopilotStatus;
 use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
@@ -79,6 +80,8 @@ pub(crate) struct Shared {
     pub surveys: Surveys,
     /// The progress of the scrubber.
     pub scrub_status: Mutex<ScrubStatus>,
+    /// What the autopilot has done on this node, and what it cannot do.
+    pub autopilot: Mutex<AutopilotStatus>,
     /// The signed history of the ledger.
     pub notary: Arc<Notary>,
     /// Checks the signatures of senders. None without certificates.

@@ -16523,6 +16523,9 @@ pub struct StatusResponse {
     /// does not apply to their donors.
     #[prost(string, repeated, tag = "12")]
     pub provinces_without_fund: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The settings of the autopilot. Absent while it is off.
+    #[prost(message, optional, tag = "13")]
+    pub autopilot: ::core::option::Option<Autopilot>,
 }
 impl ::prost::Name for StatusResponse {
     const NAME: &'static str = "StatusResponse";
@@ -16887,6 +16890,84 @@ impl ::prost::Name for HandOverResponse {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.HandOverResponse".into()
+    }
+}
+/// The settings of the autopilot, which replaces absent voters and returns the lead to preferred nodes.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Autopilot {
+    /// The members that it may turn into voters. At least one.
+    #[prost(message, repeated, tag = "1")]
+    pub may_vote: ::prost::alloc::vec::Vec<EligibleNode>,
+    /// The time after which an absent voter is replaced, in milliseconds. From a second to 30 days.
+    #[prost(uint64, tag = "2")]
+    pub replace_after_ms: u64,
+    /// The time for which a node must have been sound before it gets a vote or the lead, in
+    /// milliseconds. From a second to 30 days.
+    #[prost(uint64, tag = "3")]
+    pub steady_for_ms: u64,
+}
+impl ::prost::Name for Autopilot {
+    const NAME: &'static str = "Autopilot";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Autopilot".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Autopilot".into()
+    }
+}
+/// A member that the autopilot may turn into a voter.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EligibleNode {
+    /// The node id.
+    #[prost(uint64, tag = "1")]
+    pub node: u64,
+    /// The lead goes to the steady voter with the highest priority. 0 for a node that is not preferred.
+    #[prost(uint32, tag = "2")]
+    pub lead_priority: u32,
+}
+impl ::prost::Name for EligibleNode {
+    const NAME: &'static str = "EligibleNode";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.EligibleNode".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.EligibleNode".into()
+    }
+}
+/// A request to turn the autopilot on or off.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SetAutopilotRequest {
+    /// The settings, which replace all earlier ones. Absent to turn it off.
+    #[prost(message, optional, tag = "1")]
+    pub autopilot: ::core::option::Option<Autopilot>,
+}
+impl ::prost::Name for SetAutopilotRequest {
+    const NAME: &'static str = "SetAutopilotRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.SetAutopilotRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.SetAutopilotRequest".into()
+    }
+}
+/// The result of setting the autopilot.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetAutopilotResponse {
+    /// The log index of the membership that has the settings.
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+}
+impl ::prost::Name for SetAutopilotResponse {
+    const NAME: &'static str = "SetAutopilotResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.SetAutopilotResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.SetAutopilotResponse".into()
     }
 }
 /// A request for a snapshot.
@@ -17409,6 +17490,9 @@ pub enum Warning {
     Copy = 8,
     /// It has found damage in its files, and could not repair it yet.
     Damage = 9,
+    /// The autopilot would replace a voter, but no learner can take its place. Only the leader reports
+    /// this.
+    NoCandidate = 10,
 }
 impl Warning {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -17427,6 +17511,7 @@ impl Warning {
             Self::History => "WARNING_HISTORY",
             Self::Copy => "WARNING_COPY",
             Self::Damage => "WARNING_DAMAGE",
+            Self::NoCandidate => "WARNING_NO_CANDIDATE",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -17442,6 +17527,7 @@ impl Warning {
             "WARNING_HISTORY" => Some(Self::History),
             "WARNING_COPY" => Some(Self::Copy),
             "WARNING_DAMAGE" => Some(Self::Damage),
+            "WARNING_NO_CANDIDATE" => Some(Self::NoCandidate),
             _ => None,
         }
     }
@@ -17776,6 +17862,32 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "HandOver"));
             self.inner.unary(req, path, codec).await
         }
+        /// Turns the autopilot on or off, for the whole cluster. Turning it on fails with MEMBER_TOO_OLD
+        /// until rule level 6 is in force.
+        pub async fn set_autopilot(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetAutopilotRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetAutopilotResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/SetAutopilot",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "SetAutopilot"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Writes a snapshot on the node that is asked.
         pub async fn snapshot(
             &mut self,
@@ -18039,6 +18151,15 @@ pub mod cluster_server {
             request: tonic::Request<super::HandOverRequest>,
         ) -> std::result::Result<
             tonic::Response<super::HandOverResponse>,
+            tonic::Status,
+        >;
+        /// Turns the autopilot on or off, for the whole cluster. Turning it on fails with MEMBER_TOO_OLD
+        /// until rule level 6 is in force.
+        async fn set_autopilot(
+            &self,
+            request: tonic::Request<super::SetAutopilotRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetAutopilotResponse>,
             tonic::Status,
         >;
         /// Writes a snapshot on the node that is asked.
@@ -18537,6 +18658,51 @@ pub mod cluster_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = HandOverSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Cluster/SetAutopilot" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetAutopilotSvc<T: Cluster>(pub Arc<T>);
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::SetAutopilotRequest>
+                    for SetAutopilotSvc<T> {
+                        type Response = super::SetAutopilotResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetAutopilotRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::set_autopilot(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetAutopilotSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -19681,6 +19847,10 @@ pub struct NodeStatusResponse {
     /// Its verdict on itself.
     #[prost(enumeration = "Fitness", tag = "13")]
     pub fitness: i32,
+    /// The time since it last lost or gave up the lead, in milliseconds. Absent if it has not done so
+    /// since its start, or since the autopilot was set. Only with `status`.
+    #[prost(uint64, optional, tag = "14")]
+    pub led_ago_ms: ::core::option::Option<u64>,
 }
 impl ::prost::Name for NodeStatusResponse {
     const NAME: &'static str = "NodeStatusResponse";

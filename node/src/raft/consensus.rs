@@ -23,6 +23,7 @@ mod step_down;
 mod validation;
 mod vote_floor;
 
+pub(crate) use membership::MAX_CAUGHT_UP_LAG;
 pub use membership::removed_nodes;
 pub use proto::v1::Role;
 
@@ -141,6 +142,8 @@ pub struct RaftStatus {
     pub purged: u64,
     /// The voters. During a membership change, these are the new ones.
     pub voters: BTreeSet<NodeId>,
+    /// The voters before a membership change that is under way. Otherwise the same as `voters`.
+    pub old_voters: BTreeSet<NodeId>,
     /// True during joint consensus, when decisions need majorities of the old and of the new voters.
     pub joint: bool,
     /// The log id of the current membership.
@@ -270,6 +273,7 @@ impl Consensus {
             snapshot: index(&metrics.snapshot),
             purged: index(&metrics.purged),
             voters: configs.last().cloned().unwrap_or_default(),
+            old_voters: configs.first().cloned().unwrap_or_default(),
             joint: configs.len() > 1,
             membership: *membership.log_id(),
             members: membership.nodes().map(|(id, member)| (*id, member.clone())).collect(),

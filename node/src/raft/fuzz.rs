@@ -34,7 +34,8 @@ fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Form
 
 fn membership() -> openraft::Membership<u64, Member> {
     let member = |id: u64| {
-        (id, Member { peer: format!("10.0.0.{id}:7001"), api: "n:7000".into(), instance: [id as u8; 16] })
+        let peer = format!("10.0.0.{id}:7001");
+        (id, Member { peer, api: "n:7000".into(), instance: [id as u8; 16], eligibility: None })
     };
     let members: BTreeMap<u64, Member> = (1..=4).map(member).collect();
     let configs = vec![[1, 2, 3].into(), [2, 3].into()];

@@ -282,12 +282,13 @@ impl ConnectionPool {
     pub fn resolve(&self, node: NodeId, member: &Member) -> Member {
         let mut overrides = self.overrides.lock();
         let Some(AddressOverride { from, to }) = overrides.get_mut(&node) else { return member.clone() };
-        if from.get_or_insert_with(|| member.clone()) != member {
+        let from = from.get_or_insert_with(|| member.clone());
+        if from.peer != member.peer || from.api != member.api {
             // Removed for good, because the member may later move back to its first address.
             overrides.remove(&node);
             return member.clone();
         }
-        Member { instance: member.instance, ..to.clone() }
+        Member { peer: to.peer.clone(), api: to.api.clone(), ..member.clone() }
     }
 
     /// Returns a client for a member.

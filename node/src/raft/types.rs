@@ -52,6 +52,21 @@ pub struct Member {
     /// The id of its data directory. With another directory, the node may have forgotten its
     /// promises, so it cannot take part.
     pub instance: Instance,
+    /// Set while the autopilot may turn it into a voter. Programs below rule level 6 cannot read a membership
+    /// with this field.
+    #[serde(with = "codec::later")]
+    pub eligibility: Option<Eligibility>,
+}
+
+/// A member's part of the settings of the autopilot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Eligibility {
+    /// Of two voters, the one with the higher priority should lead.
+    pub lead_priority: u32,
+    /// The time after which an absent voter is replaced. It is the same for all eligible members.
+    pub replace_after_ms: u64,
+    /// The time after which a sound node is steady. It is the same for all eligible members.
+    pub steady_for_ms: u64,
 }
 
 impl fmt::Display for Member {
@@ -203,6 +218,18 @@ pub(super) fn membership_from(bytes: &[u8]) -> Result<StoredMembership, InvalidD
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_membership_with_an_eligible_member_takes_the_extended_encoding() {
+        let log = LogId { term: 2, node: 1, index: 9 };
+        let eligible = Eligibility { lead_priority: 0, replace_after_ms: 600_000, steady_for_ms: 60_000 };
+        for (eligibility, version) in [(None, codec::VERSION), (Some(eligible), codec::EXTENDED_VERSION)] {
+            let member = Member { peer: "a:1".into(), api: "a:2".into(), instance: [7; 16], eligibility };
+            let bytes = founding_membership(log, 1, member.clone());
+            assert_eq!(bytes[0], version);
+            assert_eq!(membership_from(&bytes).expect("a membership").get_node(&1), Some(&member));
+        }
+    }
 
     #[test]
     fn a_term_far_above_the_known_one_is_implausible() {

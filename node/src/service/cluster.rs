@@ -2,8 +2,10 @@
 //!
 //! A cluster is formed once. The first call names the voters, and this node asks the others to join. When
 //! they have a leader, it proposes the first transactions of the ledger: genesis, and the registration of
-//! all provinces. From then on, only the leader changes the members. `members` does this.
+//! all provinces. From then on, only the leader changes the members. `members` does this, and
+//! `autopilot` stores the settings with which the leader does it by itself.
 
+mod autopilot;
 mod members;
 
 use super::{Reply, fault_status};
@@ -172,6 +174,13 @@ impl pb::cluster_server::Cluster for ClusterService {
 
     async fn hand_over(&self, request: Request<pb::HandOverRequest>) -> Reply<pb::HandOverResponse> {
         self.handle_hand_over(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn set_autopilot(
+        &self,
+        request: Request<pb::SetAutopilotRequest>,
+    ) -> Reply<pb::SetAutopilotResponse> {
+        self.handle_set_autopilot(ChangeRequest::of(request)?).await.map(Response::new)
     }
 
     async fn snapshot(&self, _request: Request<pb::SnapshotRequest>) -> Reply<pb::SnapshotResponse> {

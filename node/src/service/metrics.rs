@@ -3,6 +3,7 @@
 //! They name no person and no institution, and show no money. So they are open to everybody who can
 //! reach the port. Almost all of them are computed at each scrape.
 
+use crate::autopilot::AutopilotSettings;
 use crate::health::last_survey::Survey;
 use crate::raft::consensus::Role;
 use crate::shared::Shared;
@@ -67,6 +68,7 @@ pub(crate) async fn render(shared: &Arc<Shared>) -> String {
     metrics.gauge("ready", help, is_ready.into());
     add_fitness(&mut metrics, shared.fitness());
     add_consensus(&mut metrics, shared);
+    add_autopilot(&mut metrics, shared);
     add_work(&mut metrics, shared);
     add_state(&mut metrics, shared, &survey);
     add_upkeep(&mut metrics, shared, &survey);
@@ -110,6 +112,21 @@ fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
         "clock_ahead_seconds",
         "The lead of the node's clock over the voters' clocks",
         offset_seconds,
+    );
+}
+
+fn add_autopilot(metrics: &mut Metrics, shared: &Shared) {
+    let is_on = AutopilotSettings::of(&shared.consensus.status().members).is_some();
+    metrics.gauge("autopilot_enabled", "1 while the autopilot of the cluster is on", is_on.into());
+    let done = shared.autopilot.lock().done;
+    let actions =
+        [("replace", done.replacements), ("finish", done.finished_changes), ("hand_over", done.hand_overs)];
+    let actions = actions.map(|(action, count)| (action.to_owned(), count)).to_vec();
+    metrics.counters(
+        "autopilot_actions",
+        "What the autopilot has done while this node led",
+        "action",
+        actions,
     );
 }
 

@@ -1,5 +1,6 @@
 //! The status of this node and of the whole cluster: roles, replication lag, fitness and digests.
 
+use crate::autopilot::AutopilotSettings;
 use crate::health::fitness;
 use crate::health::last_survey::Survey;
 use crate::raft::clocks::describe_duration;
@@ -213,6 +214,7 @@ impl Shared {
             ledger: survey.ledger.clone(),
             time: Some(wire::stamp_to_proto(self.consensus.time())),
             rule_level: survey.rule_level,
+            autopilot: AutopilotSettings::of(&raft_status.members).map(|settings| settings.to_proto()),
             provinces_without_fund: survey.without_fund.iter().map(ToString::to_string).collect(),
         }
     }

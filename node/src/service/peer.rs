@@ -360,6 +360,8 @@ impl pb::peer_server::Peer for PeerService {
             Some(self.shared.node_status(&survey))
         };
 
+        let led_ago = status.as_ref().and_then(|_| self.shared.led_ago());
+
         let wants_newest = request.digest_index == NEWEST_DIGEST;
         let digest_index =
             if wants_newest { self.shared.state.applied().index() } else { request.digest_index };
@@ -382,6 +384,7 @@ impl pb::peer_server::Peer for PeerService {
             term: self.shared.consensus.term(),
             promise: self.shared.consensus.durable_promise(),
             revocations: certificate.map_or_else(Bytes::new, |certificate| certificate.lists_hash()),
+            led_ago_ms: led_ago.map(|ago| ago.as_millis() as u64),
             last_backup_ms: self.shared.last_backup.at().map_or(0, |at| at.0),
         }))
     }

@@ -5,10 +5,12 @@
 //! * [`divergence`] compares digests with the other nodes.
 //! * `promise_check` stops a node that has lost a vote or an acknowledged entry.
 //! * `progress` samples the node's work for its health check. `survey` inspects its disk and its ledger for the status.
+//! * `autopilot` replaces absent voters, and returns the lead to preferred nodes.
 //! * `scrub` reads all files from time to time, and repairs damage.
 //! * `trail` signs the end of the audit trail.
 //! * `warnings` finds problems of the node before they lead to an outage.
 
+pub(crate) mod autopilot;
 pub mod divergence;
 pub(crate) mod heads;
 pub(crate) mod progress;

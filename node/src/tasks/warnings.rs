@@ -30,6 +30,7 @@ impl Shared {
             (Warning::Damage, Vec::from_iter(self.damage_warning())),
             (Warning::Repair, self.state.recovery_notes()),
             (Warning::History, self.history_warnings()),
+            (Warning::NoCandidate, self.no_candidate_warnings()),
         ];
         let mut warnings = Vec::new();
         for (kind, texts) in by_kind {
@@ -62,6 +63,15 @@ impl Shared {
             warnings.push(format!("the history is not signed here: {error}"));
         }
         warnings
+    }
+
+    fn no_candidate_warnings(&self) -> Vec<String> {
+        let describe = |voter| {
+            format!(
+                "voter {voter} is absent, and no learner can replace it: start it, or name a sound learner (gongji cluster autopilot)"
+            )
+        };
+        self.autopilot.lock().without_candidate.iter().map(describe).collect()
     }
 
     fn copy_warning(&self) -> Option<String> {

@@ -108,6 +108,7 @@ const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Cluster/Promote", MAY_CHANGE_MEMBERS),
     ("/gongji.v1.Cluster/Demote", MAY_CHANGE_MEMBERS),
     ("/gongji.v1.Cluster/Remove", MAY_CHANGE_MEMBERS),
+    ("/gongji.v1.Cluster/SetAutopilot", MAY_CHANGE_MEMBERS),
 ];
 
 /// The methods that every name may call, at every node.

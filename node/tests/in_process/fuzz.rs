@@ -14,8 +14,8 @@ use tonic::{Code, Request, Status};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Methods that change the membership or write much. They are not fuzzed.
-const EXCLUDED_METHODS: [&str; 7] =
-    ["AddLearner", "Promote", "Demote", "Remove", "HandOver", "Snapshot", "Audit"];
+const EXCLUDED_METHODS: [&str; 8] =
+    ["AddLearner", "Promote", "Demote", "Remove", "HandOver", "SetAutopilot", "Snapshot", "Audit"];
 const REQUEST: &str = "0193f5a0-0000-7000-8000-000000000001";
 const PERSON: &str = "0193f5a0-0000-7000-8000-000000000002";
 

@@ -175,7 +175,7 @@ impl SimNodes {
     /// A node's entry in the membership. A node that was never up has no instance id yet.
     pub fn member(&self, id: NodeId) -> Member {
         let instance = self.with_node(id, |sim_node| sim_node.instance).unwrap_or_default();
-        Member { peer: id.to_string(), api: id.to_string(), instance }
+        Member { peer: id.to_string(), api: id.to_string(), instance, eligibility: None }
     }
 
     /// Changes the behaviour of all disks, now and after restarts.

@@ -186,8 +186,20 @@ fn files_do_not_import_each_other_in_a_circle() {
 #[test]
 fn no_folder_of_the_node_imports_one_above_it() {
     let layers = [
-        "server", "console", "service", "tasks", "shared", "notary", "offline", "listener", "propose",
-        "read", "raft", "trust", "health",
+        "server",
+        "console",
+        "service",
+        "tasks",
+        "shared",
+        "autopilot",
+        "notary",
+        "offline",
+        "listener",
+        "propose",
+        "read",
+        "raft",
+        "trust",
+        "health",
     ];
     let layer = |name: &String| {
         let place = layers.iter().position(|layer| layer == name);

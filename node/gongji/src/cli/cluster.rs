@@ -1,5 +1,7 @@
 //! `gongji cluster`: forms a cluster and changes its members.
 
+mod autopilot;
+
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
 use crate::remote::status;
@@ -86,6 +88,8 @@ pub enum ClusterCommand {
         #[arg(short, long, value_enum, default_value = "table")]
         output: Output,
     },
+    /// Lets the cluster replace absent voters, and return the lead to preferred nodes. Without options, shows the settings
+    Autopilot(autopilot::AutopilotArgs),
     /// Writes a snapshot on the node at --addr
     Snapshot {
         #[command(flatten)]
@@ -224,6 +228,7 @@ let learners = learners.len();
             let reply = Operator::connect(&nodes).await?.change("hand-over", hand_over).await?;
             output.print(&reply, || show::line(tr!("{} leads", node_label(reply.leader))));
         }
+        ClusterCommand::Autopilot(args) => autopilot::run(args).await?,
         ClusterCommand::Snapshot { nodes, output } => {
             let node = connect(&nodes, Purpose::Operate).await?;
             let response = node.cluster().snapshot(v1::SnapshotRequest {}).await;
@@ -242,7 +247,7 @@ let learners = learners.len();
     Ok(Exit::Done)
 }
 
-/// Adds the new node, makes it a voter if the lost one was, and removes the lost one. After an
+/// Adds the new node, makes it a voter if the lost one is, and removes the lost one. After an
 /// interruption, the command continues with the first missing step.
 async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliError> {
     let new = member.node;
@@ -252,20 +257,23 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     }
     let operator = Operator::connect(nodes).await?;
     let members = operator.node.status().await?.nodes;
-    let was_voter = members.iter().find(|status| status.node == lost).map(|status| status.voter);
-    if was_voter.is_none() && members.iter().all(|status| status.node != new) {
+    let is_member = members.iter().any(|status| status.node == lost);
+    if !is_member && members.iter().all(|status| status.node != new) {
         let text = tr!("node {lost} is not a member", lost);
         return Err(operator.node.call_error("replace")(proto::status::status(Reason::MemberUnknown, &text)));
     }
     let added = operator.add_learner(member).await?;
     show::line(tr!("{} is a member and is catching up", node_label(new)));
     operator.wait_for_catch_up(new, added.index).await?;
-    if was_voter == Some(true) {
+    // The autopilot may have given its vote to another node meanwhile.
+    let members = operator.node.status().await?.nodes;
+    if members.iter().any(|status| status.node == lost && status.voter) {
         operator.promote(new).await?;
         show::line(tr!("{} votes", node_label(new)));
         operator.demote(lost).await?;
     }
-    if was_voter.is_some() {
+    if is_member {
+        operator.pass_on_eligibility(lost, new).await?;
         operator.remove(lost).await?;
     }
     show::line(tr!("{} is no longer a member; its id is never used again", node_label(lost)));

@@ -7,6 +7,7 @@ use language::relayed::{NOTE, TIME};
 use node::raft::clocks;
 use proto::v1;
 use provinces::{node_label, province};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use textwrap::core::display_width;
 
@@ -36,6 +37,7 @@ pub fn render(status: &v1::StatusResponse) -> String {
     }
     let mut lines = vec![headline(status), nodes(status)];
     lines.extend(programs(status));
+    lines.extend(status.autopilot.as_ref().map(|settings| describe_autopilot(Some(settings))));
     lines.extend(scrubbing(status));
     lines.extend(quorum_advice(status));
     if status.compared_index > 0 {
@@ -85,6 +87,30 @@ fn programs(status: &v1::StatusResponse) -> Vec<String> {
     let in_force = (status.rule_level > u32::from(ledger::level::BEFORE_GENESIS))
         .then(|| tr!("rules of level {} are in force", status.rule_level));
     lines.chain(in_force).collect()
+}
+
+/// Describes the settings of the autopilot, or says that it is off.
+pub fn describe_autopilot(settings: Option<&v1::Autopilot>) -> String {
+    let Some(settings) = settings else { return tr!("the autopilot is off") };
+    let time = |ms| TIME.translate(&clocks::describe_duration(ms));
+    let list = |nodes: &[v1::EligibleNode]| {
+        nodes.iter().map(|eligible| eligible.node.to_string()).collect::<Vec<_>>().join(", ")
+    };
+    let mut lines = vec![
+        tr!(
+            "the autopilot is on: it replaces a voter after {absence} of absence, by a learner that has been sound for {steady}",
+            time(settings.replace_after_ms),
+            time(settings.steady_for_ms)
+        ),
+        tr!("nodes that may vote: {}", list(&settings.may_vote)),
+    ];
+    let mut preferred = settings.may_vote.clone();
+    preferred.retain(|eligible| eligible.lead_priority > 0);
+    preferred.sort_by_key(|eligible| Reverse(eligible.lead_priority));
+    if !preferred.is_empty() {
+        lines.push(tr!("nodes that should lead, in this order: {}", list(&preferred)));
+    }
+    lines.join("\n ")
 }
 
 /// The progress of the nodes that are in the middle of reading their files.

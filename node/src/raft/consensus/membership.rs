@@ -4,7 +4,7 @@
 //! the [`RaftStatus`] that its caller has checked, and fails if the membership has changed since.
 
 use super::{Consensus, RaftStatus, Role};
-use crate::raft::types::{InvalidData, Member, MembershipRecord, NodeId, TypeConfig};
+use crate::raft::types::{InvalidData, Member, MembershipRecord, NodeId, TypeConfig, from_raft_log_id};
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{InitializeError, RaftError};
@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The maximum number of entries that a member may lack and still count as caught up.
-const MAX_CAUGHT_UP_LAG: u64 = 1_000;
+pub(crate) const MAX_CAUGHT_UP_LAG: u64 = 1_000;
 
 /// The ids of removed members, from the membership in the state.
 pub fn removed_nodes(membership: &[u8]) -> Result<BTreeSet<NodeId>, InvalidData> {
@@ -29,6 +29,12 @@ impl RaftStatus {
         let matched = self.matched.get(&node).copied().unwrap_or(0);
         let lag = self.last_log.saturating_sub(matched);
         self.responsive.contains(&node) && lag <= MAX_CAUGHT_UP_LAG
+    }
+
+    /// On the leader: true if an earlier leader has written the current membership.
+    pub fn is_membership_inherited(&self) -> bool {
+        let written = self.membership.as_ref().map(from_raft_log_id);
+        written.is_some_and(|at| at.term != self.term || at.node != self.node)
     }
 }
 
@@ -62,7 +68,22 @@ impl Consensus {
         member: Member,
         observed: &RaftStatus,
     ) -> Result<u64, String> {
-        self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(node, member)])), observed).await
+        self.set_members(BTreeMap::from([(node, member)]), observed).await
+    }
+
+    /// Changes the entries of members.
+    pub async fn set_members(
+        &self,
+        members: BTreeMap<NodeId, Member>,
+        observed: &RaftStatus,
+    ) -> Result<u64, String> {
+        self.change_membership(ChangeMembers::SetNodes(members), observed).await
+    }
+
+    /// Makes these members the voters, and all others learners. With the voters of `observed`, it finishes a change
+    /// that was interrupted.
+    pub async fn set_voters(&self, voters: BTreeSet<NodeId>, observed: &RaftStatus) -> Result<u64, String> {
+        self.change_membership(ChangeMembers::ReplaceAllVoters(voters), observed).await
     }
 
     /// Turns a learner into a voter.

@@ -35,8 +35,8 @@ type NodeClient = pb::cluster_client::ClusterClient<Channel>;
 
 /// A request to change the members, and the operator who made it.
 pub(super) struct ChangeRequest<T> {
-    request: T,
-    operator: String,
+    pub request: T,
+    pub operator: String,
 }
 
 impl<T> ChangeRequest<T> {
@@ -145,7 +145,7 @@ impl ClusterService {
             let message = format!("node {node} at {member} has another data directory");
             return Err(status::status(Reason::WrongInstance, &message));
         }
-        Ok(member)
+        Ok(Member { eligibility: existing.eligibility, ..member })
     }
 
     /// Asks a node for its id, at its address for clients. Returns its entry for the membership.
@@ -332,7 +332,7 @@ impl ClusterService {
     }
 
     /// Refuses a change if another node leads, and names the leader.
-    fn check_is_leader(&self) -> Result<(), Status> {
+    pub(super) fn check_is_leader(&self) -> Result<(), Status> {
         if self.shared.consensus.leads() {
             return Ok(());
         }
@@ -369,7 +369,7 @@ struct QuorumShortfall {
     needed: usize,
 }
 
-fn membership_changing(error: &str) -> Status {
+pub(super) fn membership_changing(error: &str) -> Status {
     status::status(Reason::MembershipChanging, error)
 }
 
@@ -377,7 +377,7 @@ fn not_handed_over(reason: &str) -> Status {
     status::status(Reason::NotHandedOver, reason)
 }
 
-fn unknown_member(node: NodeId) -> Status {
+pub(super) fn unknown_member(node: NodeId) -> Status {
     status::status(Reason::MemberUnknown, &format!("node {node} is not a member"))
 }
 

@@ -1,0 +1,139 @@
+//! Runs the [autopilot](crate::autopilot): samples the members while this node leads, and carries out each decision.
+
+use crate::autopilot::{Action, AutopilotSettings, History, Reports, decide};
+use crate::raft::{NodeId, RaftStatus};
+use crate::shared::{Shared, StatusDetail, until_stop};
+use proto::v1::Fitness;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout};
+
+/// The longest interval of the samples. It is also that of a node whose autopilot is off.
+const MAX_SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+/// The number of samples within the shorter one of the two times in the settings, if the interval is not the longest.
+const MIN_SAMPLES: u32 = 4;
+/// The time for which an action is awaited. A change of the voters goes on after it.
+const ACTION_TIMEOUT: Duration = Duration::from_secs(30);
+/// The name of the autopilot in the trail.
+const TRAIL_NAME: &str = "autopilot";
+
+/// Runs until the node stops.
+pub(crate) async fn run(shared: Arc<Shared>) {
+    let rounds = async {
+        let mut history = None;
+        loop {
+            sleep(sample_interval(&shared.consensus.status())).await;
+            history = sample(&shared, history).await;
+            act(&shared, history.as_ref()).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = until_stop(shared.stopping.clone()) => {}
+        () = rounds => {}
+    }
+}
+
+fn sample_interval(status: &RaftStatus) -> Duration {
+    let Some(settings) = AutopilotSettings::of(&status.members) else { return MAX_SAMPLE_INTERVAL };
+    MAX_SAMPLE_INTERVAL.min(settings.replace_after.min(settings.steady_for) / MIN_SAMPLES)
+}
+
+/// Adds a sample to the history. There is none unless the autopilot is on, and this node is a fit leader: an unfit one
+/// would blame the others for its own fault.
+async fn sample(shared: &Arc<Shared>, history: Option<History>) -> Option<History> {
+    let is_fit_leader = || shared.consensus.leads() && shared.fitness() == Fitness::Fit;
+    // Every node notes its role, because the next leader asks for it.
+    shared.led_ago();
+    if !is_fit_leader() {
+        return None;
+    }
+    let reports = fetch_reports(shared).await?;
+    let status = shared.consensus.status();
+    is_fit_leader().then(|| History::after(history, Instant::now(), status, &reports, shared.led_ago()))
+}
+
+/// Asks the voters, and the learners that may vote, for their status. None if the autopilot is off.
+async fn fetch_reports(shared: &Arc<Shared>) -> Option<Reports> {
+    let status = &shared.consensus.status();
+    AutopilotSettings::of(&status.members)?;
+    let reports = shared.call_members(|shared, node, member| async move {
+        // A node that does not acknowledge the leader is absent anyway, and the call might wait for its timeout.
+        let is_relevant = status.voters.contains(&node) || member.eligibility.is_some();
+        if !is_relevant || !status.responsive.contains(&node) {
+            return None;
+        }
+        // With the newest digest, the response would carry the whole membership.
+        shared.fetch_status(node, &member, status.applied, StatusDetail::Full).await.ok()
+    });
+    Some(reports.await)
+}
+
+/// Decides by the history, and carries the decision out.
+async fn act(shared: &Shared, history: Option<&History>) {
+    let decision =
+        history.and_then(|history| Some(decide(&AutopilotSettings::of(&history.status().members)?, history)));
+    let decision = decision.unwrap_or_default();
+    report_missing_candidates(shared, decision.without_candidate);
+    let (Some(action), Some(history)) = (decision.action, history) else { return };
+
+    // The first line stays if this node dies in the middle.
+    record(shared, action, "begun");
+    let outcome = timeout(ACTION_TIMEOUT, execute(shared, action, history.status())).await;
+    match outcome.unwrap_or_else(|_| Err("not decided yet".into())) {
+        Ok(outcome) => {
+            shared.autopilot.lock().count(action);
+            record(shared, action, &outcome);
+        }
+        Err(why) => record(shared, action, &format!("not done: {why}")),
+    }
+}
+
+/// Takes an action, and describes its result. A change fails if the members or the settings have changed since `observed`.
+async fn execute(shared: &Shared, action: Action, observed: &RaftStatus) -> Result<String, String> {
+    let mut voters = observed.voters.clone();
+    match action {
+        Action::HandOver { to } => {
+            let leader = shared.consensus.transfer_leadership(Some(to), ACTION_TIMEOUT).await?;
+            return Ok(format!("node/{leader} leads"));
+        }
+        Action::Replace { voter, learner } => {
+            voters.remove(&voter);
+            voters.insert(learner);
+        }
+        Action::Finish => {}
+    }
+    let index = shared.consensus.set_voters(voters.clone(), observed).await?;
+    Ok(format!("at index {index}, the voters are {voters:?}"))
+}
+
+/// Raises or clears the warning, and records each voter once while it lasts.
+fn report_missing_candidates(shared: &Shared, voters: BTreeSet<NodeId>) {
+    let reported = std::mem::replace(&mut shared.autopilot.lock().without_candidate, voters.clone());
+    for voter in voters.difference(&reported) {
+        record(
+            shared,
+            format!("replace the absent voter node/{voter}"),
+            "not done: no learner can take its place",
+        );
+    }
+}
+
+/// Writes a line to the log and to the trail.
+fn record(shared: &Shared, action: impl ToString, outcome: &str) {
+    let action = action.to_string();
+    tracing::warn!(action, outcome, "the autopilot steps in");
+    if let Some(trail) = shared.admin_log.get() {
+        trail.record(TRAIL_NAME, &action, outcome);
+    }
+}
+
+impl Shared {
+    /// Notes if this node leads, and returns the time since it last lost the lead or gave it up.
+    pub(crate) fn led_ago(&self) -> Option<Duration> {
+        // The status is read under the lock, so that an older one never follows a newer one.
+        let mut autopilot = self.autopilot.lock();
+        autopilot.observe_lead(Instant::now(), &self.consensus.status())
+    }
+}
