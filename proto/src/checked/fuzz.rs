@@ -94,6 +94,7 @@ fn fuzz_between_nodes() {
                 log: Some(pb::Promise { term: 3, last: None, node: 11_000_001 }),
                 membership: Bytes::from_static(&[7; 9]),
                 removed: true,
+                led_ago_ms: None,
             },
         ),
         sealed(11, &pb::RevocationListsRequest { header: header() }),
