@@ -1,11 +1,13 @@
-//! The disk of a real or simulated machine: syncs, the identity of files, and a key-value store.
+//! The disk of a real or simulated machine: reads, syncs, the identity of files, and a key-value store.
 
 use crate::current;
 use crate::fault::Fault;
 use rustix::fs::{AtFlags, StatxFlags, statx};
+use rustix::io::Errno;
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::MetadataExt;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::time::Duration;
 
@@ -56,6 +58,26 @@ fn creation_time(file: &File) -> Option<Duration> {
 /// newer system may report it where an older one did not.
 pub fn is_same_file(left: &str, right: &str) -> bool {
     left.split('-').zip(right.split('-')).all(|(left, right)| left == right)
+}
+
+/// True if the error of a read means that the stored bytes are lost. A disk reports a bad sector as `EIO`. File
+/// systems report a wrong checksum as that, or as `EBADMSG` or `EUCLEAN`.
+pub fn is_unreadable(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG | Errno::UCLEAN))
+}
+
+/// Fails as a read does, if a simulated disk has a bad sector among these bytes of a file.
+pub fn check_readable(path: &Path, bytes: Range<u64>) -> io::Result<()> {
+    match current() {
+        Some(machine) if machine.has_bad_sector(path, bytes) => Err(Errno::IO.into()),
+        _ => Ok(()),
+    }
+}
+
+/// Fills a buffer from an offset of a file.
+pub fn read_exact_at(file: &File, path: &Path, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+    check_readable(path, offset..offset + buffer.len() as u64)?;
+    file.read_exact_at(buffer, offset)
 }
 
 /// Makes a file or the entries of a folder durable.

@@ -19,8 +19,8 @@ mod task;
 mod thread;
 
 pub use disk::{
-    KvChange, KvStore, KvVisitor, SyncCallback, file_id, is_same_file, open_kv_store, sync_all, sync_data,
-    sync_log,
+    KvChange, KvStore, KvVisitor, SyncCallback, check_readable, file_id, is_same_file, is_unreadable,
+    open_kv_store, read_exact_at, sync_all, sync_data, sync_log,
 };
 pub use task::{Task, TaskError, blocking, spawn};
 pub use thread::{Worker, lower_priority, start_thread};
@@ -30,6 +30,7 @@ use futures::future::BoxFuture;
 use std::cell::RefCell;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -46,6 +47,10 @@ pub trait SimulatedMachine: Send + Sync {
     fn random(&self) -> u64;
     /// Identifies the disk. A copy of it has another id.
     fn disk_id(&self) -> u64;
+    /// True if some of these bytes of a file cannot be read.
+    fn has_bad_sector(&self, _path: &Path, _bytes: Range<u64>) -> bool {
+        false
+    }
     /// Makes a file or the entries of a folder durable.
     fn sync(&self, path: &Path) -> io::Result<()>;
     /// Makes the current content of the log files in a folder durable after a while.
