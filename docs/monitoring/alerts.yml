@@ -119,7 +119,7 @@ groups:
         expr: gongji_warning{about="history"} > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not sign the history of the ledger, or nodes have signed different ones"
+          summary: "{{ $labels.instance }} does not sign the history of the ledger, or the histories of nodes differ"
           next: "gongji status names the first log entry. Keep the files of all nodes."
       - alert: GongjiDiskCopied
         expr: gongji_warning{about="copy"} > 0

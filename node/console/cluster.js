@@ -42,7 +42,7 @@ export function newest(status) {
 export function stateOf(node, status) {
   if (node.role === 'ROLE_UNREACHABLE') return 'down';
   if (differing(status).includes(node)) return 'differs';
-  if (node.role === 'ROLE_DOWN') return 'fault';
+  if (node.role === 'ROLE_DOWN' && node.fitness !== 'FITNESS_STARTING') return 'fault';
   if (isUnfit(node)) return 'trouble';
   if (Number(node.lag) >= BEHIND) return 'behind';
   if (node.trouble) return 'trouble';

@@ -96,7 +96,7 @@ export const en = {
   },
   fitness: {
     REMOVED: 'It was removed from the cluster. ', BARRED: 'It does not vote until the others have confirmed its log. ',
-    INSTALLING: 'It does not vote until it has installed the ledger. ',
+    STARTING: 'It is starting. ', INSTALLING: 'It does not vote until it has installed the ledger. ',
     UNCALLED: 'It runs, but cannot be called: check the way to it. ',
     NOT_APPLYING: 'It applies no entries: check its disk and link. ',
     NOT_DECIDING: "It leads, but decides nothing: check the voters' disks, links and clocks. ",

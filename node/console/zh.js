@@ -79,7 +79,7 @@ export const zh = {
   },
   fitness: {
     REMOVED: '已被移出集群。', BARRED: '其他节点确认其日志之前不投票。', INSTALLING: '账本安装完成前不参与投票。',
-    UNCALLED: '正在运行，但无法连接，请检查线路。', NOT_APPLYING: '已停止记账，请检查磁盘和线路。',
+    STARTING: '正在启动。', UNCALLED: '正在运行，但无法连接，请检查线路。', NOT_APPLYING: '已停止记账，请检查磁盘和线路。',
     NOT_DECIDING: '是主节点，却无法提交交易，请检查投票节点的磁盘、线路和时钟。', DISK_HANGS: '磁盘没有响应。',
     CUT_OFF: '无法连接正常的主节点。', LEFT_BEHIND: '主节点未收到其应答，或其落后过多。',
   },

@@ -1,7 +1,7 @@
 //! Starts and stops a node.
 //!
-//! A node starts in this order: it reads its data directory, starts consensus, and listens for
-//! other nodes, for clients and for browsers. It stops in the opposite order.
+//! A node starts in this order: it listens for other nodes, for clients and for browsers, reads its data directory, and
+//! starts consensus. Until then, `service::starting` answers at its ports.
 
 mod port;
 mod recovery;
@@ -11,28 +11,30 @@ use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
 use crate::health::last_backup::LastBackup;
-use crate::listener::{self, Budget, ConnectionLimits, GroupQueues, RateLimiter, Sessions, TlsIdentity};
+use crate::health::start_progress::{Phase, StartProgress};
+use crate::listener::{Budget, GroupQueues, RateLimiter, Sessions};
 use crate::notary::Notary;
 use crate::offline::data_dir::{DataDir, Expected};
 use crate::propose::Proposer;
 use crate::raft::consensus::RaftSettings;
 use crate::raft::log::LogSettings;
 use crate::raft::transport::{ConnectionPool, Transport};
-use crate::raft::{Consensus, Member, NodeId, SnapshotProgress};
+use crate::raft::{Consensus, Member, NodeId, SnapshotProgress, salvage};
 use crate::read::Reads;
+use crate::service::starting::{LentFiles, StartingNode};
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, Shared, until_stop};
 use crate::tasks::{autopilot, divergence, heads, progress, promise_check, scrub, tick, trail};
 use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
-use client::trust::{Audience, Keyring};
+use client::trust::Keyring;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use platform::Task;
 use platform::clock::Clock;
 use platform::fatal::FatalSignal;
 use platform::fault::Fault;
-use port::BoundPort;
+use port::{Connections, Ports};
 use proto::v1::peer_server::PeerServer;
 use recovery::Storage;
 use state::{State, StateSettings};
@@ -41,8 +43,8 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::net::TcpListener;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, oneshot, watch};
+use tonic::service::Routes;
 
 /// The timeout for the leadership transfer of a leader that stops.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -101,13 +103,6 @@ pub struct Settings {
 /// The usual interval at which a leader checks if something has expired.
 pub const TICK_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The three ports of a node, once they accept connections.
-struct Listeners {
-    peers: TcpListener,
-    clients: TcpListener,
-    browsers: TcpListener,
-}
-
 /// A running node.
 ///
 /// Its async methods return boxed futures. Otherwise, the program would compile the whole server a
@@ -120,61 +115,64 @@ pub struct Node {
 }
 
 impl Node {
-    /// Starts a node. Returns as soon as it listens. It may still have to catch up then. Fails with the step
+    /// Starts a node. Returns as soon as it serves. It may still have to catch up then. Fails with the step
     /// that failed, its place, and a hint for the operator.
     pub fn start(settings: Settings) -> BoxFuture<'static, Result<Node, Fault>> {
-        Box::pin(Node::listen_and_start(settings))
+        Node::start_with_progress(settings, StartProgress::default())
     }
 
-    async fn listen_and_start(settings: Settings) -> Result<Node, Fault> {
-        let (peers, peer_address) = BoundPort::bind(&settings.listen_peer, "peers").await?;
-        let (clients, api_address) = BoundPort::bind(&settings.listen_api, "clients").await?;
-        let (browsers, console_address) = BoundPort::bind(&settings.console.listen, "browsers").await?;
-        let addresses = Addresses { peer: peer_address, api: api_address, console: console_address };
+    /// Starts a node, and shows in `progress` how far that is.
+    pub fn start_with_progress(
+        settings: Settings,
+        progress: StartProgress,
+    ) -> BoxFuture<'static, Result<Node, Fault>> {
+        Box::pin(Node::listen_and_start(settings, progress))
+    }
+
+    async fn listen_and_start(settings: Settings, progress: StartProgress) -> Result<Node, Fault> {
+        let ports = Ports::open(&settings).await?;
         let certificate = match &settings.keyring {
             Some(keyring) => Some(Arc::new(Certificate::open(keyring, settings.node, &settings.data_dir)?)),
             None => None,
         };
-        check_security(&settings, addresses)?;
+        check_security(&settings, ports.addresses)?;
+        let connect = |pool: ConnectionPool| pool.with_certificate(certificate);
+        let (data_dir, starting) = open_data_dir(&settings, ports.addresses, progress, connect).await?;
 
-        let (storage, pool) =
-            open_storage(&settings, |pool| pool.with_certificate(certificate.clone())).await?;
-        let listeners =
-            Listeners { peers: peers.listen()?, clients: clients.listen()?, browsers: browsers.listen()? };
-
-        let repair_pool = pool.clone();
-        let state = &storage.state;
-        state.set_part_fetcher(move |membership, part| repair_pool.fetch_part_blocking(membership, part));
-
+        // The ports have a task of their own, because replaying the log blocks this one. It ends when `started` is dropped.
         let admin_log = Arc::new(AdminLog::open(&settings.data_dir));
-        admin_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
+        let (started, has_started) = oneshot::channel::<()>();
+        let connections = ports.accept(&settings, &admin_log);
+        let serving =
+            platform::spawn(connections.serve_start(starting.clone(), admin_log.clone(), has_started));
 
         let console = settings.console.clone();
-        let mut node = Node::assemble(settings, storage, pool, addresses).await?;
-        node.serve(listeners, console, admin_log);
+        let node = async {
+            let storage = Storage::open(data_dir, &settings, &starting).await?;
+            let pool = starting.pool.clone();
+            storage
+                .state
+                .set_part_fetcher(move |membership, part| pool.fetch_part_blocking(membership, part));
+            admin_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
+            Node::assemble(settings, storage, &starting).await
+        };
+        let node = node.await;
+        drop(started);
+        let connections = serving.await?;
+        platform::blocking(move || starting.files.lend_state(None)).await?;
+
+        let mut node = node?;
+        node.serve(connections, console, admin_log);
         Ok(node)
     }
 
     /// Starts the servers for peers, clients and browsers.
-    fn serve(&mut self, listeners: Listeners, console: ConsoleSettings, admin_log: Arc<AdminLog>) {
+    fn serve(&mut self, connections: Connections, console: ConsoleSettings, admin_log: Arc<AdminLog>) {
         let shared = &self.shared;
-        let admin_log = shared.admin_log.get_or_init(|| admin_log);
+        shared.admin_log.get_or_init(|| admin_log);
         self.fatal.spawn_critical("the signatures of the trail", trail::run(shared.clone()));
-        let id = shared.pool.node();
-        let keyring = shared.pool.certificate().map(|certificate| certificate.keyring());
-        let tls = |audience| match audience {
-            Audience::Browsers if console.drill.is_some() => None,
-            audience => Some(TlsIdentity::new(id, keyring?.clone(), audience)),
-        };
-        let accept = |listener, audience_name, max_connections, audience| {
-            listener::connections(listener, audience_name, max_connections, tls(audience), admin_log.clone())
-        };
 
-        let limits = ConnectionLimits::of_this_process();
-        let peers = accept(listeners.peers, "peers", limits.peers, Audience::Nodes);
-        let clients = accept(listeners.clients, "clients", limits.clients, Audience::Clients);
-        let browsers = accept(listeners.browsers, "browsers", limits.browsers, Audience::Browsers);
-
+        let Connections { peers, clients, browsers } = connections;
         let services = serve::client_services(shared.clone());
         let browser_server = console::serve(shared.clone(), services.clone(), console, browsers);
         let peer_server = serve::serve_peers(shared.clone(), peers);
@@ -186,32 +184,35 @@ impl Node {
         ];
     }
 
-    /// Starts a node in a simulation, which delivers its messages. It does not listen. Fails with the step
-    /// that failed, its place, and a hint for the operator.
+    /// Starts a node in a simulation, which delivers its messages. It does not listen: `serve_start` gets the service
+    /// that answers its peers meanwhile. Fails with the step that failed, its place, and a hint for the operator.
     pub fn start_simulated(
         settings: Settings,
         transport: Arc<dyn Transport>,
+        serve_start: Box<dyn FnOnce(Routes) + Send>,
     ) -> BoxFuture<'static, Result<Node, Fault>> {
         Box::pin(async move {
-            let (storage, pool) = open_storage(&settings, |pool| pool.with_transport(transport)).await?;
             let nowhere = SocketAddr::from(([0, 0, 0, 0], 0));
             let addresses = Addresses { peer: nowhere, api: nowhere, console: nowhere };
-            Node::assemble(settings, storage, pool, addresses).await
+            let connect = |pool: ConnectionPool| pool.with_transport(transport);
+            let (data_dir, starting) =
+                open_data_dir(&settings, addresses, StartProgress::default(), connect).await?;
+            serve_start(starting.peer_routes());
+            let storage = Storage::open(data_dir, &settings, &starting).await?;
+            Node::assemble(settings, storage, &starting).await
         })
     }
 
     /// Starts consensus and the background tasks.
-    async fn assemble(
-        settings: Settings,
-        storage: Storage,
-        pool: Arc<ConnectionPool>,
-        addresses: Addresses,
-    ) -> Result<Node, Fault> {
+    async fn assemble(settings: Settings, storage: Storage, starting: &StartingNode) -> Result<Node, Fault> {
         let Storage { data_dir, state, log } = storage;
         let node = settings.node;
+        let pool = starting.pool.clone();
         let last_log_index = log.last_index();
 
         let (applied_sender, applied) = watch::channel(0);
+        let indexes = state.applied().index()..=last_log_index;
+        starting.progress.enter(Phase::Replaying { indexes, applied: applied.clone() });
         let clock = settings.clock.clone();
         let consensus =
             Consensus::start(node, &settings.raft, log, state.clone(), pool.clone(), clock, applied_sender)
@@ -267,8 +268,9 @@ impl Node {
             fatal: fatal.clone(),
             promises_checked,
             recheck_promises: Notify::new(),
+            overruled_peers: Mutex::default(),
             admin_log: OnceLock::new(),
-            addresses,
+            addresses: starting.addresses,
         });
 
         fatal.spawn_critical("the ticks", tick::run(shared.clone()));
@@ -455,20 +457,36 @@ fn check_security(settings: &Settings, addresses: Addresses) -> Result<(), Fault
     Ok(())
 }
 
-/// Opens the data directory. `connect` configures the connections to the peers, which a repair may need.
-async fn open_storage(
+/// Locks the data directory. `connect` configures the connections to the peers, which a repair may need.
+async fn open_data_dir(
     settings: &Settings,
+    addresses: Addresses,
+    progress: StartProgress,
     connect: impl FnOnce(ConnectionPool) -> ConnectionPool,
-) -> Result<(Storage, Arc<ConnectionPool>), Fault> {
+) -> Result<(DataDir, Arc<StartingNode>), Fault> {
     let dir = settings.data_dir.clone();
     let node = settings.node;
     let expected = settings.expected;
-    let data_dir = platform::blocking(move || DataDir::open_for(&dir, node, expected)).await??;
+    let open = move || {
+        let data_dir = DataDir::open_for(&dir, node, expected)?;
+        // No peer may see a log that a crash has left half replaced.
+        salvage::finish_rewrite(&dir.join("log"))?;
+        Ok::<_, Fault>(data_dir)
+    };
+    let data_dir = platform::blocking(open).await??;
     let pool = connect(ConnectionPool::new(node, data_dir.instance, data_dir.cluster()));
     for (moved, member) in &settings.moved {
         pool.override_address(*moved, member.clone());
     }
-    Ok((Storage::open(data_dir, &settings.state, settings.log, &pool).await?, Arc::new(pool)))
+    let starting = StartingNode {
+        pool: Arc::new(pool),
+        files: LentFiles::new(&data_dir),
+        progress,
+        addresses,
+        commit: settings.commit,
+        started: platform::clock::now(),
+    };
+    Ok((data_dir, Arc::new(starting)))
 }
 
 /// Records the count of decisions once the log has been replayed after a start, so that they are not counted twice.
@@ -492,6 +510,7 @@ async fn watch_for_faults(shared: Arc<Shared>, promises_checked: watch::Sender<b
     let fault = tokio::select! {
         biased;
         () = until_stop(shared.stopping.clone()) => return,
+        fault = shared.consensus.overruled() => Some(fault),
         fault = shared.consensus.failed() => Some(fault),
         fault = promise_check::run(shared.clone(), promises_checked) => Some(fault),
         fault = divergence::run(shared.clone()) => Some(fault),

@@ -20,6 +20,7 @@ use parking_lot::Mutex;
 use platform::clock::Clock;
 use platform::fatal::FatalSignal;
 use state::{Decisions, State};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
@@ -103,6 +104,8 @@ pub(crate) struct Shared {
     pub promises_checked: watch::Receiver<bool>,
     /// Wakes the promise check. Used when a message names a promise that this node does not know.
     pub recheck_promises: Notify,
+    /// The nodes that have reported that the cluster has overruled their history, each with an index.
+    pub overruled_peers: Mutex<BTreeMap<NodeId, u64>>,
     /// Set once the node listens. A simulated node has none.
     pub admin_log: OnceLock<Arc<AdminLog>>,
     pub addresses: Addresses,
@@ -112,6 +115,21 @@ impl Shared {
     /// True until a node whose data directory is a copy has caught up.
     pub fn is_copy(&self) -> bool {
         self.data_dir.lock().as_ref().is_some_and(DataDir::is_copy)
+    }
+
+    /// Notes that a peer has applied an entry that the leader lacks. The trail keeps that beyond a restart.
+    pub fn note_overruled(&self, node: NodeId, index: u64) {
+        if self.overruled_peers.lock().insert(node, index).is_some() {
+            return;
+        }
+        tracing::error!(
+            node,
+            index,
+            "acknowledged payments may be lost: the node has entries that the cluster lacks"
+        );
+        if let Some(admin_log) = self.admin_log.get() {
+            admin_log.record(&format!("node/{node}"), "overruled", &format!("at log index {index}"));
+        }
     }
 
     /// True if another node was removed from the cluster, as far as this node knows.

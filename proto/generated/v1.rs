@@ -351,6 +351,8 @@ pub enum Reason {
     NotProvedYet = 9024,
     /// The cluster accepts only messages that their senders have signed.
     SealMissing = 9025,
+    /// The node is starting, and cannot serve yet. This call has not proposed anything.
+    NodeStarting = 9026,
     /// The node has another data directory than the one in the membership, or has forgotten its
     /// promises.
     WrongInstance = 9030,
@@ -530,6 +532,7 @@ impl Reason {
             Self::IndexInFuture => "REASON_INDEX_IN_FUTURE",
             Self::NotProvedYet => "REASON_NOT_PROVED_YET",
             Self::SealMissing => "REASON_SEAL_MISSING",
+            Self::NodeStarting => "REASON_NODE_STARTING",
             Self::WrongInstance => "REASON_WRONG_INSTANCE",
             Self::MemberRemoved => "REASON_MEMBER_REMOVED",
             Self::MemberAbsent => "REASON_MEMBER_ABSENT",
@@ -696,6 +699,7 @@ impl Reason {
             "REASON_INDEX_IN_FUTURE" => Some(Self::IndexInFuture),
             "REASON_NOT_PROVED_YET" => Some(Self::NotProvedYet),
             "REASON_SEAL_MISSING" => Some(Self::SealMissing),
+            "REASON_NODE_STARTING" => Some(Self::NodeStarting),
             "REASON_WRONG_INSTANCE" => Some(Self::WrongInstance),
             "REASON_MEMBER_REMOVED" => Some(Self::MemberRemoved),
             "REASON_MEMBER_ABSENT" => Some(Self::MemberAbsent),
@@ -17431,7 +17435,7 @@ pub enum Role {
     Candidate = 3,
     /// A node without a vote.
     Learner = 4,
-    /// A node that is stopping, or that has found a fault in itself.
+    /// A node that is starting or stopping, or that has found a fault in itself.
     Down = 5,
     /// A node that does not answer.
     Unreachable = 6,
@@ -17559,6 +17563,8 @@ pub enum Fitness {
     CutOff = 9,
     /// It takes itself for fit, but the leader does not hear it, or it lacks over 1000 entries.
     LeftBehind = 10,
+    /// It is starting: it reads or repairs its files, or builds its indexes. `trouble` has its progress.
+    Starting = 11,
 }
 impl Fitness {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -17578,6 +17584,7 @@ impl Fitness {
             Self::DiskHangs => "FITNESS_DISK_HANGS",
             Self::CutOff => "FITNESS_CUT_OFF",
             Self::LeftBehind => "FITNESS_LEFT_BEHIND",
+            Self::Starting => "FITNESS_STARTING",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -17594,6 +17601,7 @@ impl Fitness {
             "FITNESS_DISK_HANGS" => Some(Self::DiskHangs),
             "FITNESS_CUT_OFF" => Some(Self::CutOff),
             "FITNESS_LEFT_BEHIND" => Some(Self::LeftBehind),
+            "FITNESS_STARTING" => Some(Self::Starting),
             _ => None,
         }
     }
@@ -19664,6 +19672,155 @@ impl ::prost::Name for GetRecordsResponse {
         "/gongji.v1.GetRecordsResponse".into()
     }
 }
+/// A request for the end of the Raft log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DescribeLogRequest {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+}
+impl ::prost::Name for DescribeLogRequest {
+    const NAME: &'static str = "DescribeLogRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.DescribeLogRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.DescribeLogRequest".into()
+    }
+}
+/// The end of a Raft log.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DescribeLogResponse {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+    /// The last entry of each run of intact records. An intact log has one.
+    #[prost(message, repeated, tag = "2")]
+    pub ends: ::prost::alloc::vec::Vec<LogPosition>,
+    /// The last entry that is known to have been synced or committed, even if it cannot be read.
+    #[prost(message, optional, tag = "3")]
+    pub durable: ::core::option::Option<LogPosition>,
+    /// True if the node leads, and a quorum has confirmed that since the request arrived.
+    #[prost(bool, tag = "4")]
+    pub leads: bool,
+    /// The newest membership that the node can read, as in a log entry.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub membership: ::prost::bytes::Bytes,
+}
+impl ::prost::Name for DescribeLogResponse {
+    const NAME: &'static str = "DescribeLogResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.DescribeLogResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.DescribeLogResponse".into()
+    }
+}
+/// A request for entries of the Raft log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetEntriesRequest {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+    /// The first index.
+    #[prost(uint64, tag = "2")]
+    pub first: u64,
+    /// The last index. If the answer would be too large, it has the later entries.
+    #[prost(uint64, tag = "3")]
+    pub last: u64,
+}
+impl ::prost::Name for GetEntriesRequest {
+    const NAME: &'static str = "GetEntriesRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetEntriesRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetEntriesRequest".into()
+    }
+}
+/// Entries of the Raft log.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetEntriesResponse {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+    /// The wanted entries that the node can read.
+    #[prost(message, repeated, tag = "2")]
+    pub runs: ::prost::alloc::vec::Vec<EntryRun>,
+    /// The last entry that the node has purged. Absent if there is none.
+    #[prost(message, optional, tag = "3")]
+    pub purged: ::core::option::Option<LogPosition>,
+}
+impl ::prost::Name for GetEntriesResponse {
+    const NAME: &'static str = "GetEntriesResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetEntriesResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetEntriesResponse".into()
+    }
+}
+/// Entries that have followed one another in a log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EntryRun {
+    /// The entry before the first one. Absent if there is none, or if it is not known.
+    #[prost(message, optional, tag = "1")]
+    pub previous: ::core::option::Option<LogPosition>,
+    /// The entries, encoded by the node.
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub entries: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+impl ::prost::Name for EntryRun {
+    const NAME: &'static str = "EntryRun";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.EntryRun".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.EntryRun".into()
+    }
+}
+/// The cluster has overruled the history of the sender.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportOverruledRequest {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+    /// An index at which the sender has applied another entry than the leader's.
+    #[prost(uint64, tag = "2")]
+    pub index: u64,
+}
+impl ::prost::Name for ReportOverruledRequest {
+    const NAME: &'static str = "ReportOverruledRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportOverruledRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportOverruledRequest".into()
+    }
+}
+/// The report was noted.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportOverruledResponse {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+}
+impl ::prost::Name for ReportOverruledResponse {
+    const NAME: &'static str = "ReportOverruledResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportOverruledResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportOverruledResponse".into()
+    }
+}
 /// The snapshot was received.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct InstallSnapshotResponse {
@@ -20340,6 +20497,80 @@ pub mod peer_client {
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetRecords"));
             self.inner.unary(req, path, codec).await
         }
+        /// Says how the node's Raft log ends, for a node whose own is damaged. A starting node answers, too.
+        pub async fn describe_log(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DescribeLogRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLogResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::checked::Checked::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/DescribeLog",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "DescribeLog"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns entries of the Raft log, for a node whose own are damaged. A starting node answers, too.
+        pub async fn get_entries(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetEntriesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetEntriesResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::checked::Checked::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/GetEntries",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetEntries"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Reports that the leader's log lacks entries which the sender has applied. The sender then stops.
+        pub async fn report_overruled(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReportOverruledRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportOverruledResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::checked::Checked::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/ReportOverruled",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "ReportOverruled"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Forwards transactions to the leader.
         pub async fn propose(
             &mut self,
@@ -20581,6 +20812,30 @@ pub mod peer_server {
             request: tonic::Request<super::GetRecordsRequest>,
         ) -> std::result::Result<
             tonic::Response<super::GetRecordsResponse>,
+            tonic::Status,
+        >;
+        /// Says how the node's Raft log ends, for a node whose own is damaged. A starting node answers, too.
+        async fn describe_log(
+            &self,
+            request: tonic::Request<super::DescribeLogRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLogResponse>,
+            tonic::Status,
+        >;
+        /// Returns entries of the Raft log, for a node whose own are damaged. A starting node answers, too.
+        async fn get_entries(
+            &self,
+            request: tonic::Request<super::GetEntriesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetEntriesResponse>,
+            tonic::Status,
+        >;
+        /// Reports that the leader's log lacks entries which the sender has applied. The sender then stops.
+        async fn report_overruled(
+            &self,
+            request: tonic::Request<super::ReportOverruledRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportOverruledResponse>,
             tonic::Status,
         >;
         /// Forwards transactions to the leader.
@@ -21179,6 +21434,137 @@ pub mod peer_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetRecordsSvc(inner);
+                        let codec = crate::checked::Checked::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Peer/DescribeLog" => {
+                    #[allow(non_camel_case_types)]
+                    struct DescribeLogSvc<T: Peer>(pub Arc<T>);
+                    impl<T: Peer> tonic::server::UnaryService<super::DescribeLogRequest>
+                    for DescribeLogSvc<T> {
+                        type Response = super::DescribeLogResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DescribeLogRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peer>::describe_log(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DescribeLogSvc(inner);
+                        let codec = crate::checked::Checked::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Peer/GetEntries" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetEntriesSvc<T: Peer>(pub Arc<T>);
+                    impl<T: Peer> tonic::server::UnaryService<super::GetEntriesRequest>
+                    for GetEntriesSvc<T> {
+                        type Response = super::GetEntriesResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetEntriesRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peer>::get_entries(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetEntriesSvc(inner);
+                        let codec = crate::checked::Checked::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Peer/ReportOverruled" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportOverruledSvc<T: Peer>(pub Arc<T>);
+                    impl<
+                        T: Peer,
+                    > tonic::server::UnaryService<super::ReportOverruledRequest>
+                    for ReportOverruledSvc<T> {
+                        type Response = super::ReportOverruledResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportOverruledRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peer>::report_overruled(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportOverruledSvc(inner);
                         let codec = crate::checked::Checked::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

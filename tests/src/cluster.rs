@@ -136,11 +136,26 @@ impl Cluster {
 
     /// Starts a node and waits until it is ready. Returns its exit if it ends instead.
     pub async fn try_start_node(&mut self, node_index: usize) -> Result<(), Exit> {
+        self.begin_start(node_index)?;
+        self.ready(node_index).await
+    }
+
+    /// Starts nodes that may need one another to get ready, and waits for all of them.
+    pub async fn start_together(&mut self, node_indexes: &[usize]) {
+        for node_index in node_indexes {
+            self.begin_start(*node_index).expect("the program runs");
+        }
+        for node_index in node_indexes {
+            self.ready(*node_index).await.unwrap_or_else(|exit| panic!("node {node_index}: {exit}"));
+        }
+    }
+
+    fn begin_start(&mut self, node_index: usize) -> Result<(), Exit> {
         self.spawn(node_index)?;
         self.nodes[node_index].flags.retain(|flag| flag != "--copied");
         let process = self.pid(node_index);
         self.processes.lock().insert(process, node_index);
-        self.ready(node_index).await
+        Ok(())
     }
 
     /// Starts a node and waits until it is ready.

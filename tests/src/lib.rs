@@ -7,7 +7,7 @@
 //! * [`recorder`] and [`traffic`] make a random workload with the answers that are expected.
 //! * [`replay`] and [`read_values`] compare the nodes with the oracle, a reference ledger in memory.
 //! * [`scenario`] joins a cluster, its workload and all checkers.
-//! * [`corruption`] damages files, and [`attack`] is a hostile client.
+//! * [`corruption`], [`bad_sector`] and [`log_damage`] damage files, and [`attack`] is a hostile client.
 //! * [`chaos`] injects every fault into real processes. [`power`] cuts the power of a real node.
 //!
 //! Without processes:
@@ -15,10 +15,12 @@
 //! * [`storage`] checks the log and the state after crashes and flipped bits.
 
 pub mod attack;
+pub mod bad_sector;
 pub mod chaos;
 pub mod cluster;
 pub mod corruption;
 pub mod harness;
+pub mod log_damage;
 pub mod power;
 pub mod program;
 pub mod read_values;

@@ -7,7 +7,7 @@ use country::hospital;
 use rustix::fs::{Mode, OFlags};
 use rustix::process::Signal;
 use serde_json::Value;
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 use testbed::cluster::CONVERGE_TIMEOUT;
@@ -121,7 +121,7 @@ fn a_port_in_use_is_named() {
 }
 
 #[test]
-fn a_node_that_reads_its_data_takes_no_connections_and_can_be_stopped() {
+fn a_node_that_reads_its_data_says_so_and_can_be_stopped() {
     run(async |_| {
         let mut cluster = Cluster::start(Options { voters: 1, learners: 0, ..Options::default() }).await;
         cluster.terminate(0).await;
@@ -139,7 +139,10 @@ fn a_node_that_reads_its_data_takes_no_connections_and_can_be_stopped() {
         let mut server = Server::start(command, &cluster.path().join("slow.log"), None).expect("it runs");
         let open = || rustix::fs::open(&current, OFlags::WRONLY | OFlags::NONBLOCK, Mode::empty()).ok();
         let _pipe = wait_for(CONVERGE_TIMEOUT, "the node reads its state", async || open()).await;
-        assert!(TcpStream::connect(&node.clients).is_err(), "a balancer would take it for ready");
+        let status = program::run(["status", "--addr", &cluster.address(0)], b"");
+        assert!(status.code != Some(0) && status.stdout.contains("it reads its files"), "{status:?}");
+        let audit = program::run(["audit", "--addr", &cluster.address(0)], b"");
+        assert!(audit.code != Some(0) && audit.stderr.contains("is starting"), "{audit:?}");
         server.signal(Signal::TERM);
         let exit = server.wait(CONVERGE_TIMEOUT).await;
         assert!(exit.code == Some(0) && exit.stderr.contains("before the node was ready"), "{exit}");

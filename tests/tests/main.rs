@@ -21,6 +21,7 @@ mod hosts;
 mod hung_readers;
 mod kill_leader;
 mod log_reader;
+mod log_repair;
 mod lost_disk;
 mod manual;
 mod reads;

@@ -147,8 +147,8 @@ fn a_node_that_was_damaged_while_it_was_stopped_repairs_itself_when_it_starts() 
         let mut scenario = idle_scenario(seed).await;
         for (pattern, offset_in, expected) in [
             (&["pages/"][..], (|_| 60) as OffsetIn, "mended with the snapshot of another node"),
-            (&[".wal"], |_| 10, "written again behind the state"),
-            (&[".wal"], end, "mended with the snapshot of another node"),
+            (&[".wal"], |_| 10, "written again entry by entry"),
+            (&[".wal"], end, "written again entry by entry"),
             (&["VOTE"], middle, "written again from the log"),
             (&["LIST", "CURRENT"], |_| 9, "mended with the snapshot of another node"),
         ] {

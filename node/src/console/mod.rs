@@ -32,9 +32,7 @@ use std::sync::Arc;
 use tonic::codegen::http::StatusCode;
 
 /// The flow-control window of a connection, in bytes.
-const WINDOW_BYTES: u32 = 256 << 10;
-/// The format of the metrics.
-const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+pub(crate) const WINDOW_BYTES: u32 = 256 << 10;
 
 /// The settings of the console's port.
 #[derive(Clone, Debug, Default)]
@@ -70,7 +68,9 @@ pub(crate) async fn serve(
         .route("/readyz", get(async move || readiness(&for_readiness).await))
         .route(
             "/metrics",
-            get(async move || ([("content-type", OPEN_METRICS)], metrics::render(&for_metrics).await)),
+            get(async move || {
+                ([("content-type", metrics::OPEN_METRICS)], metrics::render(&for_metrics).await)
+            }),
         );
     if let Some(file) = drill {
         let start = async move || match std::fs::write(file, "") {

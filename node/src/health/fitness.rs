@@ -149,6 +149,7 @@ pub(crate) fn reason(fitness: Fitness) -> Option<&'static str> {
     Some(match fitness {
         Fitness::Unspecified | Fitness::Fit => return None,
         Fitness::Removed => "it was removed from the cluster",
+        Fitness::Starting => "it is starting",
         Fitness::Barred => "it does not vote until the other voters have confirmed its log",
         Fitness::Installing => "it does not vote until it has installed the ledger",
         Fitness::Uncalled => "it runs, but cannot be called: check the way to its port for other nodes",

@@ -9,13 +9,16 @@
 //! * `membership`: membership changes and leadership transfer.
 //! * `peer_requests`: handles the Raft messages of other nodes, after `validation` has checked them.
 //! * `compaction`: purges the entries that a snapshot covers. `scrub` purges a damaged log file.
+//! * `lend`: answers a peer that repairs its log. `overruled`: notices a leader that lacks an applied entry.
 //! * `vote_floor`: restricts the vote of a node whose data directory is a copy.
 //! * [`clocks`]: detects clock skew, and stamps entries.
 
 pub mod clocks;
 mod compaction;
 mod election;
+mod lend;
 mod membership;
+mod overruled;
 mod peer_requests;
 mod read_index;
 mod scrub;
@@ -178,6 +181,8 @@ pub struct Consensus {
     last_calls: Arc<Mutex<BTreeMap<NodeId, Instant>>>,
     /// The time of the last log line about a refused message.
     last_refusal_logged: Arc<Mutex<Option<Instant>>>,
+    /// The index at which a leader has another entry than the one that this node has applied.
+    overruled: watch::Sender<Option<u64>>,
     /// True once this node knows that it was removed from the cluster.
     pub removed: watch::Sender<bool>,
 }
@@ -220,6 +225,7 @@ impl Consensus {
             stream_ended: Arc::default(),
             last_calls: Arc::default(),
             last_refusal_logged: Arc::default(),
+            overruled: watch::Sender::new(None),
             removed: watch::Sender::new(false),
         })
     }

@@ -8,14 +8,19 @@
 //! with the unsynced pages.
 //!
 //! * `records` has the encoding of what is stored, and `vote_copy` a second copy of the vote.
-//! * `salvage` repairs a damaged log.
+//! * `synced_mark` notes how far the log has been synced.
+//! * `salvage` reads a damaged log and writes a new one, `chain` finds the entries that belong in it, and `lend` reads
+//!   entries for a peer that does so.
 //! * `progress` has the facts that can be read without the log's lock.
 //! * `page_cache` keeps the log's files out of the page cache.
 
+pub(super) mod chain;
+mod lend;
 mod page_cache;
 mod progress;
 mod records;
 pub(crate) mod salvage;
+mod synced_mark;
 pub(super) mod vote_copy;
 
 pub use records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes, StoredVote};
@@ -44,6 +49,7 @@ use std::ops::{Bound, Range, RangeBounds};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use synced_mark::SyncedMark;
 use tokio::sync::oneshot;
 use vote_copy::VoteCopy;
 
@@ -107,6 +113,7 @@ pub struct LogStore {
     pub(super) log: Arc<RwLock<raft_log::RaftLog<StoredTypes>>>,
     pub(super) folder: Arc<Path>,
     pub(super) vote_copy: VoteCopy,
+    synced_mark: Arc<SyncedMark>,
     /// The latencies of the syncs of new entries.
     pub(super) sync_times: Histogram,
     pub(super) progress: Arc<LogProgress>,
@@ -118,7 +125,7 @@ pub struct LogStore {
 impl LogStore {
     /// Opens the log in a folder. It must belong to `node`. Fails if a record is damaged, the log belongs to
     /// another node, or the folder cannot be read or written. A record that was cut off at the end is
-    /// removed, because it was never acknowledged.
+    /// removed, unless it is known to have been synced.
     pub fn open(dir: &Path, node: NodeId, settings: LogSettings) -> Result<LogStore, Fault> {
         let failed = |source| fault_of(dir, source);
         // The folder itself must be durable before a vote is. raft-log only syncs the files inside.
@@ -142,6 +149,13 @@ impl LogStore {
         files::sync_tree(dir)?;
         let vote_copy = VoteCopy::next_to(dir);
         vote_copy.reconcile(dir, log.log_state().vote().map(|vote| vote.0))?;
+        let synced_mark = SyncedMark::next_to(dir);
+        if let Some(synced) =
+            synced_mark.read().filter(|synced| synced_mark::has_lost(promise_of(&log), *synced))
+        {
+            let what = format!("entry {} was synced, but the end of the log is lost", synced.index);
+            return Err(Fault::corrupt(dir.display(), what, state::salvage::DAMAGED_SNAPSHOT_HINT));
+        }
 
         let progress = Arc::new(LogProgress::default());
         *progress.promise.lock() = promise_of(&log);
@@ -149,6 +163,7 @@ impl LogStore {
             log: Arc::new(RwLock::new(log)),
             folder: Arc::from(dir),
             vote_copy,
+            synced_mark: Arc::new(synced_mark),
             sync_times: duration_histogram(),
             progress,
             page_cache: Arc::default(),
@@ -188,7 +203,13 @@ impl LogStore {
     /// damage is repaired at the next start.
     fn record_read_error<T>(&self, read: io::Result<T>) -> io::Result<T> {
         read.inspect_err(|e| {
-            *self.fault.lock() = Some(fault_of(&self.folder, io::Error::new(e.kind(), e.to_string())))
+            let copy = match e.raw_os_error() {
+                Some(number) => io::Error::from_raw_os_error(number),
+                None => io::Error::new(e.kind(), e.to_string()),
+            };
+            let is_unreadable = platform::is_unreadable(&copy);
+            let source = if is_unreadable { io::Error::new(io::ErrorKind::InvalidData, copy) } else { copy };
+            *self.fault.lock() = Some(fault_of(&self.folder, source));
         })
     }
 
@@ -408,7 +429,12 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let started = Instant::now();
         let page_cache = self.page_cache.clone();
         let folder = self.folder.clone();
-        let on_flushed = move |result| {
+        let synced_mark = self.synced_mark.clone();
+        let end = promise_of(&log);
+        let on_flushed = move |result: io::Result<()>| {
+            if result.is_ok() {
+                synced_mark.advance(end);
+            }
             sync_times.observe(started.elapsed().as_secs_f64());
             done.io_completed(result);
             page_cache.record_synced(bytes, &folder);

@@ -22,10 +22,11 @@
 //! | module | job |
 //! |---|---|
 //! | [`consensus`] | Start here: elections, leases, read index, step-down, membership, compaction, clocks. |
-//! | [`log`] | The Raft log and the hard state (whom this node has voted for) on disk, and the repair of a damaged log. |
+//! | [`log`] | The Raft log and the hard state (whom this node has voted for) on disk, also if it is damaged. |
 //! | [`network`] | Replication with flow control, requests for votes, and snapshot transfer. |
 //! | [`transport`] | The connections to the peers. |
 //! | [`state_machine`] | Applies committed entries to the ledger. |
+//! | `log_repair` | Decides what a damaged log must contain, and fetches the lost entries from peers. |
 //! | `peer_repair` | Fetches intact copies of damaged data from peers. |
 //! | `promises` | Detects a voter that has lost its vote or acknowledged entries. |
 //! | `snapshot_progress` | The progress of an incoming snapshot, for the node's status. |
@@ -40,6 +41,7 @@ mod entry_format;
 mod fuzz;
 pub mod log;
 mod log_filter;
+pub(crate) mod log_repair;
 mod message;
 pub mod network;
 mod peer_repair;

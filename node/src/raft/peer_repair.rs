@@ -1,7 +1,7 @@
 //! Peer repair: fetches intact copies of damaged parts and journal records from other nodes.
 //!
-//! All nodes store the same bytes for a part, and its digest verifies them, so any peer will do. A damaged Raft
-//! log is repaired with a peer's snapshot instead (`log::salvage` and `node/src/server/recovery.rs`).
+//! All nodes store the same bytes for a part, and its digest verifies them, so any peer will do. `log_repair`
+//! fetches the entries of a damaged Raft log.
 
 use super::transport::{ConnectionPool, TrafficClass};
 use super::types::{Member, NodeId, membership_from};
@@ -22,6 +22,8 @@ use tokio::time::timeout;
 const PART_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for fetching records of the journal.
 const RECORDS_TIMEOUT: Duration = Duration::from_secs(30);
+/// The timeout for telling a peer that this node is overruled.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The file from which a node knows its peers, if neither its log nor its state can be read.
 const MEMBERS_FILE: &str = "MEMBERS";
@@ -96,6 +98,18 @@ impl ConnectionPool {
             .block_on(async { self.with_own_connections().fetch_part(&members_of(membership), part).await });
         runtime.shutdown_background();
         stored.map(Vec::from)
+    }
+
+    /// Tells the members that the leader has another entry where this node has applied one. They warn their operators,
+    /// who could otherwise take this node's stop for an ordinary failure.
+    pub(crate) async fn report_overruled(&self, members: &BTreeMap<NodeId, Member>, index: u64) {
+        let others = members.iter().filter(|(node, _)| **node != self.node());
+        let reports = others.map(|(node, member)| async move {
+            let request = pb::ReportOverruledRequest { header: Some(self.header(*node, member)), index };
+            let mut client = self.client(*node, member, TrafficClass::Control).ok()?;
+            timeout(REPORT_TIMEOUT, client.report_overruled(request)).await.ok()
+        });
+        futures::future::join_all(reports).await;
     }
 
     /// Fetches about `max_bytes` of a peer's journal from a log index on, as the peer stores them.

@@ -42,17 +42,24 @@ impl Promise {
 
 impl From<Promise> for pb::Promise {
     fn from(promise: Promise) -> pb::Promise {
-        let last = promise.last;
-        let last = last.map(|last| pb::LogPosition { term: last.term, node: last.node, index: last.index });
-        pb::Promise { term: promise.term, node: promise.node, last }
+        pb::Promise { term: promise.term, node: promise.node, last: promise.last.map(position) }
     }
 }
 
 impl From<&pb::Promise> for Promise {
     fn from(promise: &pb::Promise) -> Promise {
-        let last = promise.last.map(|last| LogId { term: last.term, node: last.node, index: last.index });
-        Promise { term: promise.term, node: promise.node, last }
+        Promise { term: promise.term, node: promise.node, last: promise.last.map(log_id) }
     }
+}
+
+/// Converts a log id for a message.
+pub(super) fn position(id: LogId) -> pb::LogPosition {
+    pb::LogPosition { term: id.term, node: id.node, index: id.index }
+}
+
+/// Converts the log id in a message.
+pub(super) fn log_id(position: pb::LogPosition) -> LogId {
+    LogId { term: position.term, node: position.node, index: position.index }
 }
 
 /// The last promise of each peer.

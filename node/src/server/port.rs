@@ -1,9 +1,17 @@
-//! A port that is bound before the node reads its data, and takes connections only afterwards.
-//!
-//! A wrong address is thus reported at once, and a load balancer sends nothing to a node that is still building its
-//! indexes.
+//! The node's three ports. They take connections from the beginning of a start, and keep them coming when the running
+//! node takes over from the starting one.
 
+use super::Settings;
+use crate::health::admin_log::AdminLog;
+use crate::listener::{self, Connection, ConnectionLimits, TlsIdentity};
+use crate::service::serve;
+use crate::service::starting::StartingNode;
+use crate::shared::Addresses;
+use client::trust::Audience;
+use futures::StreamExt;
+use futures::stream::BoxStream;
 use platform::fault::Fault;
+use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,46 +20,106 @@ use tokio::net::{TcpListener, TcpSocket, lookup_host};
 /// The maximum number of connections that wait to be accepted.
 const BACKLOG: u32 = 1024;
 
-/// A bound port that still refuses connections.
-pub(super) struct BoundPort {
-    socket: TcpSocket,
-    address: String,
-    audience: &'static str,
+/// The ports before any connection is accepted.
+pub(super) struct Ports {
+    peers: TcpListener,
+    clients: TcpListener,
+    browsers: TcpListener,
+    pub addresses: Addresses,
 }
 
-impl BoundPort {
-    /// Binds the first address of `host:port` that can be bound. Also returns the local address.
-    pub(super) async fn bind(
-        address: &str,
-        audience: &'static str,
-    ) -> Result<(BoundPort, SocketAddr), Fault> {
-        let mut last_error = io::Error::new(io::ErrorKind::InvalidInput, "could not resolve to any address");
-        for candidate in lookup_host(address).await.map_err(|e| listen_fault(address, audience, e))? {
-            match bind_socket(candidate) {
-                Ok((socket, local)) => {
-                    return Ok((BoundPort { socket, address: address.into(), audience }, local));
-                }
-                Err(error) => last_error = error,
-            }
+/// The connections that arrive at the ports.
+pub(super) struct Connections {
+    pub peers: BoxStream<'static, Connection>,
+    pub clients: BoxStream<'static, Connection>,
+    pub browsers: BoxStream<'static, Connection>,
+}
+
+impl Ports {
+    /// Listens at the addresses in the settings.
+    pub async fn open(settings: &Settings) -> Result<Ports, Fault> {
+        let (peers, peer) = listen(&settings.listen_peer, "peers").await?;
+        let (clients, api) = listen(&settings.listen_api, "clients").await?;
+        let (browsers, console) = listen(&settings.console.listen, "browsers").await?;
+        Ok(Ports { peers, clients, browsers, addresses: Addresses { peer, api, console } })
+    }
+
+    /// Accepts the connections of those whose certificates the settings allow.
+    pub fn accept(self, settings: &Settings, admin_log: &Arc<AdminLog>) -> Connections {
+        let tls = |audience| match audience {
+            Audience::Browsers if settings.console.drill.is_some() => None,
+            audience => Some(TlsIdentity::new(settings.node, settings.keyring.clone()?, audience)),
+        };
+        let accept = |listener, audience_name, max_connections, audience| {
+            listener::connections(listener, audience_name, max_connections, tls(audience), admin_log.clone())
+                .boxed()
+        };
+        let limits = ConnectionLimits::of_this_process();
+        Connections {
+            peers: accept(self.peers, "peers", limits.peers, Audience::Nodes),
+            clients: accept(self.clients, "clients", limits.clients, Audience::Clients),
+            browsers: accept(self.browsers, "browsers", limits.browsers, Audience::Browsers),
         }
-        Err(listen_fault(address, audience, last_error))
-    }
-
-    /// Begins to take connections.
-    pub(super) fn listen(self) -> Result<TcpListener, Fault> {
-        self.socket.listen(BACKLOG).map_err(|e| listen_fault(&self.address, self.audience, e))
     }
 }
 
-fn bind_socket(address: SocketAddr) -> io::Result<(TcpSocket, SocketAddr)> {
+impl Connections {
+    /// Serves a starting node until `started`. Its connections then end after their open calls, and later ones are left
+    /// for the running node.
+    pub async fn serve_start(
+        mut self,
+        node: Arc<StartingNode>,
+        admin_log: Arc<AdminLog>,
+        started: impl Future,
+    ) -> Connections {
+        let peers = listener::serve(
+            node.limited_peer_routes(),
+            &mut self.peers,
+            serve::PEER_WINDOW_BYTES,
+            None,
+            pending(),
+        );
+        let clients = listener::serve(
+            node.client_routes(admin_log),
+            &mut self.clients,
+            serve::CLIENT_WINDOW_BYTES,
+            None,
+            pending(),
+        );
+        let browsers = listener::serve(
+            node.console_routes(),
+            &mut self.browsers,
+            crate::console::WINDOW_BYTES,
+            None,
+            pending(),
+        );
+        tokio::select! {
+            biased;
+            _ = started => {}
+            _ = futures::future::join3(peers, clients, browsers) => {}
+        }
+        self
+    }
+}
+
+/// Listens at the first address of `host:port` that can be bound. Also returns the local address.
+async fn listen(address: &str, audience: &'static str) -> Result<(TcpListener, SocketAddr), Fault> {
+    let fault = |source| Fault::Listen { whom: audience, address: address.into(), source: Arc::new(source) };
+    let mut last_error = io::Error::new(io::ErrorKind::InvalidInput, "could not resolve to any address");
+    for candidate in lookup_host(address).await.map_err(fault)? {
+        match listen_at(candidate) {
+            Ok(listening) => return Ok(listening),
+            Err(error) => last_error = error,
+        }
+    }
+    Err(fault(last_error))
+}
+
+fn listen_at(address: SocketAddr) -> io::Result<(TcpListener, SocketAddr)> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     // The connections of the last run may still linger.
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
     let local = socket.local_addr()?;
-    Ok((socket, local))
-}
-
-fn listen_fault(address: &str, audience: &'static str, source: io::Error) -> Fault {
-    Fault::Listen { whom: audience, address: address.into(), source: Arc::new(source) }
+    Ok((socket.listen(BACKLOG)?, local))
 }

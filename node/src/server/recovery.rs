@@ -1,30 +1,37 @@
-//! Recovery at a start: opens the log and the state, and repairs them, with a peer's snapshot if necessary.
+//! Recovery at a start: opens the log and the state, and repairs them with the help of the peers.
 //!
-//! A node without an intact state fetches a snapshot from a peer before it takes part in consensus. It keeps its vote,
-//! and every entry after that snapshot (`node/src/raft/log/salvage.rs`). If the end of its log is damaged, it does not
-//! know what it has acknowledged. Then the snapshot comes from the leader, and has all entries that the leader had.
+//! A damaged log gets its lost entries back (`node/src/raft/log_repair.rs`). A snapshot is the last resort, for a node
+//! without an intact state, or whose peers have purged those entries. The node then keeps its vote, and every entry after
+//! that snapshot. If the end of its log is damaged, the snapshot comes from the leader, and has all entries that the
+//! leader had.
 
+use super::Settings;
+use crate::health::start_progress::Phase;
 use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
-use crate::raft::salvage::{self, Salvage};
-use crate::raft::transport::ConnectionPool;
+use crate::raft::log_repair::{LogRepair, Round};
+use crate::raft::salvage::{self, NewLog, Salvage};
 use crate::raft::{Member, NodeId, load_members, members_of};
 use crate::service::peer::fetch_parts;
+use crate::service::starting::StartingNode;
 use platform::fault::Fault;
 use proto::status;
 use proto::v1::Reason;
 use state::{Applied, Snapshot, State, StateSettings};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The interval between two rounds of asking all peers for a snapshot.
+/// The interval between two rounds of asking all peers.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of such rounds between two warnings.
 const ROUNDS_PER_WARNING: usize = 120;
 /// The maximum number of repairs in one start. A disk that needs more is corrupting what is written to it.
-const MAX_REPAIRS: usize = 4;
+const MAX_REPAIRS: usize = 6;
+/// The words for the node's status after the last resort.
+const WITH_SNAPSHOT: &str = "mended with the snapshot of another node";
 
 /// The contents of a node's data directory.
 pub(super) struct Storage {
@@ -40,6 +47,7 @@ struct Opener {
     node: NodeId,
     state: StateSettings,
     log: LogSettings,
+    starting: Arc<StartingNode>,
 }
 
 /// Damage that has been repaired.
@@ -57,50 +65,51 @@ enum OpenOutcome {
     },
     /// The node has repaired something by itself, and must open the files again.
     Repaired(Repair),
-    /// Only the snapshot of one of these peers can repair the damage.
-    NeedsSnapshot {
-        damage: Fault,
-        log: Box<Salvage>,
-        peers: BTreeMap<NodeId, Member>,
-    },
+    Damaged(Box<Damage>),
+}
+
+/// Damage for which the node may need its peers.
+struct Damage {
+    fault: Fault,
+    log: Arc<Salvage>,
+    /// The position of the state, if that is intact.
+    applied: Option<Applied>,
+    peers: BTreeMap<NodeId, Member>,
 }
 
 impl Storage {
     /// Opens the log and the state in a data directory. Waits for other nodes for as long as they are needed.
     pub(super) async fn open(
         data_dir: DataDir,
-        state: &StateSettings,
-        log: LogSettings,
-        pool: &ConnectionPool,
+        settings: &Settings,
+        starting: &Arc<StartingNode>,
     ) -> Result<Storage, Fault> {
-        let state = StateSettings { cluster: data_dir.cluster(), ..state.clone() };
-        let opener = Opener { dir: data_dir.path.clone(), node: data_dir.node, state, log };
+        let index_percent = starting.progress.index_percent.clone();
+        let opener = Opener {
+            dir: data_dir.path.clone(),
+            node: data_dir.node,
+            state: StateSettings { cluster: data_dir.cluster(), index_percent, ..settings.state.clone() },
+            log: settings.log,
+            starting: starting.clone(),
+        };
         let mut repairs = Vec::<Repair>::new();
         loop {
-            let cloned = opener.clone();
-            let outcome = platform::blocking(move || cloned.open()).await??;
             let is_exhausted = repairs.len() == MAX_REPAIRS;
-            match outcome {
+            match opener.on_disk(Opener::open).await? {
                 OpenOutcome::Intact { state, log } => {
                     for repair in &repairs {
                         state.record_repair(&repair.damage, repair.method);
                     }
                     return Ok(Storage { data_dir, state, log });
                 }
-                OpenOutcome::Repaired(repair) => {
-                    if is_exhausted {
-                        return Err(unrepairable(repair.damage));
-                    }
-                    repairs.push(repair);
+                OpenOutcome::Repaired(repair) if is_exhausted => return Err(unrepairable(repair.damage)),
+                OpenOutcome::Repaired(repair) => repairs.push(repair),
+                OpenOutcome::Damaged(damage) if is_exhausted || data_dir.is_removed() => {
+                    return Err(unrepairable(damage.fault));
                 }
-                OpenOutcome::NeedsSnapshot { damage, log, peers } => {
-                    if is_exhausted || data_dir.is_removed() {
-                        return Err(unrepairable(damage));
-                    }
-                    let snapshot = opener.fetch_snapshot(&damage, log.required_index(), &peers, pool).await?;
-                    let cloned = opener.clone();
-                    platform::blocking(move || cloned.install(&snapshot, &log)).await??;
-                    repairs.push(Repair { damage, method: "mended with the snapshot of another node" });
+                OpenOutcome::Damaged(damage) => {
+                    let method = opener.repair(&damage).await?;
+                    repairs.push(Repair { damage: damage.fault, method });
                 }
             }
         }
@@ -115,53 +124,115 @@ fn unrepairable(damage: Fault) -> Fault {
 }
 
 impl Opener {
-    /// Opens the files, or makes one repair, or finds out which peers can help.
+    /// Does some work on a thread that may block.
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Opener) -> Result<T, Fault> + Send + 'static,
+    ) -> Result<T, Fault> {
+        let opener = self.clone();
+        platform::blocking(move || work(&opener)).await?
+    }
+
+    /// Opens the state, and lends it to the peers.
+    fn open_state(&self) -> Result<State, Fault> {
+        self.starting.files.lend_state(None);
+        let state = State::open(&self.dir, self.state.clone());
+        self.state.index_percent.send_replace(None);
+        self.starting.files.lend_state(state.as_ref().ok().cloned());
+        state
+    }
+
+    /// Opens the files, or makes one repair, or finds out what is damaged.
     fn open(&self) -> Result<OpenOutcome, Fault> {
+        self.starting.progress.enter(Phase::Reading);
         let folder = self.dir.join("log");
-        salvage::finish_rewrite(&folder)?;
-        let state = match State::open(&self.dir, self.state.clone()) {
+        let files = &self.starting.files;
+        let state = match self.open_state() {
             Err(fault) if !state::salvage::needs_snapshot(&fault, &self.dir) => return Err(fault),
             state => state,
         };
-        if let Some(damage) = salvage::repair_vote_copy(&folder)? {
+        if let Some(damage) = files.change_log(|| salvage::repair_vote_copy(&folder))? {
             return Ok(OpenOutcome::Repaired(Repair { damage, method: "written again from the log" }));
         }
 
         // A log that opens is closed again after this statement, because a repair may replace its files.
-        let (damage, state, log_opens) = match (state, LogStore::open(&folder, self.node, self.log)) {
-            (state, Err(damage @ Fault::Corrupt { .. })) => (damage, state.ok(), false),
-            (_, Err(fault)) => return Err(fault),
-            (Err(damage), Ok(_)) => (damage, None, true),
+        let opened = files.change_log(|| Ok(LogStore::open(&folder, self.node, self.log)))?;
+        let (fault, state) = match (state, opened) {
+            (state, Err(fault)) => (self.damage_of_log(fault)?, state.ok()),
+            (Err(damage), Ok(_)) => (damage, None),
             (Ok(state), Ok(log)) => match self.check_consistency(&state, &log)? {
-                Some(damage) => (damage, Some(state), true),
+                Some(damage) => (damage, Some(state)),
                 None => return Ok(OpenOutcome::Intact { state, log }),
             },
         };
-        let applied = state.map(|state| state.applied());
 
-        let log = Salvage::read(&folder)?;
-        if !log_opens && !log.is_damaged() {
-            // The log is refused for another reason than a damaged record.
-            return Err(damage);
-        }
+        let log = files.log()?;
         if !log.has_vote() {
-            return Err(unrepairable(damage));
+            return Err(unrepairable(fault));
         }
+        let applied = state.map(|state| state.applied());
+        let peers = self.known_peers(applied.clone())?;
+        Ok(OpenOutcome::Damaged(Box::new(Damage { fault, log, applied, peers })))
+    }
 
-        // If the state covers all lost entries, the node needs no peer.
-        if let Some(applied) = &applied
-            && !log_opens
-            && log.required_index().is_some_and(|required| required <= applied.index())
-        {
-            log.rewrite(self.node, applied.log, self.log)?;
-            return Ok(OpenOutcome::Repaired(Repair { damage, method: "written again behind the state" }));
+    /// The damage because of which the log does not open. Fails if it is refused for another reason.
+    fn damage_of_log(&self, refusal: Fault) -> Result<Fault, Fault> {
+        if !self.starting.files.log().is_ok_and(|log| log.is_damaged() && !log.is_foreign_to(self.node)) {
+            return Err(refusal);
         }
+        // raft-log does not pass on the number of an error, so a bad sector is known only now.
+        let Fault::Io { path, source, .. } = refusal else { return Ok(refusal) };
+        Ok(Fault::corrupt(
+            path.display(),
+            format!("the Raft log: {source}"),
+            state::salvage::DAMAGED_SNAPSHOT_HINT,
+        ))
+    }
 
-        let peers = self.known_peers(applied)?;
-        if peers.is_empty() {
-            return Err(unrepairable(damage));
+    /// Asks the peers until they have repaired the damage. Returns the words that say how.
+    async fn repair(&self, damage: &Damage) -> Result<&'static str, Fault> {
+        let Damage { fault, log, applied, peers } = damage;
+        let StartingNode { pool, progress, .. } = &*self.starting;
+        let mut repair = LogRepair::new(log.clone(), applied.as_ref(), peers.clone(), pool, progress);
+        tracing::warn!("{}: this node repairs it before it takes part", fault.without_hint());
+        let mut rounds = 0;
+        loop {
+            let round = if log.is_damaged() { repair.round().await? } else { Round::NeedsSnapshot };
+            match round {
+                Round::Complete(new) => {
+                    let log = log.clone();
+                    self.on_disk(move |opener| opener.rewrite(&log, &new)).await?;
+                    return Ok("written again entry by entry");
+                }
+                Round::Alone => return Err(unrepairable(fault.clone())),
+                Round::NeedsSnapshot => {
+                    if let Some(snapshot) =
+                        self.fetch_snapshot(fault, log.required_index(), repair.peers()).await?
+                    {
+                        let log = log.clone();
+                        self.on_disk(move |opener| opener.install(&snapshot, &log)).await?;
+                        return Ok(WITH_SNAPSHOT);
+                    }
+                }
+                Round::NeedsState { index } => {
+                    if let Some(snapshot) = self.fetch_snapshot(fault, Some(index), repair.peers()).await? {
+                        self.on_disk(move |_| state::salvage::replace_snapshots_with(&snapshot)).await?;
+                        return Ok(WITH_SNAPSHOT);
+                    }
+                }
+                Round::Waiting => {}
+            }
+            rounds += 1;
+            if rounds % ROUNDS_PER_WARNING == 4 {
+                tracing::error!("this node waits for the others: {}", progress.describe());
+            }
+            sleep(RETRY_INTERVAL).await;
         }
-        Ok(OpenOutcome::NeedsSnapshot { damage, log: Box::new(log), peers })
+    }
+
+    fn rewrite(&self, log: &Salvage, new: &NewLog) -> Result<(), Fault> {
+        self.starting.progress.enter(Phase::Reading);
+        self.starting.files.change_log(|| log.rewrite(self.node, new, self.log))
     }
 
     /// The other members, by the file `MEMBERS` and by the newest state or snapshot. An older program has not
@@ -214,48 +285,42 @@ impl Opener {
         Ok(None)
     }
 
-    /// Asks one peer after the other for a snapshot that reaches `index`, until one sends it. Without an index, the
-    /// snapshot must have the leader's whole log.
+    /// Asks one peer after the other for a snapshot that reaches `index`. Without an index, the snapshot must have the
+    /// leader's whole log. None if no peer sends one now.
     async fn fetch_snapshot(
         &self,
         damage: &Fault,
         index: Option<u64>,
-        members: &BTreeMap<NodeId, Member>,
-        pool: &ConnectionPool,
-    ) -> Result<Snapshot, Fault> {
-        let dir = self.dir.clone();
-        tracing::warn!("{}: this node waits for the snapshot of another one", damage.without_hint());
-        platform::blocking(move || state::salvage::seed_with_intact_parts(&dir)).await??;
-
-        let mut round = 0;
-        loop {
-            let mut answers = BTreeMap::new();
-            for node in members.keys() {
-                match fetch_parts::pull_snapshot(pool, &self.dir, *node, members, index).await {
-                    Ok(snapshot) => return Ok(snapshot),
-                    Err(error) if status::reason_of(&error) == Some(Reason::NodeRemoved) => {
-                        return Err(unrepairable(damage.clone()));
-                    }
-                    Err(error) => answers.insert(node, error.message().to_owned()),
-                };
-            }
-            round += 1;
-            if round % ROUNDS_PER_WARNING == 2 {
-                tracing::error!(
-                    ?answers,
-                    "no node sends its snapshot yet: start the others; next: {}",
-                    damage.hint()
-                );
-            }
-            sleep(RETRY_INTERVAL).await;
+        peers: &BTreeMap<NodeId, Member>,
+    ) -> Result<Option<Snapshot>, Fault> {
+        if peers.is_empty() {
+            return Err(unrepairable(damage.clone()));
         }
+        self.starting.progress.enter(Phase::FetchingSnapshot);
+        // The snapshot's files arrive in the state's folders, so the state is closed.
+        self.on_disk(|opener| {
+            opener.starting.files.lend_state(None);
+            state::salvage::seed_with_intact_parts(&opener.dir)
+        })
+        .await?;
+
+        for node in peers.keys() {
+            match fetch_parts::pull_snapshot(&self.starting.pool, &self.dir, *node, peers, index).await {
+                Ok(snapshot) => return Ok(Some(snapshot)),
+                Err(error) if status::reason_of(&error) == Some(Reason::NodeRemoved) => {
+                    return Err(unrepairable(damage.clone()));
+                }
+                Err(error) => tracing::debug!(node, why = error.message(), "the node sends no snapshot"),
+            }
+        }
+        Ok(None)
     }
 
     /// Installs a peer's snapshot. The log is rewritten first. After a crash in between, the node asks for a
     /// snapshot again.
     fn install(&self, snapshot: &Snapshot, log: &Salvage) -> Result<(), Fault> {
         if log.is_damaged() || snapshot.applied.index() > log.committed() {
-            log.rewrite(self.node, snapshot.applied.log, self.log)?;
+            self.rewrite(log, &log.after(snapshot.applied.log))?;
         }
         state::salvage::replace_snapshots_with(snapshot)
     }

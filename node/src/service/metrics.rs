@@ -5,7 +5,9 @@
 
 use crate::autopilot::AutopilotSettings;
 use crate::health::last_survey::Survey;
+use crate::health::start_progress::{PHASE_NAMES, Phase, StartProgress};
 use crate::raft::consensus::Role;
+use crate::raft::transport::ConnectionPool;
 use crate::shared::Shared;
 use crate::tasks::survey;
 use crate::trust::identity::province_code;
@@ -25,10 +27,35 @@ use std::time::UNIX_EPOCH;
 /// Digests are shown at multiples of this log index, so that monitoring can compare those of different nodes.
 const DIGEST_INTERVAL: u64 = 1_000;
 
+/// The format of the metrics.
+pub(crate) const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
 /// Collects the metrics of one request.
 struct Metrics(Registry);
 
 impl Metrics {
+    /// Begins with the metrics that identify a node.
+    fn of_node(pool: &ConnectionPool, is_ready: bool) -> Metrics {
+        let mut metrics = Metrics(Registry::with_prefix("gongji"));
+        let node = pool.node();
+        let labels = [
+            ("node", node.to_string()),
+            ("province", province_code(node).to_string()),
+            ("cluster", pool.cluster().map(wire::cluster_to_proto).unwrap_or_default()),
+        ];
+        metrics.0.register("build", "The program", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
+        metrics.0.register("node", "The node", Info::new(labels));
+        let help = "1 while the node can decide transactions and answer every query";
+        metrics.gauge("ready", help, is_ready.into());
+        metrics
+    }
+
+    fn text(&self) -> String {
+        let mut text = String::new();
+        encode(&mut text, &self.0).expect("writing to a String cannot fail");
+        text
+    }
+
     fn gauge(&mut self, name: &str, help: &str, value: f64) {
         self.0.register(name, help, ConstGauge::new(value));
     }
@@ -55,17 +82,7 @@ impl Metrics {
 /// All metrics of a node.
 pub(crate) async fn render(shared: &Arc<Shared>) -> String {
     let (is_ready, survey) = tokio::join!(shared.is_ready(), shared.survey(survey::CLIENT_TIMEOUT));
-    let mut metrics = Metrics(Registry::with_prefix("gongji"));
-    let node = shared.pool.node();
-    let labels = [
-        ("node", node.to_string()),
-        ("province", province_code(node).to_string()),
-        ("cluster", shared.cluster_text()),
-    ];
-    metrics.0.register("build", "The program", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
-    metrics.0.register("node", "The node", Info::new(labels));
-    let help = "1 while the node can decide transactions and answer every query";
-    metrics.gauge("ready", help, is_ready.into());
+    let mut metrics = Metrics::of_node(&shared.pool, is_ready);
     add_fitness(&mut metrics, shared.fitness());
     add_consensus(&mut metrics, shared);
     add_autopilot(&mut metrics, shared);
@@ -73,9 +90,25 @@ pub(crate) async fn render(shared: &Arc<Shared>) -> String {
     add_state(&mut metrics, shared, &survey);
     add_upkeep(&mut metrics, shared, &survey);
     add_scrubbing(&mut metrics, shared);
-    let mut text = String::new();
-    encode(&mut text, &metrics.0).expect("writing to a String cannot fail");
-    text
+    add_start(&mut metrics, None);
+    metrics.text()
+}
+
+/// The metrics of a node that is starting.
+pub(crate) fn render_starting(pool: &ConnectionPool, progress: &StartProgress) -> String {
+    let mut metrics = Metrics::of_node(pool, false);
+    add_fitness(&mut metrics, Fitness::Starting);
+    add_start(&mut metrics, Some(progress.phase()));
+    metrics.text()
+}
+
+/// `phase` is none once the node has started.
+fn add_start(metrics: &mut Metrics, phase: Option<Phase>) {
+    let current = phase.as_ref().map(Phase::name);
+    let phases = PHASE_NAMES.map(|name| (name.to_owned(), (Some(name) == current).into())).to_vec();
+    metrics.gauges("start_phase", "1 while the node's start is in this phase", "phase", phases);
+    let ratio = phase.map_or(1.0, |phase| phase.percent() as f64 / 100.0);
+    metrics.gauge("start_progress_ratio", "The finished part of that phase, if it is known", ratio);
 }
 
 fn add_fitness(metrics: &mut Metrics, verdict: Fitness) {

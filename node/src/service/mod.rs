@@ -57,6 +57,7 @@
 //! * `peer/serve_snapshot` serves snapshots and their parts to peers. `peer/receive_snapshot` and
 //!   `peer/fetch_parts` are the receiving side.
 //! * `prove` proves decisions with signatures of the other nodes.
+//! * `starting` answers at all ports while the node starts.
 //! * `serve` puts the services behind the two ports. `rest` also answers HTTP requests with them.
 
 mod activation;
@@ -79,6 +80,7 @@ pub(crate) mod rest;
 mod revocations;
 mod sender;
 pub(crate) mod serve;
+pub(crate) mod starting;
 mod submit;
 mod subscription;
 mod watch;

@@ -137,6 +137,11 @@ impl Shared {
             Ok(pb::NodeStatusResponse { status: Some(mut status), digest, digest_index, .. }) => {
                 status.digest = hex::encode(digest);
                 status.digest_index = digest_index;
+                if status.fitness() == pb::Fitness::Starting {
+                    // It does not know the membership yet.
+                    status.member = Some(member_to_proto(node, member));
+                    status.voter = self.consensus.status().voters.contains(&node);
+                }
                 status
             }
             other => {
@@ -268,7 +273,7 @@ fn override_fitness(node: &mut pb::NodeStatus, verdict: pb::Fitness) {
 /// The highest index that all reachable nodes have applied. Nodes with a large lag do not count,
 /// because the others no longer have their digests of that time.
 fn common_digest_index(nodes: &[pb::NodeStatus]) -> u64 {
-    let applied = || nodes.iter().filter(|node| is_reachable(node)).map(|node| node.applied_index);
+    let applied = || nodes.iter().filter(|node| has_started(node)).map(|node| node.applied_index);
     let newest = applied().max().unwrap_or(0);
     applied().filter(|index| newest - index < DIGEST_HISTORY_LEN as u64 / 2).min().unwrap_or(0)
 }
@@ -280,7 +285,7 @@ fn measure_lag(nodes: &mut [pb::NodeStatus]) {
     let longest = nodes.iter().filter(|node| is_reachable(node)).map(|node| node.last_log_index).max();
     let last = leader.map(|leader| leader.applied_index).or(longest).unwrap_or(0);
     let write_rate = leader.map(|leader| leader.applied_a_minute);
-    for node in nodes.iter_mut().filter(|node| is_reachable(node)) {
+    for node in nodes.iter_mut().filter(|node| has_started(node)) {
         node.lag = last.saturating_sub(node.applied_index);
         let note =
             write_rate.and_then(|write_rate| describe_lag(node.lag, node.applied_a_minute, write_rate));
@@ -324,6 +329,10 @@ fn digests_agree(nodes: &[pb::NodeStatus], index: u64) -> Option<bool> {
 
 fn is_reachable(node: &pb::NodeStatus) -> bool {
     node.role() != pb::Role::Unreachable
+}
+
+fn has_started(node: &pb::NodeStatus) -> bool {
+    is_reachable(node) && node.fitness() != pb::Fitness::Starting
 }
 
 #[cfg(test)]

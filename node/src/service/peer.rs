@@ -16,7 +16,7 @@
 
 pub(crate) mod fetch_parts;
 mod receive_snapshot;
-mod serve_snapshot;
+pub(super) mod serve_snapshot;
 
 use super::{Reply, fault_status, task_status};
 use crate::propose::ProposeError;
@@ -134,6 +134,18 @@ impl PeerService {
         Ok(sender)
     }
 
+    /// Checks the request of a node that repairs itself. It must learn of its removal, and not merely that it is no member.
+    fn check_unremoved_member(
+        &self,
+        identity: &Identity,
+        header: Option<&pb::PeerHeader>,
+    ) -> Result<Sender, Status> {
+        if self.shared.was_removed(self.check_header(identity, header)?.node) {
+            return Err(status::status(Reason::NodeRemoved, ""));
+        }
+        self.check_member(identity, header)
+    }
+
     /// Checks a message that reads or changes this node's vote or log.
     ///
     /// It waits until the members have confirmed that this node has kept its promises (its votes and
@@ -147,6 +159,11 @@ impl PeerService {
         promise_check::wait_until_checked(self.shared.promises_checked.clone()).await?;
         Ok(sender)
     }
+}
+
+/// The error of a node whose log may lack what it has acknowledged, so that its end proves nothing.
+pub(super) fn copy_refusal() -> Status {
+    Status::unavailable("this node's disk came back from a copy")
 }
 
 /// Splits a request into the authenticated sender and the message.
@@ -270,12 +287,7 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn get_snapshot(&self, request: Request<pb::GetSnapshotRequest>) -> Reply<Self::GetSnapshotStream> {
         let (identity, request) = authenticate(request)?;
-        // A removed node must learn of its removal, and not merely that it is no member.
-        let sender = self.check_header(&identity, request.header.as_ref())?;
-        if self.shared.was_removed(sender.node) {
-            return Err(status::status(Reason::NodeRemoved, ""));
-        }
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_unremoved_member(&identity, request.header.as_ref())?;
 
         let list = serve_snapshot::serve_snapshot(&self.shared, sender.node, &request).await?;
         let to_response = |chunk| {
@@ -300,6 +312,39 @@ impl pb::peer_server::Peer for PeerService {
             header: Some(sender.reply_header),
             records: records.map_err(fault_status)?.into(),
         }))
+    }
+
+    async fn describe_log(&self, request: Request<pb::DescribeLogRequest>) -> Reply<pb::DescribeLogResponse> {
+        let (identity, request) = authenticate(request)?;
+        let sender = self.check_unremoved_member(&identity, request.header.as_ref())?;
+        if self.shared.is_copy() {
+            return Err(copy_refusal());
+        }
+        let consensus = self.shared.consensus.clone();
+        let term = consensus.term();
+        let is_confirmed = consensus.leads() && consensus.read_index().await.is_ok();
+        let described = platform::blocking(move || consensus.describe_log()).await.map_err(task_status)?;
+        let leads = is_confirmed && self.shared.consensus.leads() && self.shared.consensus.term() == term;
+        Ok(Response::new(pb::DescribeLogResponse { header: Some(sender.reply_header), leads, ..described }))
+    }
+
+    async fn get_entries(&self, request: Request<pb::GetEntriesRequest>) -> Reply<pb::GetEntriesResponse> {
+        let (identity, request) = authenticate(request)?;
+        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let consensus = self.shared.consensus.clone();
+        let read = move || consensus.lend_entries(request.first..=request.last);
+        let lent = platform::blocking(read).await.map_err(task_status)?;
+        Ok(Response::new(pb::GetEntriesResponse { header: Some(sender.reply_header), ..lent }))
+    }
+
+    async fn report_overruled(
+        &self,
+        request: Request<pb::ReportOverruledRequest>,
+    ) -> Reply<pb::ReportOverruledResponse> {
+        let (identity, request) = authenticate(request)?;
+        let sender = self.check_member(&identity, request.header.as_ref())?;
+        self.shared.note_overruled(sender.node, request.index);
+        Ok(Response::new(pb::ReportOverruledResponse { header: Some(sender.reply_header) }))
     }
 
     async fn propose(&self, request: Request<pb::ProposeRequest>) -> Reply<pb::ProposeResponse> {

@@ -15,13 +15,13 @@ use tonic::service::Routes;
 use tonic_health::server::HealthReporter;
 
 /// The HTTP/2 flow-control window of a connection from a client.
-const CLIENT_WINDOW_BYTES: u32 = 256 << 10;
+pub(crate) const CLIENT_WINDOW_BYTES: u32 = 256 << 10;
 /// The HTTP/2 flow-control window of a connection from a peer.
-const PEER_WINDOW_BYTES: u32 = 4 << 20;
+pub(crate) const PEER_WINDOW_BYTES: u32 = 4 << 20;
 /// The interval at which health checks learn if the node is ready.
 const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 /// The memory budget for all partly received messages and unread results at a port.
-const MAX_BUFFERED_BYTES: usize = 256 << 20;
+pub(crate) const MAX_BUFFERED_BYTES: usize = 256 << 20;
 
 /// The service for other nodes.
 pub(crate) fn peer_server(shared: Arc<Shared>) -> PeerServer<PeerService> {

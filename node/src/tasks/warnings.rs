@@ -59,6 +59,11 @@ impl Shared {
                 "THE HISTORY DIFFERS from the one that node {node} has signed, from log index {index} on: keep {dir}, and tell all provinces"
             ));
         }
+        for (node, index) in self.overruled_peers.lock().iter() {
+            warnings.push(format!(
+                "ACKNOWLEDGED PAYMENTS MAY BE LOST: node {node} has applied another entry {index} than the cluster: keep its directory, and see docs/backup.md"
+            ));
+        }
         if let Some(error) = self.notary.error() {
             warnings.push(format!("the history is not signed here: {error}"));
         }

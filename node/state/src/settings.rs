@@ -5,6 +5,7 @@ use ledger::state::EVICTION_STEPS;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// The settings of a state. The defaults suit one node per machine. Many nodes in one process need
 /// smaller values.
@@ -35,6 +36,8 @@ pub struct StateSettings {
     pub checkpoint_timeout: Duration,
     /// The time in which all files of the node are read once, to find damage.
     pub scrub_interval: Duration,
+    /// Receives the finished percentage while the indexes are being built, and none after that.
+    pub index_percent: watch::Sender<Option<u64>>,
     /// A callback for every step of writing. Tests use it to simulate crashes.
     pub steps: Steps,
 }
@@ -53,6 +56,7 @@ impl Default for StateSettings {
             open_timeout: Duration::from_secs(30),
             checkpoint_timeout: Duration::from_secs(120),
             scrub_interval: Duration::from_secs(7 * 24 * 3_600),
+            index_percent: watch::Sender::new(None),
             steps: Steps::default(),
         }
     }

@@ -420,14 +420,14 @@ impl Cluster {
         self.wait_for_exit(node_index).await
     }
 
-    /// A node's own status, or none if it does not answer.
+    /// A node's own status, or none if it does not answer or is starting.
     pub async fn status(&self, node_index: usize) -> Option<NodeStatus> {
         let request = StatusRequest { local: true, ..Default::default() };
         let reply = self.request_status(node_index, request).await?;
         reply.nodes.into_iter().find(|status| status.node == self.nodes[node_index].id)
     }
 
-    /// The status of all nodes as one of them sees it, or none if it does not answer.
+    /// The status of all nodes as one of them sees it, or none if it does not answer or is starting.
     pub async fn overview(&self, node_index: usize) -> Option<StatusResponse> {
         self.request_status(node_index, StatusRequest::default()).await
     }
@@ -435,7 +435,8 @@ impl Cluster {
     async fn request_status(&self, node_index: usize, request: StatusRequest) -> Option<StatusResponse> {
         let mut stub = self.stub(node_index);
         let call = tokio::time::timeout(STATUS_TIMEOUT, stub.status(request));
-        Some(call.await.ok()?.ok()?.into_inner())
+        // A node that is starting knows no margin.
+        Some(call.await.ok()?.ok()?.into_inner()).filter(|status| status.margin.is_some())
     }
 
     /// Waits for a node that leads and is followed by a quorum of the voters.

@@ -1,12 +1,13 @@
 //! Disk faults: a full disk, corrupt files, and syncs that are slow, hang, fail or lie.
 
 use super::fault::Fault;
-use super::nemesis::{FaultResult, Nemesis, SERVE_TIMEOUT};
+use super::nemesis::{FaultResult, KEEP_ENTRIES, Nemesis, SERVE_TIMEOUT};
 use super::net::{FAULT_DURATION, between};
 use super::proxy::Rule;
 use super::strace::Strace;
 use crate::corruption::{self, copy_folder};
-use crate::program;
+use crate::log_damage::{EntryDamage, ScatteredDamage, tear_last_write};
+use crate::{bad_sector, program};
 use client::v1::Warning;
 use rand::RngExt;
 use std::io::Write;
@@ -143,7 +144,7 @@ impl Nemesis {
     async fn notices_flip(&mut self, node_index: usize, flip: &str) -> bool {
         let log = self.scenario.cluster.stderr_path(node_index);
         let waits =
-            || std::fs::read_to_string(&log).unwrap_or_default().matches("waits for the snapshot").count();
+            || std::fs::read_to_string(&log).unwrap_or_default().matches("this node repairs it").count();
         let before = waits();
         let started = tokio::select! {
             started = self.scenario.cluster.try_start_node(node_index) => started,
@@ -169,6 +170,35 @@ impl Nemesis {
         }
         let status = self.scenario.cluster.status(node_index).await;
         status.is_some_and(|status| status.warnings().any(|warning| warning == Warning::Repair))
+    }
+
+    /// Kills all nodes. A majority of the logs then ends in a torn write, and each has a flipped bit or a bad sector.
+    pub(super) async fn damaged_logs(&mut self) -> FaultResult {
+        let runner = bad_sector::runner(self.scenario.cluster.path())?;
+        let all = self.scenario.cluster.running();
+        let committed = self.scenario.history.last_index();
+        let phases = self.monitor.phases();
+        let cluster = &mut self.scenario.cluster;
+        cluster.kill_all();
+        let active = self.monitor.activate(Fault::DamagedLogs, phases);
+
+        // No node has purged these entries, so none needs a snapshot.
+        let mut damage = ScatteredDamage::among(committed.saturating_sub(KEEP_ENTRIES / 2)..=committed);
+        for node_index in &all {
+            let kind = if self.rng.random() { EntryDamage::FlippedBit } else { EntryDamage::BadSector };
+            damage.strike(&cluster.nodes[*node_index].data, kind, &mut self.rng);
+            cluster.nodes[*node_index].runner.clone_from(&runner);
+        }
+        for node_index in all.iter().rev().take(all.len() / 2 + 1) {
+            tear_last_write(&cluster.nodes[*node_index].data, &mut self.rng);
+        }
+        cluster.start_together(&all).await;
+        cluster.nodes.iter_mut().for_each(|node| node.runner.clear());
+
+        self.wait_for_answers(20, "after all logs were repaired").await;
+        self.background_faults(Fault::DamagedLogs, &all).await;
+        drop(active);
+        Ok(())
     }
 
     async fn strace(&mut self, node_index: usize, inject: &str) -> Result<Strace, String> {

@@ -54,6 +54,8 @@ pub enum Fault {
     FullDisk,
     /// Flip a byte in the files of a stopped node.
     FileFlip,
+    /// Kill all nodes, tear the last write of most logs, and damage each log at another entry.
+    DamagedLogs,
     /// Delay every sync of a node.
     SlowSync,
     /// Let the leader's journal hang, and then all syncs of the next leader.

@@ -170,7 +170,8 @@ async fn poll(shared: Arc<MonitorState>) {
         let polls = stubs.into_values().map(|mut stub| async move {
             let call = stub.status(StatusRequest { local: true, ..Default::default() });
             let reply = tokio::time::timeout(STATUS_TIMEOUT, call).await.ok()?.ok()?.into_inner();
-            reply.nodes.into_iter().next()
+            // A node that is starting knows no margin.
+            reply.margin.and(reply.nodes.into_iter().next())
         });
         let phases = detect_phases(&join_all(polls).await, &mut term);
         if !phases.electing {

@@ -169,6 +169,7 @@ impl Nemesis {
             Fault::StuckLog => self.stuck_log().await,
             Fault::FullDisk => self.full_disk().await,
             Fault::FileFlip => self.file_flip().await,
+            Fault::DamagedLogs => self.damaged_logs().await,
             Fault::SlowSync => self.slow_sync().await,
             Fault::HungDisk => self.hung_disk().await,
             Fault::FailedSync => self.failed_sync().await,

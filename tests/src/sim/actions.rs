@@ -28,6 +28,8 @@ pub enum FaultAction {
     LoseCheckpoint,
     /// Flip a bit in a file of a stopped node.
     Flip,
+    /// Cut the power of all nodes, tear the last write of some logs, and damage each log at another entry.
+    DamageLogs,
     /// Delete a voter's disk.
     LoseDisk,
     /// Replace a voter's disk by an older copy.

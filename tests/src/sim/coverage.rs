@@ -36,6 +36,10 @@ pub enum FaultEffect {
     LostCheckpoint,
     /// A node started with a flipped bit in a file.
     BitFlip,
+    /// A node started with a bad sector in a file.
+    BadSector,
+    /// A node started with a log that ends in a part of a record, and then zeros or old bytes.
+    TornWrite,
     /// A voter lost its disk, and was started as a new node.
     LostDisk,
     /// A voter's disk was replaced by an older copy.

@@ -153,6 +153,7 @@ impl FaultInjector {
                 self.lose_checkpoint(node, rng);
             }
             FaultAction::Flip => self.flip_bit(rng).await,
+            FaultAction::DamageLogs => self.damage_logs(rng).await,
             FaultAction::LoseDisk => self.lose_data(FaultEffect::LostDisk, rng).await,
             FaultAction::PutBack => self.lose_data(FaultEffect::OldCopy, rng).await,
             FaultAction::Fill => {

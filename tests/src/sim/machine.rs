@@ -105,6 +105,8 @@ struct MachineDisk {
     /// A log sync ends only with this lock. It is fair, so the syncs keep their order.
     log_lock: Arc<tokio::sync::Mutex<()>>,
     hung_part: Option<DiskPart>,
+    /// Looking for bad sectors takes time, so only damaged disks do.
+    may_have_bad_sectors: bool,
     /// Set once the disk has hung.
     has_hung: bool,
     space: DiskSpace,
@@ -151,6 +153,7 @@ impl Machine {
             log_free_at: Instant::now(),
             log_lock: Arc::default(),
             hung_part: None,
+            may_have_bad_sectors: false,
             has_hung: false,
             space: DiskSpace::Enough,
             log_failed: false,
@@ -193,6 +196,11 @@ impl Machine {
         let root = self.machine_disk().lock().root.clone();
         std::fs::remove_dir_all(root).ok();
         loss
+    }
+
+    /// Lets reads fail at the [bad sectors](crate::bad_sector) of the disk.
+    pub fn expect_bad_sectors(&self) {
+        self.machine_disk().lock().may_have_bad_sectors = true;
     }
 
     /// Fills the disk partly or completely.
@@ -305,6 +313,10 @@ impl SimulatedMachine for Machine {
 
     fn disk_id(&self) -> u64 {
         self.machine_disk().lock().id
+    }
+
+    fn has_bad_sector(&self, path: &Path, bytes: std::ops::Range<u64>) -> bool {
+        self.machine_disk().lock().may_have_bad_sectors && crate::bad_sector::is_among(path, bytes)
     }
 
     fn sync(&self, path: &Path) -> io::Result<()> {

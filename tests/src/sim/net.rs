@@ -19,11 +19,9 @@ use futures::future::BoxFuture;
 use http_body_util::{BodyExt, Full};
 use node::raft::NodeId;
 use node::raft::transport::{GrpcRequest, GrpcResult, TrafficClass, Transport};
-use node::service::peer::PeerService;
 use node::trust::identity::Identity;
 use parking_lot::Mutex;
 use pipe::Payload;
-use proto::v1::peer_server::PeerServer;
 use rand::RngExt;
 use rand::rngs::SmallRng;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +32,7 @@ use tokio::sync::oneshot;
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::{Service, StdError, http};
+use tonic::service::Routes;
 
 /// The behaviour of all links.
 #[derive(Clone, Copy, Debug, Default)]
@@ -76,7 +75,7 @@ pub struct Net {
 struct NetState {
     rng: SmallRng,
     network: NetworkConfig,
-    nodes: BTreeMap<NodeId, (PeerServer<PeerService>, Arc<Machine>)>,
+    nodes: BTreeMap<NodeId, (Routes, Arc<Machine>)>,
     /// Links that a partition has cut.
     cut_links: BTreeSet<Link>,
     /// True if some links are cut in one direction only.
@@ -135,7 +134,7 @@ impl Net {
     }
 
     /// Connects a node.
-    pub fn connect(&self, node: NodeId, service: PeerServer<PeerService>, machine: Arc<Machine>) {
+    pub fn connect(&self, node: NodeId, service: Routes, machine: Arc<Machine>) {
         self.inner.lock().nodes.insert(node, (service, machine));
     }
 
@@ -242,7 +241,7 @@ impl Net {
         }
     }
 
-    fn target(&self, to: NodeId) -> Option<(PeerServer<PeerService>, Arc<Machine>)> {
+    fn target(&self, to: NodeId) -> Option<(Routes, Arc<Machine>)> {
         self.inner.lock().nodes.get(&to).cloned()
     }
 

@@ -28,6 +28,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
+use tonic::service::Routes;
 
 pub const CLUSTER_ID: [u8; 16] = [0x67; 16];
 /// The start time of every simulation: 2026-12-01 10:00 in Beijing.
@@ -220,6 +221,9 @@ impl SimNodes {
             }
             sim_node.is_repairing |= !sim_node.flips.is_empty();
             sim_node.flips.retain(|flip| flip.is_in(&sim_node.folder));
+            if !sim_node.flips.is_empty() {
+                machine.expect_bad_sectors();
+            }
             for (fault, phase) in sim_node.pending_damage.drain(..) {
                 self.coverage.hit_in(fault, phase);
             }
@@ -228,7 +232,10 @@ impl SimNodes {
 
         note!(self.trace, "node {id} starts, incarnation {incarnation}");
         let transport = Arc::new(SimTransport(self.net.clone()));
-        match machine.run(Node::start_simulated(settings, transport)).await {
+        let net = self.net.clone();
+        let host = machine.clone();
+        let serve_start = Box::new(move |routes| net.connect(id, routes, host));
+        match machine.run(Node::start_simulated(settings, transport, serve_start)).await {
             Some(Ok(node)) => {
                 self.node_started(id, node, &machine);
                 true
@@ -258,7 +265,7 @@ impl SimNodes {
             note!(self.trace, "node {id}: {}", self.strip_folder(&repaired));
         }
 
-        self.net.connect(id, node.peer_service(), machine.clone());
+        self.net.connect(id, Routes::new(node.peer_service()), machine.clone());
         let events = self.events.clone();
         let watched = node.clone();
         let number = machine.number;

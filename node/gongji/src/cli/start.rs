@@ -15,6 +15,7 @@ use clap::{Arg, ArgMatches, Command};
 use client::Keyring;
 use language::chinese;
 use node::console::ConsoleSettings;
+use node::health::start_progress::StartProgress;
 use node::offline::data_dir::Expected;
 use node::platform::clock::Clock;
 use node::raft::Member;
@@ -23,17 +24,21 @@ use program::log;
 use restart::Restart;
 use rustix::fs::Mode;
 use rustix::process::umask;
-use sd_notify::NotifyState::{Ready, Status};
+use sd_notify::NotifyState::{ExtendTimeoutUsec, Ready, Status};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::io::AsyncReadExt;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// The timeout for catching up with the cluster before systemd hears of the start. A node must also start while the
 /// others are down.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
+/// The interval at which systemd hears of a start's progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+/// The time that each such report gains, if the unit has a timeout for the start.
+const START_EXTENSION: Duration = Duration::from_secs(600);
 /// The interval at which the file of `--clock-ahead` is read.
 const CLOCK_OFFSET_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The bit of SIGHUP in the kernel's masks of signals.
@@ -249,9 +254,11 @@ async fn serve(
 
     let data_dir = settings.data_dir.clone();
     let insecure = if settings.keyring.is_none() { " INSECURE" } else { "" };
+    let progress = StartProgress::default();
     let node = tokio::select! {
         biased;
-        started = Node::start(settings) => started.map_err(|fault| from_fault(restart.try_after(fault, None)))?,
+        started = Node::start_with_progress(settings, progress.clone()) => started.map_err(|fault| from_fault(restart.try_after(fault, None)))?,
+        never = report_progress(&progress) => match never {},
         why = &mut signalled => {
             // Building indexes can take hours. As after a crash, the next start repeats the unfinished work.
             tracing::info!(why, "stopped before the node was ready");
@@ -288,6 +295,22 @@ async fn serve(
     node.shutdown().await;
     tracing::info!("stopped");
     Ok(Exit::Done)
+}
+
+/// Tells systemd what a starting node does, and that it needs more time. Without systemd, nothing is sent.
+async fn report_progress(progress: &StartProgress) -> std::convert::Infallible {
+    let mut reported = String::new();
+    let mut reported_at = Instant::now();
+    loop {
+        let status = progress.describe();
+        if status != reported || reported_at.elapsed() > START_EXTENSION / 10 {
+            // The node starts even if systemd does not listen.
+            sd_notify::notify(&[Status(&status), ExtendTimeoutUsec(START_EXTENSION.as_micros() as u32)]).ok();
+            reported = status;
+            reported_at = Instant::now();
+        }
+        tokio::time::sleep(PROGRESS_INTERVAL).await;
+    }
 }
 
 /// Reports that the node has started, once it has caught up with its cluster. So `systemctl restart`

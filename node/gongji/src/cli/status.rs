@@ -2,7 +2,7 @@
 //! state.
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Nodes, connect};
+use crate::remote::connect::{Nodes, connect, status_of_starting};
 use crate::remote::status::{exit, render};
 use crate::show::{self, Output};
 use client::trust::Purpose;
@@ -21,9 +21,14 @@ pub struct StatusArgs {
 }
 
 pub async fn run(args: StatusArgs) -> Result<Exit, CliError> {
-    let node = connect(&args.nodes, Purpose::Operate).await?;
-    let response = node.cluster().status(v1::StatusRequest { local: args.local, ..Default::default() }).await;
-    let status = response.map_err(node.call_error("status"))?.into_inner();
+    let status = match connect(&args.nodes, Purpose::Operate).await {
+        Ok(node) => {
+            let response =
+                node.cluster().status(v1::StatusRequest { local: args.local, ..Default::default() }).await;
+            response.map_err(node.call_error("status"))?.into_inner()
+        }
+        Err(error) => status_of_starting(&args.nodes).await.ok_or(error)?,
+    };
     // One node alone says nothing about the quorum.
     let shown = v1::StatusResponse { margin: status.margin.filter(|_| !args.local), ..status.clone() };
     args.output.print(&status, || show::line(render(&shown)));

@@ -188,8 +188,33 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
     }
 }
 
-/// Connects to one node, step by step.
+/// Asks the nodes that are starting for their status. They answer no other call. None if there is no such node.
+pub async fn status_of_starting(nodes: &Nodes) -> Option<v1::StatusResponse> {
+    let keyring = nodes.keyring().ok()?;
+    let ask = async |address: &String| {
+        let node = open_connection(address, keyring.as_ref(), &Purpose::Operate).await.ok()?;
+        tokio::time::timeout(CONNECT_STEP_TIMEOUT, node.status()).await.ok()?.ok()
+    };
+    let statuses = futures::future::join_all(nodes.addresses.iter().map(ask)).await;
+    let is_starting = |status: &v1::StatusResponse| status.margin.is_none();
+    statuses.into_iter().flatten().filter(is_starting).reduce(|mut all, status| {
+        all.nodes.extend(status.nodes);
+        all
+    })
+}
+
+/// Connects to one node that serves, step by step.
 pub async fn connect_to_node(
+    given: &str,
+    keyring: Option<&Keyring>,
+    purpose: &Purpose,
+) -> Result<Connection, CliError> {
+    let connection = open_connection(given, keyring, purpose).await?;
+    check_health(host_and_port(given), &connection.channel).await?;
+    Ok(connection)
+}
+
+async fn open_connection(
     given: &str,
     keyring: Option<&Keyring>,
     purpose: &Purpose,
@@ -204,7 +229,6 @@ pub async fn connect_to_node(
     }
 
     let channel = open_channel(address, connector).await?;
-    check_health(address, &channel).await?;
     let address = given.trim().trim_end_matches('/').to_owned();
     Ok(Connection { address, channel, keyring: keyring.cloned() })
 }
@@ -281,7 +305,7 @@ async fn check_health(address: &str, channel: &Channel) -> Result<(), CliError> 
         tokio::time::timeout(CONNECT_STEP_TIMEOUT, health.check(HealthCheckRequest::default())).await;
     let cause = match response {
         Err(_) => timed_out().to_string(),
-        // A node that was removed from the cluster says so.
+        // A node that is starting, or was removed from the cluster, says so.
         Ok(Err(status)) if proto::status::reason_of(&status).is_some() => {
             return Err(status_error(&status, address, "status"));
         }

@@ -160,11 +160,14 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
 /// The lead of ledger time over the time of day in milliseconds: the smallest one that any node
 /// reports. None if ledger time is behind.
 fn ledger_ahead_ms(status: &v1::StatusResponse) -> Option<i64> {
-    let up = status.nodes.iter().filter(|node| answers(node));
+    let up = status.nodes.iter().filter(|node| answers(node) && !is_starting(node));
     up.map(|node| node.ledger_ahead_ms).min().filter(|ahead_ms| *ahead_ms > 0)
 }
 
 fn headline(status: &v1::StatusResponse) -> String {
+    if !status.nodes.is_empty() && status.nodes.iter().all(is_starting) {
+        return tr!("only nodes that are starting have answered");
+    }
     if status.cluster.is_empty() {
         return tr!("no cluster is formed yet; next: gongji cluster init --voter NODE=PEER_ADDR,API_ADDR …");
     }
@@ -225,8 +228,8 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
     ]);
     let mut footnotes = String::new();
     for node in &status.nodes {
-        let label = role_label(node.role());
-        let up = answers(node);
+        let label = if is_starting(node) { tr!("starting") } else { role_label(node.role()) };
+        let up = answers(node) && !is_starting(node);
         let number = |value: u64| if up { show::number(value) } else { show::number("–") };
         let area = province(node.node / provinces::NODE_IDS_PER_PROVINCE).map_or("", |province| province.zh);
         let note = node.trouble.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -256,6 +259,10 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
 /// True if a node has answered the request for its status.
 fn answers(node: &v1::NodeStatus) -> bool {
     node.role() != v1::Role::Unreachable
+}
+
+fn is_starting(node: &v1::NodeStatus) -> bool {
+    node.fitness() == v1::Fitness::Starting
 }
 
 fn role_label(role: v1::Role) -> String {

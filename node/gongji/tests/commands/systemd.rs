@@ -36,6 +36,18 @@ async fn receive(socket: &UnixDatagram, limit: Duration) -> Option<String> {
     Some(String::from_utf8_lossy(&bytes[..length]).into_owned())
 }
 
+/// The first message after the reports on the progress of the start, of which there is at least one.
+async fn receive_after_progress(socket: &UnixDatagram) -> Option<String> {
+    let first = receive(socket, TIMEOUT).await?;
+    assert!(first.starts_with("STATUS=it ") && first.contains("EXTEND_TIMEOUT_USEC="), "{first}");
+    loop {
+        let message = receive(socket, TIMEOUT).await?;
+        if !message.contains("EXTEND_TIMEOUT_USEC") {
+            return Some(message);
+        }
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_has_started_once_it_has_caught_up_with_its_cluster() {
     let dir = tempfile::tempdir().expect("a folder");
@@ -45,7 +57,7 @@ async fn a_node_has_started_once_it_has_caught_up_with_its_cluster() {
 
     // A new node has no cluster yet.
     let (server, ours) = start(dir.path(), "127.0.0.1:0", "127.0.0.1:0", &["--new"]).await;
-    assert_eq!(receive(&socket, TIMEOUT).await, catching_up);
+    assert_eq!(receive_after_progress(&socket).await, catching_up);
     assert_eq!(receive(&socket, TIMEOUT).await, ready);
 
     let mut other = settings(11_000_001, &dir.path().join("11"));
@@ -62,7 +74,7 @@ async fn a_node_has_started_once_it_has_caught_up_with_its_cluster() {
 
     // Alone, the node cannot know what the cluster has committed.
     let (_server, _) = start(dir.path(), &ours.peer_address, &ours.api_address, &[]).await;
-    assert_eq!(receive(&socket, TIMEOUT).await, catching_up);
+    assert_eq!(receive_after_progress(&socket).await, catching_up);
     assert_eq!(receive(&socket, Duration::from_secs(1)).await, None);
     let node = Node::start(other).await.expect("it starts again");
     assert_eq!(receive(&socket, TIMEOUT).await, ready);

@@ -79,6 +79,7 @@ impl Consensus {
         let read = async {
             let request = decode_append(bytes)?;
             self.check_append(&request).await?;
+            self.check_history(&request)?;
             Ok(request)
         };
         read.await.inspect_err(|error| self.log_refused(error))

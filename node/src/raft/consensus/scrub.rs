@@ -46,13 +46,13 @@ impl Consensus {
         };
 
         let is_being_written = || self.log_files().iter().rev().take(2).any(|(other, _)| other == path);
+        let damage = |what| Err(Fault::corrupt(format!("{} at byte {offset}", path.display()), what, ""));
         match error.kind() {
+            _ if platform::is_unreadable(&error) => damage("the disk cannot read it"),
             // The file has been purged meanwhile.
             io::ErrorKind::NotFound => Ok(None),
             io::ErrorKind::UnexpectedEof if is_being_written() => Ok(None),
-            io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
-                Err(Fault::corrupt(format!("{} at byte {offset}", path.display()), "a record is damaged", ""))
-            }
+            io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => damage("a record is damaged"),
             _ => Err(Fault::io("read the Raft log", path, error)),
         }
     }
@@ -106,8 +106,10 @@ fn verify_records(path: &Path, offset: &mut u64) -> io::Result<()> {
     let from = *offset;
     let mut file = records_at(path, from)?;
     while *offset < from + STEP_BYTES && !file.fill_buf()?.is_empty() {
-        Record::decode(&mut file)?;
-        *offset = file.stream_position()?;
+        let decoded = Record::decode(&mut file);
+        let end = file.stream_position()?;
+        platform::check_readable(path, *offset..end).and(decoded)?;
+        *offset = end;
     }
     Ok(())
 }

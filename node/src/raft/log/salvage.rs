@@ -1,31 +1,31 @@
-//! Log repair: reads the intact records of a damaged Raft log, and writes a new log from them.
+//! Reads the intact records of a damaged Raft log, and replaces it by a new one.
 //!
 //! raft-log itself refuses a log with one damaged record. A *run* is a series of intact records. The last run shows
-//! how the log ends, if it has an entry, a truncation or the head of a file. All entries before it may be dropped
-//! once the state has applied as far, because they are then committed or replaced. The vote comes from its copy. So
-//! the node forgets nothing that it has promised.
+//! how the log ends, if it has an entry, a truncation or the head of a file, and reaches the last synced entry. The vote
+//! comes from its copy. `chain` finds the entries of the new log, and `node/src/raft/log_repair.rs` fetches the lost ones.
 //!
 //! ```text
-//! old log   1 2 3 ✗ 5 6 7 8     the last run begins with entry 5
-//! state               ▲         applied up to entry 6
-//! new log               7 8
+//! old log   1 2 3 ✗ 5 6 7 8     two runs
+//! a peer        3 4 5
+//! new log   1 2 3 4 5 6 7 8
 //! ```
-//!
-//! If the state is not that far, `node/src/server/recovery.rs` first fetches a peer's snapshot.
 
+use super::synced_mark::{self, SyncedMark};
 use super::vote_copy::VoteCopy;
 use super::{LogSettings, LogStore, StoredEntry, StoredLogId, StoredTypes, StoredVote};
-use crate::raft::types::{NodeId, VoteBytes};
+use crate::raft::promises::Promise;
+use crate::raft::types::{self, Entry, NodeId, StoredMembership, VoteBytes};
 use openraft::EntryPayload;
 use platform::fault::Fault;
 use raft_log::api::raft_log_writer::RaftLogWriter;
-use raft_log::codeq::Decode;
+use raft_log::codeq::{Decode, Encode};
 use raft_log::{RaftLogAction, RaftLogRecord, WALRecord};
 use state::batch::Batch;
 use state::{LogId, files};
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, BufReader, Seek, SeekFrom};
+use std::io::{self, BufReader, Seek, SeekFrom, Write};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -33,6 +33,12 @@ use std::sync::Arc;
 const STAGING_DIR: &str = "mended";
 /// The file in that folder which says that the new log is complete.
 const COMPLETE_MARKER: &str = "COMPLETE";
+/// The file in that folder with the entries of other nodes.
+const BORROWED_FILE: &str = "borrowed";
+/// The unit in which a file with a bad sector is read.
+const BLOCK_BYTES: usize = 4 << 10;
+/// Stands for a byte that cannot be read. Zeros would look like a torn write.
+const UNREADABLE_BYTE: u8 = 0xff;
 
 pub(in crate::raft) type Record = RaftLogRecord<StoredTypes>;
 
@@ -42,27 +48,27 @@ pub struct EntryLocation {
     /// The entry's log id.
     pub id: LogId,
     file: Arc<Path>,
-    offset: u64,
+    bytes: Range<u64>,
 }
 
 /// A series of intact records.
 #[derive(Debug, Default)]
-struct Run {
+pub(in crate::raft) struct Run {
     /// The run has all entries after this one. `Some(None)` says that it has all from the beginning of the log, and
     /// `None` that it does not show how the log ends.
-    anchor: Option<Option<LogId>>,
-    entries: BTreeMap<u64, EntryLocation>,
+    pub anchor: Option<Option<LogId>>,
+    pub entries: BTreeMap<u64, EntryLocation>,
     committed: Option<LogId>,
 }
 
 impl Run {
-    fn last(&self) -> Option<LogId> {
+    pub fn last(&self) -> Option<LogId> {
         self.entries.values().next_back().map(|location| location.id).or(self.anchor.flatten())
     }
 }
 
 /// The readable records of a log.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Salvage {
     dir: PathBuf,
     /// The runs that have ended at damage.
@@ -70,8 +76,27 @@ pub struct Salvage {
     /// The last run.
     run: Run,
     vote: Option<VoteBytes>,
+    /// The node that the heads of the files name.
+    owner: Option<NodeId>,
+    /// The vote in its copy, if that can be read.
+    copied_vote: Option<VoteBytes>,
+    /// An entry that is known to have been synced.
+    synced: Option<LogId>,
+    /// The last entry that is known to be purged.
+    pub(in crate::raft) purged: Option<LogId>,
+    /// The last membership among the entries.
+    pub(in crate::raft) membership: StoredMembership,
     /// True if the last file ends with a torn write.
     is_torn: bool,
+}
+
+/// The contents of a log that replaces a damaged one.
+#[derive(Debug)]
+pub struct NewLog {
+    /// The entry before the first one.
+    pub(super) purged: Option<LogId>,
+    pub(super) entries: Vec<EntryLocation>,
+    pub(super) committed: Option<LogId>,
 }
 
 /// A file of the log.
@@ -95,10 +120,31 @@ pub(in crate::raft) fn records_at(path: &Path, offset: u64) -> io::Result<BufRea
     Ok(file)
 }
 
+/// Reads a whole file, except for the blocks that the disk has lost.
+fn read_around_bad_sectors(path: &Path) -> io::Result<Vec<u8>> {
+    let file = File::open(path)?;
+    let mut bytes = vec![0; file.metadata()?.len() as usize];
+    match platform::read_exact_at(&file, path, &mut bytes, 0) {
+        Err(error) if platform::is_unreadable(&error) => {}
+        read => return read.map(|()| bytes),
+    }
+    for (number, block) in bytes.chunks_mut(BLOCK_BYTES).enumerate() {
+        match platform::read_exact_at(&file, path, block, (number * BLOCK_BYTES) as u64) {
+            Err(error) if platform::is_unreadable(&error) => block.fill(UNREADABLE_BYTE),
+            read => read?,
+        }
+    }
+    Ok(bytes)
+}
+
 impl EntryLocation {
-    fn entry(&self) -> Result<StoredEntry, Fault> {
+    /// Reads the entry, and no byte beside it, which may be unreadable.
+    pub(super) fn entry(&self) -> Result<StoredEntry, Fault> {
         let failed = |error| Fault::io("read the Raft log", &self.file, error);
-        match records_at(&self.file, self.offset).and_then(Record::decode).map_err(failed)? {
+        let file = File::open(&self.file).map_err(failed)?;
+        let mut bytes = vec![0; (self.bytes.end - self.bytes.start) as usize];
+        platform::read_exact_at(&file, &self.file, &mut bytes, self.bytes.start).map_err(failed)?;
+        match Record::decode(&bytes[..]).map_err(failed)? {
             WALRecord::Action(RaftLogAction::Append(StoredLogId(id), entry)) if id == self.id => Ok(entry),
             _ => Err(failed(io::Error::other("the file has changed"))),
         }
@@ -119,15 +165,14 @@ impl Salvage {
     pub fn read(dir: &Path) -> Result<Salvage, Fault> {
         let mut salvage = Salvage {
             dir: dir.to_path_buf(),
-            earlier: Vec::new(),
-            run: Run::default(),
-            vote: None,
-            is_torn: false,
+            copied_vote: VoteCopy::next_to(dir).read().ok().flatten(),
+            synced: SyncedMark::next_to(dir).read(),
+            ..Salvage::default()
         };
         let files = log_files(dir)?;
         let mut previous_end = None;
         for (number, LogFile { start, path }) in files.iter().enumerate() {
-            let bytes = std::fs::read(path).map_err(|e| Fault::io("read the Raft log", path, e))?;
+            let bytes = read_around_bad_sectors(path).map_err(|e| Fault::io("read the Raft log", path, e))?;
             // A gap between two files means that one is missing or cut short.
             if previous_end.is_some_and(|end| end != *start) {
                 salvage.end_run();
@@ -152,14 +197,15 @@ impl Salvage {
             }
             match Record::decode(&mut rest) {
                 Ok(record) => {
-                    self.add_record(record, &file, offset as u64);
-                    offset = bytes.len() - rest.len();
+                    let end = bytes.len() - rest.len();
+                    self.add_record(record, &file, offset as u64..end as u64);
+                    offset = end;
                     is_resyncing = false;
                 }
                 Err(_) if is_resyncing => offset += 1,
                 Err(error) => {
                     let is_cut = error.kind() == io::ErrorKind::UnexpectedEof;
-                    // A crash leaves such a torn write. It was never acknowledged.
+                    // A crash leaves such a torn write.
                     if is_last && (is_cut || bytes[offset..].iter().all(|byte| *byte == 0)) {
                         self.is_torn = true;
                         return;
@@ -176,19 +222,24 @@ impl Salvage {
         self.earlier.push(std::mem::take(&mut self.run));
     }
 
-    fn add_record(&mut self, record: Record, file: &Arc<Path>, offset: u64) {
+    fn add_record(&mut self, record: Record, file: &Arc<Path>, bytes: Range<u64>) {
         let run = &mut self.run;
         match record {
             WALRecord::Checkpoint(head) => {
                 run.anchor.get_or_insert(head.last().map(|id| id.0));
                 run.committed = head.committed().map(|id| id.0);
                 self.vote = head.vote().map(|vote| vote.0);
+                self.owner = head.user_data.as_ref().map(|owner| owner.0);
+                self.purged = head.purged().map(|id| id.0);
             }
             WALRecord::Action(RaftLogAction::SaveVote(vote)) => self.vote = Some(vote.0),
             WALRecord::Action(RaftLogAction::Commit(id)) => run.committed = Some(id.0),
-            WALRecord::Action(RaftLogAction::Append(StoredLogId(id), _)) => {
+            WALRecord::Action(RaftLogAction::Append(StoredLogId(id), StoredEntry(entry))) => {
+                if let EntryPayload::Membership(membership) = entry.payload {
+                    self.membership = StoredMembership::new(Some(entry.log_id), membership);
+                }
                 run.anchor.get_or_insert(Some(id));
-                run.entries.insert(id.index, EntryLocation { id, file: file.clone(), offset });
+                run.entries.insert(id.index, EntryLocation { id, file: file.clone(), bytes });
             }
             WALRecord::Action(RaftLogAction::TruncateAfter(last)) => {
                 let last = last.map(|id| id.0);
@@ -201,6 +252,7 @@ impl Salvage {
                 };
             }
             WALRecord::Action(RaftLogAction::PurgeUpto(StoredLogId(id))) => {
+                self.purged = self.purged.max(Some(id));
                 run.entries = run.entries.split_off(&(id.index + 1));
                 // The anchor moves forward to the purge, unless it lies after that.
                 if let Some(anchor) = &mut run.anchor
@@ -212,23 +264,43 @@ impl Salvage {
         }
     }
 
-    /// True if some bytes are neither a record nor a torn write.
+    /// True if some bytes are neither a record nor a torn write, or if synced records are missing at the end.
     pub fn is_damaged(&self) -> bool {
-        !self.earlier.is_empty()
+        !self.earlier.is_empty() || self.is_cut_short()
+    }
+
+    /// True if the log ends before a vote or an entry that was synced. A log without any vote is not this node's own.
+    fn is_cut_short(&self) -> bool {
+        // Damage in the middle explains an older vote, too.
+        let vote = if self.earlier.is_empty() { self.vote } else { self.vote.max(self.copied_vote) };
+        let Some(vote) = vote else { return false };
+        let end = Promise::new(vote, self.last().max(self.purged));
+        self.copied_vote > Some(vote) || self.synced.is_some_and(|synced| synced_mark::has_lost(end, synced))
     }
 
     /// The index that the state must have reached to do without the lost entries. None if the end of the log is damaged.
     pub fn required_index(&self) -> Option<u64> {
-        self.run.anchor.map(|anchor| anchor.map_or(0, |anchor| anchor.index))
+        let anchor = self.run.anchor.filter(|_| !self.is_cut_short())?;
+        Some(anchor.map_or(0, |anchor| anchor.index))
     }
 
-    fn runs(&self) -> impl DoubleEndedIterator<Item = &Run> + Clone {
+    pub(in crate::raft) fn runs(&self) -> impl DoubleEndedIterator<Item = &Run> + Clone {
         self.earlier.iter().chain([&self.run])
+    }
+
+    /// Entries that are known to be committed.
+    pub(in crate::raft) fn committed_ids(&self) -> impl Iterator<Item = LogId> {
+        self.runs().filter_map(|run| run.committed).chain(self.purged)
     }
 
     /// The index of the last entry that is known to be committed.
     pub fn committed(&self) -> u64 {
         self.runs().filter_map(|run| run.committed).map(|id| id.index).max().unwrap_or(0)
+    }
+
+    /// The last entry that is known to have been synced or committed, even if it cannot be read.
+    pub(in crate::raft) fn durable(&self) -> Option<LogId> {
+        self.committed_ids().chain(self.synced).max()
     }
 
     /// The last entry that can be read, or that was purged.
@@ -259,8 +331,23 @@ impl Salvage {
 
     /// The node's vote. None if its copy is gone or damaged: then a lost record may have had a later one.
     fn vote(&self) -> Option<VoteBytes> {
-        let in_copy = VoteCopy::next_to(&self.dir).read().ok()??;
+        let in_copy = self.copied_vote?;
         Some(self.vote.map_or(in_copy, |in_log| in_log.max(in_copy)))
+    }
+
+    /// True if the log has no vote and no damage, as one that was just created.
+    pub fn is_blank(&self) -> bool {
+        self.vote.is_none() && self.earlier.is_empty()
+    }
+
+    /// True if the log is known to be that of another node.
+    pub fn is_foreign_to(&self, node: NodeId) -> bool {
+        self.owner.is_some_and(|owner| owner != node)
+    }
+
+    /// True if the last membership in the log has this node.
+    pub fn names_member(&self, node: NodeId) -> bool {
+        self.membership.get_node(&node).is_some()
     }
 
     /// True if the node's vote is known for sure.
@@ -268,45 +355,69 @@ impl Salvage {
         self.vote().is_some()
     }
 
-    /// Replaces the log by one that begins after an applied entry, which must have reached
-    /// [`Salvage::required_index`].
-    pub fn rewrite(
+    /// Stores consecutive entries of another node until the log is replaced.
+    pub(in crate::raft) fn store_borrowed(
         &self,
-        node: NodeId,
-        last_applied: Option<LogId>,
-        settings: LogSettings,
-    ) -> Result<(), Fault> {
+        previous: Option<LogId>,
+        entries: Vec<Entry>,
+    ) -> Result<Run, Fault> {
+        let staging = self.dir.with_file_name(STAGING_DIR);
+        files::make_dir(&staging)?;
+        let path: Arc<Path> = staging.join(BORROWED_FILE).into();
+        let failed = |error| Fault::io("write the Raft log", &path, error);
+        let mut file = File::options().append(true).create(true).open(&path).map_err(failed)?;
+        let mut offset = file.metadata().map_err(failed)?.len();
+
+        let mut run = Run { anchor: previous.map(Some), ..Run::default() };
+        for entry in entries {
+            let id = types::from_raft_log_id(&entry.log_id);
+            let mut record = Vec::new();
+            let append = RaftLogAction::Append(StoredLogId(id), StoredEntry(entry));
+            Record::Action(append).encode(&mut record).map_err(failed)?;
+            file.write_all(&record).map_err(failed)?;
+            let bytes = offset..offset + record.len() as u64;
+            offset = bytes.end;
+            run.entries.insert(id.index, EntryLocation { id, file: path.clone(), bytes });
+        }
+        Ok(run)
+    }
+
+    /// The contents of a new log that begins after an applied entry, which must have reached
+    /// [`Salvage::required_index`].
+    pub fn after(&self, last_applied: Option<LogId>) -> NewLog {
+        // If the run has another entry at the applied index, all its later entries have been replaced, too.
+        let run = &self.run;
+        let in_run = last_applied.and_then(|id| run.entries.get(&id.index)).map(|location| location.id);
+        if run.anchor.is_none_or(|anchor| in_run.or(anchor) != last_applied) {
+            return NewLog { purged: last_applied, entries: Vec::new(), committed: last_applied };
+        }
+        let next = last_applied.map_or(0, |id| id.index + 1);
+        let entries = run.entries.range(next..).map(|(_, location)| location.clone()).collect();
+        NewLog { purged: last_applied, entries, committed: last_applied.max(run.committed) }
+    }
+
+    /// Replaces the log by a new one, and keeps the vote.
+    pub fn rewrite(&self, node: NodeId, new: &NewLog, settings: LogSettings) -> Result<(), Fault> {
         let staging = self.dir.with_file_name(STAGING_DIR);
         let failed = |e| Fault::io("write the Raft log", &staging, e);
         let vote = self.vote().ok_or_else(|| failed(io::Error::other("the copy of the vote is gone")))?;
-        // The new log's vote must not be older than the leader of the applied entry.
-        let vote = match last_applied {
+        // The new log's vote must not be older than the leader of its last entry.
+        let vote = match new.entries.last().map(|location| location.id).or(new.purged) {
             Some(id) => vote.max(VoteBytes { term: id.term, node: id.node, committed: false }),
             None => vote,
         };
 
-        // If the run has another entry at the applied index, all its later entries have been replaced, too.
-        let run = &self.run;
-        let in_run = last_applied.and_then(|id| run.entries.get(&id.index)).map(|location| location.id);
-        let run_continues_state = run.anchor.is_some_and(|anchor| in_run.or(anchor) == last_applied);
-
-        finish_rewrite(&self.dir)?;
         files::make_dir(&staging)?;
         let store = LogStore::open(&staging.join("log"), node, settings)?;
         let mut log = store.log.write();
         log.save_vote(StoredVote(vote)).map_err(failed)?;
-        if let Some(id) = last_applied {
+        if let Some(id) = new.purged {
             log.purge(StoredLogId(id)).map_err(failed)?;
         }
-        let mut committed = last_applied;
-        if run_continues_state {
-            let next = last_applied.map_or(0, |id| id.index + 1);
-            for (_, location) in run.entries.range(next..) {
-                log.append([(StoredLogId(location.id), location.entry()?)]).map_err(failed)?;
-            }
-            committed = committed.max(run.committed);
+        for location in &new.entries {
+            log.append([(StoredLogId(location.id), location.entry()?)]).map_err(failed)?;
         }
-        if let Some(id) = committed {
+        if let Some(id) = new.committed {
             log.commit(StoredLogId(id)).map_err(failed)?;
         }
         log.flush(super::WITHOUT_SYNC, None).map_err(failed)?;

@@ -19,7 +19,7 @@ use tonic::Status;
 /// The maximum number of part names in one message.
 const MAX_PART_NAMES: usize = 1 << 14;
 /// A response takes no further part or journal record once it has this size.
-pub(super) const MAX_RESPONSE_BYTES: u32 = 4 << 20;
+pub(in crate::service) const MAX_RESPONSE_BYTES: u32 = 4 << 20;
 /// The timeout for waiting until this node has applied the entries that the snapshot must have.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -89,9 +89,7 @@ pub(super) async fn serve_parts(
     to: NodeId,
     request: &pb::GetPartsRequest,
 ) -> Result<Vec<Bytes>, Status> {
-    let mut wanted: Vec<PartId> =
-        codec::decode(&request.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;
-    wanted.truncate(MAX_PART_NAMES);
+    let wanted = wanted_parts(request)?;
     shared.pool.transfers.keep_alive(to);
 
     let outgoing = shared.pool.transfers.all_parts();
@@ -100,4 +98,12 @@ pub(super) async fn serve_parts(
     let read = move || state.parts_for_peer(&wanted, &outgoing, max_bytes);
     let parts = platform::blocking(read).await.map_err(task_status)?;
     Ok(parts.into_iter().map(Bytes::from).collect())
+}
+
+/// The parts that a request names, as far as one response can have them.
+pub(in crate::service) fn wanted_parts(request: &pb::GetPartsRequest) -> Result<Vec<PartId>, Status> {
+    let mut wanted: Vec<PartId> =
+        codec::decode(&request.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;
+    wanted.truncate(MAX_PART_NAMES);
+    Ok(wanted)
 }

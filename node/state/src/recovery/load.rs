@@ -79,6 +79,7 @@ pub(super) fn with_keys(
     let parts = disk.parts();
     let mut read_bytes = 0;
     let mut logged_percent = 0;
+    settings.index_percent.send_replace(Some(0));
     parts.scan(&[], END_NAME, |name, row| {
         on_progress();
         loaded += 1;
@@ -89,6 +90,7 @@ pub(super) fn with_keys(
             let percent = read_bytes * 100 / parts.bytes().max(1);
             if percent > logged_percent {
                 logged_percent = percent;
+                settings.index_percent.send_replace(Some(percent));
                 tracing::info!(percent, "the indexes are being built");
             }
         }
@@ -97,6 +99,7 @@ pub(super) fn with_keys(
     write_keys(&mut ledger)?;
     keys.mark_complete();
     keys.commit(manifest)?;
+    settings.index_percent.send_replace(None);
     ledger.finish_loading();
     Ok(ledger)
 }

@@ -1,7 +1,8 @@
-//! Faults that corrupt or delete the data of nodes: flipped bits, lost checkpoints, and disks that
+//! Faults that corrupt or delete the data of nodes: flipped bits, damaged logs, lost checkpoints, and disks that
 //! are lost or reverted.
 
 use super::FaultInjector;
+use crate::log_damage::{EntryDamage, ScatteredDamage, tear_last_write};
 use crate::note;
 use crate::sim::config::SCRUB_INTERVAL;
 use crate::sim::coverage::FaultEffect;
@@ -12,6 +13,7 @@ use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use std::os::unix::fs::FileExt;
+use std::path::Path;
 use std::time::Duration;
 
 /// The downtime of the nodes that still have the entries which another node has lost. It is longer
@@ -109,15 +111,60 @@ impl FaultInjector {
         if file.write_all_at(&[byte], offset as u64).is_err() {
             return;
         }
+        self.record_damage(node, path, offset, FaultEffect::BitFlip);
+    }
 
+    /// Cuts the power of all nodes, and damages most of their logs. Each committed entry stays intact on some node.
+    pub(super) async fn damage_logs(&self, rng: &mut SmallRng) {
+        let Some((leader, _)) = self.nodes.leader_node() else { return };
+        let committed = leader.state().applied().index();
+        drop(leader);
+        if self.pick_expendable(None, rng).is_none() {
+            return;
+        }
+        for node in self.nodes.up() {
+            self.take_down(node, CrashKind::PowerCut, Duration::from_millis(rng.random_range(50..1_000)))
+                .await;
+        }
+
+        let mut damage =
+            ScatteredDamage::among(committed.saturating_sub(rng.random_range(20..200))..=committed);
+        for node in self.nodes.down() {
+            let Some(folder) = self.nodes.with_node(node, |sim_node| sim_node.folder.clone()) else {
+                continue;
+            };
+            // A node that has only just joined knows nobody to ask.
+            if !folder.join("MEMBERS").exists() || !folder.join("VOTE").exists() {
+                continue;
+            }
+            let (kind, effect) = match rng.random() {
+                true => (EntryDamage::FlippedBit, FaultEffect::BitFlip),
+                false => (EntryDamage::BadSector, FaultEffect::BadSector),
+            };
+            if rng.random_ratio(3, 4)
+                && let Some((path, offset)) = damage.strike(&folder, kind, rng)
+            {
+                self.record_damage(node, &path, offset as usize, effect);
+            }
+            if rng.random()
+                && let Some((path, offset)) = tear_last_write(&folder, rng)
+            {
+                self.record_damage(node, &path, offset as usize, FaultEffect::TornWrite);
+            }
+        }
+    }
+
+    /// Records that a byte of a node's file is wrong.
+    fn record_damage(&self, node: NodeId, path: &Path, offset: usize, effect: FaultEffect) {
+        let byte = std::fs::read(path).expect("the damaged file")[offset];
         let name = self.nodes.strip_folder(&path.display().to_string());
-        note!(self.trace, "node {node}: a bit is flipped at byte {offset} of {name}");
+        note!(self.trace, "node {node}: {effect:?} at byte {offset} of {name}");
         let phase = self.coverage.phase();
         self.nodes.with_node(node, |sim_node| {
             let file = path.strip_prefix(&sim_node.folder).unwrap_or(path).to_path_buf();
             sim_node.damaged = true;
             sim_node.flips.push(FlippedBit { file, offset, byte });
-            sim_node.pending_damage.push((FaultEffect::BitFlip, phase));
+            sim_node.pending_damage.push((effect, phase));
         });
     }
 

@@ -1,4 +1,7 @@
 use super::*;
+use crate::raft::entry_format::read_entry;
+use crate::raft::log::chain::{Chain, Conflict};
+use crate::raft::promises::log_id;
 use crate::raft::types::{self, Entry};
 use bytes::Bytes;
 
@@ -78,7 +81,7 @@ fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_
                 unknown += 1;
                 continue;
             };
-            salvage.rewrite(1, Some(id(required)), SETTINGS).expect("written");
+            salvage.rewrite(1, &salvage.after(Some(id(required))), SETTINGS).expect("written");
             let ids = (required + 1..=LAST).map(id).collect();
             let expected = LogContents { vote: Some(VOTE), purged: required, ids };
             assert_eq!(contents(&dir), expected, "{number} at {offset}");
@@ -92,7 +95,8 @@ fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_
 fn entries_after_an_overruled_one_are_dropped_and_the_vote_never_goes_back() {
     let (_root, dir) = write_log();
     let applied = LogId { term: 4, node: 3, index: 8 };
-    Salvage::read(&dir).expect("read").rewrite(1, Some(applied), SETTINGS).expect("written");
+    let salvage = Salvage::read(&dir).expect("read");
+    salvage.rewrite(1, &salvage.after(Some(applied)), SETTINGS).expect("written");
     let vote = Some(VoteBytes { term: 4, node: 3, committed: false });
     assert_eq!(contents(&dir), LogContents { vote, purged: 8, ids: vec![] });
     std::fs::write(dir.with_file_name("VOTE"), "damaged").expect("written");
@@ -121,5 +125,71 @@ fn damaged_logs_complete_one_another_without_an_overruled_entry() {
                 assert_eq!(of(&[&first, &other]), Some(id(index)), "{number} at {offset}");
             }
         }
+    }
+}
+
+/// Fills the holes of the log that ends in `last` from another one.
+fn complete(own: &Salvage, lender: &Salvage, last: LogId) -> Chain {
+    let committed: Vec<LogId> = own.committed_ids().collect();
+    let mut chain = Chain::new(Some(last), &committed, own.purged).expect("it has the committed entries");
+    let mut borrowed = Vec::new();
+    while chain.extend(own.runs().chain(&borrowed)) == Ok(true) || borrowed.is_empty() {
+        let Some(hole) = chain.last_hole() else { break };
+        for run in lender.lend(*hole.start()..=hole.end() + 1).runs {
+            let entries = run.entries.iter().map(|bytes| read_entry(&bytes[..]).expect("an entry")).collect();
+            borrowed.push(own.store_borrowed(run.previous.map(log_id), entries).expect("stored"));
+        }
+    }
+    chain
+}
+
+#[test]
+fn a_damaged_peer_completes_a_log_and_no_truncated_entry_comes_back_whichever_byte_is_damaged() {
+    let (_root, other) = write_log();
+    let found = log_files(&other).expect("its files");
+    flip(&found[0].path, 0);
+    let lender = Salvage::read(&other).expect("read");
+    for (number, LogFile { path, .. }) in found.iter().enumerate() {
+        for offset in (0..std::fs::read(path).expect("read").len()).step_by(13) {
+            let (_root, dir) = write_log();
+            flip(&log_files(&dir).expect("its files")[number].path, offset);
+            let own = Salvage::read(&dir).expect("read");
+            own.rewrite(1, &complete(&own, &lender, id(LAST)).into_log(), SETTINGS).expect("written");
+            let expected = LogContents { vote: Some(VOTE), purged: 0, ids: (0..=LAST).map(id).collect() };
+            assert_eq!(contents(&dir), expected, "{number} at {offset}");
+        }
+    }
+}
+
+#[test]
+fn a_log_without_a_committed_entry_is_refused() {
+    let (_root, dir) = write_log();
+    let log = Salvage::read(&dir).expect("read");
+    let committed = LogId { term: 2, node: 1, index: 6 };
+    assert_eq!(Chain::new(Some(id(5)), &[committed], None).err(), Some(Conflict { index: 6 }));
+    let mut chain = Chain::new(Some(id(LAST)), &[committed], None).expect("nothing is known against it");
+    assert_eq!(chain.extend(log.runs()), Err(Conflict { index: 6 }));
+}
+
+#[test]
+fn a_cut_is_a_torn_write_unless_it_takes_a_synced_entry_or_a_vote() {
+    for (synced, vote, is_damage) in
+        [(LAST - 1, VOTE, false), (LAST, VOTE, true), (LAST - 1, VoteBytes { term: 4, ..VOTE }, true)]
+    {
+        let (_root, dir) = write_log();
+        SyncedMark::next_to(&dir).advance(Promise::new(VOTE, Some(id(synced))));
+        VoteCopy::next_to(&dir).write(vote).expect("written");
+        let last = Salvage::read(&dir).expect("read").run.entries[&LAST].clone();
+        for later in log_files(&dir).expect("its files").iter().filter(|file| *file.path > *last.file) {
+            std::fs::remove_file(&later.path).expect("removed");
+        }
+        File::options()
+            .write(true)
+            .open(&last.file)
+            .and_then(|file| file.set_len(last.bytes.end - 1))
+            .expect("cut");
+        assert_eq!(LogStore::open(&dir, 1, SETTINGS).is_err(), is_damage, "{synced}, {vote:?}");
+        let log = Salvage::read(&dir).expect("read");
+        assert_eq!((log.is_damaged(), log.required_index().is_none()), (is_damage, is_damage));
     }
 }

@@ -1,0 +1,28 @@
+//! Answers a peer that repairs its log: see `log_repair`.
+
+use super::Consensus;
+use crate::raft::promises::position;
+use proto::v1 as pb;
+use std::ops::RangeInclusive;
+
+impl Consensus {
+    /// Describes the end of the log. It may block.
+    pub(crate) fn describe_log(&self) -> pb::DescribeLogResponse {
+        let is_leader = self.raft.is_leader();
+        let last = self.log.promise().last;
+        // A leader may still commit any of its entries, with an acknowledgement that the peer has sent before.
+        let durable = if is_leader { last } else { self.log.committed_id() };
+        pb::DescribeLogResponse {
+            header: None,
+            ends: last.map(position).into_iter().collect(),
+            durable: durable.map(position),
+            leads: false,
+            membership: self.encoded_membership().into(),
+        }
+    }
+
+    /// The last entries with these indexes, as far as this node has them. It may block.
+    pub(crate) fn lend_entries(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
+        self.log.lend(wanted)
+    }
+}

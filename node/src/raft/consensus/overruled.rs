@@ -1,0 +1,48 @@
+//! Notices a leader whose log lacks an entry that this node has applied.
+//!
+//! That happens only if a majority of the voters has lost an acknowledged entry. openraft takes everything up to its
+//! commit index for equal to the leader's log without looking, so the check comes before it sees the message.
+
+use super::Consensus;
+use crate::raft::types::{self, InvalidData, TypeConfig, VoteBytes};
+use openraft::async_runtime::WatchReceiver;
+use openraft::raft::AppendEntriesRequest;
+use platform::fault::Fault;
+use state::LogId;
+
+impl Consensus {
+    /// Refuses the request of such a leader, and stops the node.
+    pub(super) fn check_history(
+        &self,
+        request: &AppendEntriesRequest<TypeConfig>,
+    ) -> Result<(), InvalidData> {
+        let applied = self.raft.metrics().borrow_watched().last_applied;
+        let Some(applied) = applied.as_ref().map(types::from_raft_log_id) else { return Ok(()) };
+        // A deposed leader may lack committed entries. The log's vote is read last, and is never behind what was applied.
+        let own = self.log.promise();
+        let leader = VoteBytes::from(&request.vote);
+        if (leader.term, leader.node) < (own.term, own.node) {
+            return Ok(());
+        }
+        let ids = request.prev_log_id.iter().chain(request.entries.iter().map(|entry| &entry.log_id));
+        let Some(other) = ids.map(types::from_raft_log_id).find(|id| replaces(*id, applied)) else {
+            return Ok(());
+        };
+        self.overruled.send_replace(Some(other.index));
+        Err(types::invalid("an append request", Fault::Overruled { index: other.index }.without_hint()))
+    }
+
+    /// Waits until the cluster has overruled this node, and tells the members.
+    pub(crate) async fn overruled(&self) -> Fault {
+        let mut overruled = self.overruled.subscribe();
+        // The sender is in `self`, so the channel stays open.
+        let index = overruled.wait_for(Option::is_some).await.ok().and_then(|index| *index).unwrap_or(0);
+        self.pool.report_overruled(&self.status().members, index).await;
+        Fault::Overruled { index }
+    }
+}
+
+/// True if no log has both entries, because the one of the later leader does not come later.
+fn replaces(id: LogId, applied: LogId) -> bool {
+    id > applied && id.index <= applied.index
+}

@@ -1,0 +1,105 @@
+//! Finds the entries that precede a given one, among runs from any logs.
+//!
+//! Two facts of Raft identify them. A leader writes one entry at each index, so its earlier entries precede its later
+//! ones. And logs that share an entry share all entries before it. An entry therefore belongs to the chain if its
+//! leader also wrote a later entry of the chain, or if a later entry of its run belongs to it. No other entry is taken,
+//! because a lost record may have truncated it.
+
+use super::salvage::{EntryLocation, NewLog, Run};
+use state::LogId;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+/// The log that ends in a certain entry, as far as it is known.
+#[derive(Debug)]
+pub(in crate::raft) struct Chain {
+    /// The entries up to this one are not needed.
+    purged: Option<LogId>,
+    committed: Option<LogId>,
+    /// The ids that are certain, by index. Some have no readable entry.
+    ids: BTreeMap<u64, LogId>,
+    entries: BTreeMap<u64, EntryLocation>,
+}
+
+/// A log does not contain an entry that is committed.
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::raft) struct Conflict {
+    pub index: u64,
+}
+
+impl Chain {
+    /// Begins the chain that ends in `last`, and must contain some committed entries.
+    pub fn new(last: Option<LogId>, committed: &[LogId], purged: Option<LogId>) -> Result<Chain, Conflict> {
+        let ids = last.into_iter().map(|id| (id.index, id)).collect();
+        let newest = committed.iter().copied().max();
+        let mut chain = Chain { purged, committed: newest, ids, entries: BTreeMap::new() };
+        for id in committed {
+            if last.is_none_or(|last| *id > last || id.index > last.index) {
+                return Err(Conflict { index: id.index });
+            }
+            chain.confirm(*id)?;
+        }
+        Ok(chain)
+    }
+
+    fn confirm(&mut self, id: LogId) -> Result<(), Conflict> {
+        if *self.ids.entry(id.index).or_insert(id) == id { Ok(()) } else { Err(Conflict { index: id.index }) }
+    }
+
+    /// True if the leader of an entry also wrote the next certain one.
+    fn contains(&self, id: LogId) -> bool {
+        let next = self.ids.range(id.index..).next();
+        next.is_some_and(|(_, next)| (next.term, next.node) == (id.term, id.node))
+    }
+
+    /// Takes the entries that belong to the chain from some runs. Returns true if it has learned something.
+    pub fn extend<'a>(&mut self, runs: impl Iterator<Item = &'a Run> + Clone) -> Result<bool, Conflict> {
+        let known = |chain: &Chain| chain.ids.len() + chain.entries.len();
+        let at_first = known(self);
+        loop {
+            // One run may confirm the entries of another.
+            let before = known(self);
+            runs.clone().try_for_each(|run| self.add_run(run))?;
+            if known(self) == before {
+                return Ok(before > at_first);
+            }
+        }
+    }
+
+    fn add_run(&mut self, run: &Run) -> Result<(), Conflict> {
+        let mut ids = run.entries.values().map(|location| location.id);
+        let Some(newest) = ids.rfind(|id| self.contains(*id)) else { return Ok(()) };
+        for (index, location) in run.entries.range(..=newest.index) {
+            self.confirm(location.id)?;
+            self.entries.entry(*index).or_insert_with(|| location.clone());
+        }
+        run.anchor.flatten().map_or(Ok(()), |anchor| self.confirm(anchor))
+    }
+
+    /// The indexes without an entry, from the last to the first.
+    fn missing(&self) -> impl Iterator<Item = u64> {
+        let first = self.purged.map_or(0, |id| id.index + 1);
+        let end = self.ids.keys().next_back().map_or(0, |last| last + 1);
+        (first..end).rev().filter(|index| !self.entries.contains_key(index))
+    }
+
+    /// The number of entries that are missing.
+    pub fn missing_count(&self) -> usize {
+        self.missing().count()
+    }
+
+    /// The last series of missing entries.
+    pub fn last_hole(&self) -> Option<RangeInclusive<u64>> {
+        let last = self.missing().next()?;
+        let consecutive = self.missing().zip((0..=last).rev()).take_while(|(index, next)| index == next);
+        Some(consecutive.last().map_or(last, |(first, _)| first)..=last)
+    }
+
+    /// The log after the last hole, which the state must have passed.
+    pub fn into_log(mut self) -> NewLog {
+        let after_hole = self.missing().next().and_then(|index| self.ids.range(index..).next());
+        let purged = after_hole.map(|(_, id)| *id).or(self.purged);
+        let entries = self.entries.split_off(&purged.map_or(0, |id| id.index + 1));
+        NewLog { purged, entries: entries.into_values().collect(), committed: self.committed }
+    }
+}

@@ -1,0 +1,91 @@
+//! Describes a log, and reads its entries, for a peer that repairs its own. The log may be damaged, too.
+
+use super::salvage::{Run, Salvage};
+use super::{LogStore, MAX_READ_BYTES, StoredEntry};
+use crate::raft::entry_format::write_entry;
+use crate::raft::promises::position;
+use crate::raft::types::{Entry, MembershipBytes, from_raft_log_id, membership_from};
+use ledger::codec;
+use proto::v1 as pb;
+use state::LogId;
+use std::ops::RangeInclusive;
+
+/// The number of bytes after which a response takes no further run.
+const MAX_RESPONSE_BYTES: usize = 4 * MAX_READ_BYTES;
+
+/// Encodes the last of some consecutive entries, which come from the last to the first. `anchor` precedes the first one.
+///
+/// The run has at least two entries, because the peer may need the later one only to recognize the other.
+fn encode_run(mut backwards: impl Iterator<Item = Entry>, anchor: Option<LogId>, first: u64) -> pb::EntryRun {
+    let mut run = pb::EntryRun::default();
+    let mut bytes = 0;
+    let mut lowest = None;
+    let previous = loop {
+        let Some(entry) = backwards.next() else {
+            break anchor.filter(|anchor| Some(anchor.index + 1) == lowest);
+        };
+        if entry.log_id.index < first || (bytes >= MAX_READ_BYTES && run.entries.len() >= 2) {
+            break Some(from_raft_log_id(&entry.log_id));
+        }
+        let mut encoded = Vec::new();
+        write_entry(&entry, &mut encoded);
+        bytes += encoded.len();
+        lowest = Some(entry.log_id.index);
+        run.entries.push(encoded.into());
+    };
+    run.entries.reverse();
+    pb::EntryRun { previous: previous.map(position), ..run }
+}
+
+impl LogStore {
+    /// The last entries with these indexes, as far as they can be read.
+    pub(in crate::raft) fn lend(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
+        // One lock for all entries, so that no truncation comes between them.
+        let log = self.log.read();
+        let purged = log.log_state().purged().map(|id| id.0);
+        let last = log.log_state().last().map_or(0, |id| id.0.index).min(*wanted.end());
+        let backwards =
+            (0..=last).rev().map_while(|index| Some(log.read(index, index + 1).next()?.ok()?.1.0));
+        let runs = vec![encode_run(backwards, purged, *wanted.start())];
+        pb::GetEntriesResponse { header: None, runs, purged: purged.map(position) }
+    }
+
+    /// The last entry that is known to be committed.
+    pub(in crate::raft) fn committed_id(&self) -> Option<LogId> {
+        self.log.read().log_state().committed().map(|id| id.0)
+    }
+}
+
+impl Salvage {
+    /// The last entries with these indexes in each run.
+    pub fn lend(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
+        let mut runs = Vec::new();
+        let mut bytes = 0;
+        for run in self.runs().rev() {
+            let locations = run.entries.range(..=*wanted.end()).rev();
+            let read = locations.map_while(|(_, location)| location.entry().ok());
+            let lent =
+                encode_run(read.map(|StoredEntry(entry)| entry), run.anchor.flatten(), *wanted.start());
+            bytes += lent.entries.iter().map(|entry| entry.len()).sum::<usize>();
+            runs.push(lent);
+            if bytes >= MAX_RESPONSE_BYTES {
+                break;
+            }
+        }
+        pb::GetEntriesResponse { header: None, runs, purged: self.purged.map(position) }
+    }
+
+    /// Describes the end of the log. `applied_membership` is the encoded membership of the state, if that is open.
+    pub fn describe(&self, applied_membership: &[u8]) -> pb::DescribeLogResponse {
+        let applied = membership_from(applied_membership).unwrap_or_default();
+        let newest = std::cmp::max_by_key(&applied, &self.membership, |stored| *stored.log_id());
+        let membership = MembershipBytes::of(newest.log_id().as_ref(), newest.membership());
+        pb::DescribeLogResponse {
+            header: None,
+            ends: self.runs().filter_map(Run::last).map(position).collect(),
+            durable: self.durable().map(position),
+            leads: false,
+            membership: codec::encode(&membership).into(),
+        }
+    }
+}

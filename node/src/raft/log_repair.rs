@@ -1,0 +1,305 @@
+//! Repairs the log of a starting node with the entries of its peers.
+//!
+//! The new log must have every entry that was committed with this node's acknowledgement, or still can be. Three logs
+//! are certain to have them, and the node takes the first one that it can complete:
+//!
+//! 1. Its own log, if the damage has spared the end.
+//! 2. The log of a leader that a quorum has just confirmed.
+//! 3. The most advanced log that the voters can assemble, once all have answered. It must reach every entry that any of
+//!    them is known to have synced.
+//!
+//! "Repair" in `docs/consensus.md` has the argument. `peers` makes the calls.
+
+mod peers;
+
+use super::log::chain::{Chain, Conflict};
+use super::log::salvage::{NewLog, Run, Salvage};
+use super::transport::ConnectionPool;
+use super::types::{Member, NodeId, StoredMembership};
+use crate::health::start_progress::{Phase, StartProgress};
+use peers::{Loan, PeerLog, Refusal};
+use platform::fault::Fault;
+use state::{Applied, LogId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The time for which a node waits for silent peers, before it does without their entries: it then purges what its state
+/// has, or asks for a snapshot.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The result of one round of asking the peers.
+pub(crate) enum Round {
+    /// This log replaces the damaged one.
+    Complete(NewLog),
+    /// A later round may succeed.
+    Waiting,
+    /// The peers have purged a lost entry, or their program lends none. A snapshot replaces the log up to its last run.
+    NeedsSnapshot,
+    /// The peers have purged a lost entry, and no leader can confirm such a snapshot. The state must reach this index
+    /// first, and the log stays as it is until then.
+    NeedsState { index: u64 },
+    /// The node has no peer, or was removed from the cluster.
+    Alone,
+}
+
+/// The result of an attempt to complete one log.
+enum Attempt {
+    Complete(NewLog),
+    /// No peer that was asked can read an entry.
+    Lacking {
+        silent: BTreeSet<NodeId>,
+    },
+    /// A peer has purged its log up to this index, with an entry that this node lacks.
+    Purged {
+        index: u64,
+    },
+    Conflict(Conflict),
+}
+
+/// A repair in progress.
+pub(crate) struct LogRepair<'a> {
+    pool: &'a ConnectionPool,
+    progress: &'a StartProgress,
+    log: Arc<Salvage>,
+    /// This node's own log, as a peer would describe it.
+    own: PeerLog,
+    /// The last entry in the state.
+    applied: Option<LogId>,
+    peers: BTreeMap<NodeId, Member>,
+    /// The newest membership that any node has named.
+    membership: StoredMembership,
+    borrowed: Vec<Run>,
+    /// The answers of the present survey, which is complete once all voters have answered.
+    survey: BTreeMap<NodeId, PeerLog>,
+    /// The answers of the last complete survey.
+    earlier_survey: Option<BTreeMap<NodeId, PeerLog>>,
+    started: Instant,
+}
+
+impl<'a> LogRepair<'a> {
+    /// Begins a repair. `applied` is none if the state is damaged, too.
+    pub fn new(
+        log: Arc<Salvage>,
+        applied: Option<&Applied>,
+        peers: BTreeMap<NodeId, Member>,
+        pool: &'a ConnectionPool,
+        progress: &'a StartProgress,
+    ) -> LogRepair<'a> {
+        let own = PeerLog::from(log.describe(applied.map_or(&[], |applied| &applied.membership)));
+        let membership = own.membership.clone();
+        let mut repair = LogRepair {
+            pool,
+            progress,
+            log,
+            own,
+            applied: applied.and_then(|applied| applied.log),
+            peers,
+            membership: StoredMembership::default(),
+            borrowed: Vec::new(),
+            survey: BTreeMap::new(),
+            earlier_survey: None,
+            started: Instant::now(),
+        };
+        repair.learn_membership(&membership);
+        repair
+    }
+
+    /// The other members, as far as they are known by now.
+    pub fn peers(&self) -> &BTreeMap<NodeId, Member> {
+        &self.peers
+    }
+
+    fn learn_membership(&mut self, membership: &StoredMembership) {
+        if membership.log_id() > self.membership.log_id() {
+            self.membership = membership.clone();
+            let others = membership.nodes().filter(|(node, _)| **node != self.pool.node());
+            self.peers.extend(others.map(|(node, member)| (*node, member.clone())));
+        }
+    }
+
+    /// Asks the peers once. Fails if the leader's log lacks an entry that this node knows to be committed.
+    pub async fn round(&mut self) -> Result<Round, Fault> {
+        let mut answers = BTreeMap::new();
+        let mut has_old_peer = false;
+        for (node, answer) in peers::describe_logs(self.pool, &self.peers).await {
+            match answer {
+                Ok(log) => {
+                    self.learn_membership(&log.membership);
+                    answers.insert(node, log);
+                }
+                Err(Refusal::Removed) => return Ok(Round::Alone),
+                Err(Refusal::OldProgram) => has_old_peer = true,
+                Err(Refusal::Silent) => {}
+            }
+        }
+
+        let is_patient = self.is_patient();
+        let has_leader = answers.values().any(|log| log.leads);
+        Ok(match self.choose_log(answers).await? {
+            Round::Waiting if self.peers.is_empty() => Round::Alone,
+            Round::Waiting if has_old_peer && !is_patient => Round::NeedsSnapshot,
+            // A leader goes on purging, so the entries after an older snapshot may be gone when it has arrived.
+            Round::NeedsState { .. } if has_leader => Round::NeedsSnapshot,
+            round => round,
+        })
+    }
+
+    async fn choose_log(&mut self, answers: BTreeMap<NodeId, PeerLog>) -> Result<Round, Fault> {
+        let lenders: BTreeSet<NodeId> = answers.keys().copied().collect();
+        if self.log.required_index().is_some() {
+            match self.complete(self.log.last().max(self.applied), &lenders).await? {
+                Attempt::Complete(log) => return Ok(Round::Complete(log)),
+                Attempt::Purged { index } => return Ok(Round::NeedsState { index }),
+                // The lost entry may not be committed, so that the peers have dropped it, or never had it.
+                Attempt::Lacking { .. } | Attempt::Conflict(_) => {}
+            }
+        }
+
+        let leaders = answers.values().filter(|log| log.leads);
+        if let Some(last) = leaders.flat_map(|log| &log.ends).max() {
+            return match self.complete(Some(*last), &lenders).await? {
+                Attempt::Complete(log) => Ok(Round::Complete(log)),
+                Attempt::Purged { index } => Ok(Round::NeedsState { index }),
+                Attempt::Lacking { .. } => Ok(Round::Waiting),
+                Attempt::Conflict(Conflict { index }) => {
+                    self.pool.report_overruled(&self.peers, index).await;
+                    Err(Fault::Overruled { index })
+                }
+            };
+        }
+
+        self.survey.extend(answers);
+        self.take_most_advanced_log().await
+    }
+
+    /// Completes the most advanced log of all voters, after two surveys. The first one finds each leader that can still
+    /// count an acknowledgement of this node. The second one finds what earlier leaders have committed until then.
+    async fn take_most_advanced_log(&mut self) -> Result<Round, Fault> {
+        let voters: BTreeSet<NodeId> =
+            self.membership.voter_ids().filter(|voter| *voter != self.pool.node()).collect();
+        let silent: Vec<NodeId> =
+            voters.iter().copied().filter(|voter| !self.survey.contains_key(voter)).collect();
+        if voters.is_empty() || !silent.is_empty() {
+            self.progress.enter(Phase::AwaitingVoters(silent));
+            return Ok(Round::Waiting);
+        }
+        let survey = std::mem::take(&mut self.survey);
+        let Some(earlier) = self.earlier_survey.replace(survey.clone()) else { return Ok(Round::Waiting) };
+
+        let logs = || survey.values().chain([&self.own]);
+        let durable = logs().chain(earlier.values()).filter_map(|log| log.durable).chain(self.applied).max();
+        let ends: BTreeSet<LogId> = logs().flat_map(|log| log.ends.clone()).chain(durable).collect();
+        let lenders = survey.keys().copied().collect();
+        for last in ends.into_iter().rev().take_while(|last| Some(*last) >= durable) {
+            match self.complete(Some(last), &lenders).await? {
+                Attempt::Complete(log) => return Ok(Round::Complete(log)),
+                Attempt::Purged { index } => return Ok(Round::NeedsState { index }),
+                Attempt::Lacking { silent } if !silent.is_disjoint(&voters) => return Ok(Round::Waiting),
+                Attempt::Lacking { .. } | Attempt::Conflict(_) => {}
+            }
+        }
+        self.progress.enter(Phase::EntriesLost { upto: durable.map_or(0, |id| id.index) });
+        Ok(Round::Waiting)
+    }
+
+    /// Fills the holes of the log that ends in an entry, from the last to the first.
+    async fn complete(&mut self, last: Option<LogId>, lenders: &BTreeSet<NodeId>) -> Result<Attempt, Fault> {
+        let committed: Vec<LogId> = self.log.committed_ids().chain(self.applied).collect();
+        let mut chain = match Chain::new(last, &committed, self.log.purged) {
+            Ok(chain) => chain,
+            Err(conflict) => return Ok(Attempt::Conflict(conflict)),
+        };
+        let mut failures = Failures::default();
+        let mut asked = BTreeSet::new();
+        loop {
+            match chain.extend(self.log.runs().chain(&self.borrowed)) {
+                Ok(true) => asked.clear(),
+                Ok(false) => {}
+                Err(conflict) => return Ok(Attempt::Conflict(conflict)),
+            }
+            let Some(hole) = chain.last_hole() else { return Ok(Attempt::Complete(chain.into_log())) };
+            let mut unasked =
+                lenders.iter().filter(|node| !asked.contains(*node) && !failures.silent.contains(*node));
+            let Some(&node) = unasked.next() else {
+                return Ok(self.without_hole(chain, *hole.end(), lenders, failures));
+            };
+            asked.insert(node);
+            self.progress.enter(Phase::FetchingEntries { missing: chain.missing_count() });
+            self.borrow(node, hole, &mut failures).await?;
+        }
+    }
+
+    /// Asks a peer for the entries of a hole, and for the next one, by which they are recognized.
+    async fn borrow(
+        &mut self,
+        node: NodeId,
+        hole: RangeInclusive<u64>,
+        failures: &mut Failures,
+    ) -> Result<(), Fault> {
+        let wanted = *hole.start()..=hole.end().saturating_add(1);
+        let Some(Loan { runs, purged }) = peers::borrow(self.pool, node, &self.peers[&node], wanted).await
+        else {
+            failures.silent.insert(node);
+            return Ok(());
+        };
+        // The rest of its log is of no use then.
+        if let Some(purged) =
+            purged.filter(|purged| purged.index >= self.first_unapplied().max(*hole.start()))
+        {
+            failures.purged = Some(purged.index);
+            return Ok(());
+        }
+        for run in runs {
+            // A node that waits gets the same runs in each round.
+            if self.borrowed.iter().any(|known| run.is_same_as(known)) {
+                continue;
+            }
+            let log = self.log.clone();
+            self.borrowed
+                .push(platform::blocking(move || log.store_borrowed(run.previous, run.entries)).await??);
+        }
+        Ok(())
+    }
+
+    fn is_patient(&self) -> bool {
+        self.started.elapsed() < PATIENCE
+    }
+
+    fn first_unapplied(&self) -> u64 {
+        self.applied.map_or(0, |id| id.index + 1)
+    }
+
+    /// Decides about a chain whose hole no lender has filled.
+    fn without_hole(
+        &self,
+        chain: Chain,
+        hole_end: u64,
+        lenders: &BTreeSet<NodeId>,
+        failures: Failures,
+    ) -> Attempt {
+        let Failures { silent, purged } = failures;
+        let have_all_answered = silent.is_empty() && lenders.len() == self.peers.len();
+        if !have_all_answered && self.is_patient() {
+            return Attempt::Lacking { silent: self.peers.keys().copied().collect() };
+        }
+        if hole_end < self.first_unapplied() {
+            Attempt::Complete(chain.into_log())
+        } else if let Some(index) = purged {
+            Attempt::Purged { index }
+        } else {
+            Attempt::Lacking { silent }
+        }
+    }
+}
+
+/// The reasons for which peers have not filled a hole.
+#[derive(Default)]
+struct Failures {
+    /// The peers that have not answered.
+    silent: BTreeSet<NodeId>,
+    /// The index up to which a peer has purged its log, if that includes a missing entry that this node has not applied.
+    purged: Option<u64>,
+}

@@ -1,0 +1,119 @@
+//! The calls with which a node asks its peers about their logs.
+
+use crate::raft::entry_format::read_entry;
+use crate::raft::log::salvage::Run;
+use crate::raft::promises::log_id;
+use crate::raft::transport::{ConnectionPool, TrafficClass};
+use crate::raft::types::{self, Entry, Member, MembershipBytes, NodeId, StoredMembership};
+use proto::status;
+use proto::v1::{self as pb, Reason};
+use state::LogId;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+use tokio::time::timeout;
+use tonic::Code;
+
+/// The timeout for the description of a log.
+const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The timeout for some entries. A megabyte takes eight seconds on the slowest link.
+const BORROW_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The end of a peer's log: see [`pb::DescribeLogResponse`].
+#[derive(Clone, Debug)]
+pub(super) struct PeerLog {
+    pub ends: Vec<LogId>,
+    pub durable: Option<LogId>,
+    pub leads: bool,
+    pub membership: StoredMembership,
+}
+
+impl From<pb::DescribeLogResponse> for PeerLog {
+    fn from(response: pb::DescribeLogResponse) -> PeerLog {
+        let membership = types::decode("a membership", &response.membership);
+        PeerLog {
+            ends: response.ends.into_iter().map(log_id).collect(),
+            durable: response.durable.map(log_id),
+            leads: response.leads,
+            membership: membership.and_then(MembershipBytes::into_stored).unwrap_or_default(),
+        }
+    }
+}
+
+/// The reason why a peer has not described its log.
+pub(super) enum Refusal {
+    Silent,
+    /// Its program does not know the call.
+    OldProgram,
+    /// This node was removed from the cluster.
+    Removed,
+}
+
+/// Asks all peers at once for the ends of their logs.
+pub(super) async fn describe_logs(
+    pool: &ConnectionPool,
+    peers: &BTreeMap<NodeId, Member>,
+) -> Vec<(NodeId, Result<PeerLog, Refusal>)> {
+    let calls =
+        peers.iter().map(|(node, member)| async move { (*node, describe_log(pool, *node, member).await) });
+    futures::future::join_all(calls).await
+}
+
+async fn describe_log(pool: &ConnectionPool, node: NodeId, member: &Member) -> Result<PeerLog, Refusal> {
+    let mut client = pool.client(node, member, TrafficClass::Control).map_err(|_| Refusal::Silent)?;
+    let request = pb::DescribeLogRequest { header: Some(pool.header(node, member)) };
+    match timeout(DESCRIBE_TIMEOUT, client.describe_log(request)).await {
+        Ok(Ok(response)) => Ok(response.into_inner().into()),
+        Ok(Err(error)) if error.code() == Code::Unimplemented => Err(Refusal::OldProgram),
+        Ok(Err(error)) if status::reason_of(&error) == Some(Reason::NodeRemoved) => Err(Refusal::Removed),
+        Ok(Err(_)) | Err(_) => Err(Refusal::Silent),
+    }
+}
+
+/// The entries that a peer has sent.
+pub(super) struct Loan {
+    pub runs: Vec<LentRun>,
+    /// The last entry that the peer has purged.
+    pub purged: Option<LogId>,
+}
+
+/// Consecutive entries of a peer.
+pub(super) struct LentRun {
+    pub previous: Option<LogId>,
+    pub entries: Vec<Entry>,
+}
+
+impl LentRun {
+    /// True if a stored run has the same entries.
+    pub fn is_same_as(&self, stored: &Run) -> bool {
+        let last = self.entries.last().map(|entry| types::from_raft_log_id(&entry.log_id));
+        stored.last() == last
+            && stored.entries.len() == self.entries.len()
+            && stored.anchor.flatten() == self.previous
+    }
+}
+
+/// Asks a peer for some entries. None if it does not answer, or sends something else than runs of entries.
+pub(super) async fn borrow(
+    pool: &ConnectionPool,
+    node: NodeId,
+    member: &Member,
+    wanted: RangeInclusive<u64>,
+) -> Option<Loan> {
+    let header = Some(pool.header(node, member));
+    let request = pb::GetEntriesRequest { header, first: *wanted.start(), last: *wanted.end() };
+    let mut client = pool.client(node, member, TrafficClass::Snapshot).ok()?;
+    let response = timeout(BORROW_TIMEOUT, client.get_entries(request)).await.ok()?.ok()?.into_inner();
+    let runs = response.runs.iter().filter(|run| !run.entries.is_empty()).map(decode_run);
+    Some(Loan { runs: runs.collect::<Option<_>>()?, purged: response.purged.map(log_id) })
+}
+
+fn decode_run(run: &pb::EntryRun) -> Option<LentRun> {
+    let entries: Vec<Entry> =
+        run.entries.iter().map(|bytes| read_entry(&bytes[..]).ok()).collect::<Option<_>>()?;
+    let previous = run.previous.map(log_id);
+    let ids = previous.into_iter().chain(entries.iter().map(|entry| types::from_raft_log_id(&entry.log_id)));
+    let is_consecutive =
+        ids.is_sorted_by(|id, next| id < next && id.index.checked_add(1) == Some(next.index));
+    is_consecutive.then_some(LentRun { previous, entries })
+}
