@@ -10,12 +10,13 @@
 //!    node does not lead, `Forwarder::forward` sends the transactions to the leader instead.
 //! 4. `answer_waiters` hands each caller the answers to its own transactions.
 //!
-//! Each lane has at most two entries in flight. Transactions that arrive meanwhile go into the next entry.
+//! Each lane has few entries in flight (`pipeline`). Transactions that arrive meanwhile go into the next entry.
 //! So a lone caller is served at once, and many callers share an entry, its sync and its messages (group
 //! commit). One refused transaction never affects the others.
 
 mod admission;
 mod lanes;
+mod pipeline;
 mod queue;
 
 pub(crate) use admission::Admission;
@@ -28,6 +29,7 @@ use admission::AdmissionControl;
 use bytes::Bytes;
 use lanes::Lane;
 use ledger::{Answer, Senders, Stamp, codec, level};
+use pipeline::Slot;
 use platform::fatal::FatalSignal;
 use proto::counted::SHORT_MAX;
 use proto::status;
@@ -38,7 +40,6 @@ use state::batch::{Answers, Batch, SealedTransactions};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 use tonic::Status;
 
@@ -288,15 +289,16 @@ impl Forwarder {
     /// Gets a group decided and answers its callers.
     ///
     /// Returns as soon as the group has its index in the log, so that groups keep their order. A
-    /// task waits for the answers. The permit is released once the group is decided.
-    async fn decide(self: Arc<Self>, group: Group, permit: OwnedSemaphorePermit) {
+    /// task waits for the answers. The slot is released once the group is decided.
+    async fn decide(self: Arc<Self>, group: Group, slot: Slot) {
+        let begun_at = Instant::now();
         let Group { lane, content, submitter, waiters } = group;
         let stamp = if self.consensus.leads() { self.consensus.stamp().await } else { None };
         let Some(stamp) = stamp else {
             platform::spawn(async move {
                 let was_in_log = false;
                 answer_waiters(waiters, self.forward(&content, lane, submitter, was_in_log).await);
-                drop(permit);
+                slot.release(begun_at);
             });
             return;
         };
@@ -332,7 +334,7 @@ impl Forwarder {
                 },
                 Err(_stopped) => Err(ProposeError::Unknown),
             };
-            drop(permit);
+            slot.release(begun_at);
             answer_waiters(waiters, decision);
         });
     }

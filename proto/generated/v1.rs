@@ -17497,6 +17497,8 @@ pub enum Warning {
     /// The autopilot would replace a voter, but no learner can take its place. Only the leader reports
     /// this.
     NoCandidate = 10,
+    /// Its disk needs a quarter of a second or more for a sync of its log.
+    SlowDisk = 11,
 }
 impl Warning {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -17516,6 +17518,7 @@ impl Warning {
             Self::Copy => "WARNING_COPY",
             Self::Damage => "WARNING_DAMAGE",
             Self::NoCandidate => "WARNING_NO_CANDIDATE",
+            Self::SlowDisk => "WARNING_SLOW_DISK",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -17532,6 +17535,7 @@ impl Warning {
             "WARNING_COPY" => Some(Self::Copy),
             "WARNING_DAMAGE" => Some(Self::Damage),
             "WARNING_NO_CANDIDATE" => Some(Self::NoCandidate),
+            "WARNING_SLOW_DISK" => Some(Self::SlowDisk),
             _ => None,
         }
     }
@@ -19278,6 +19282,9 @@ pub struct AppendStreamResponse {
     /// The Raft message.
     #[prost(bytes = "bytes", tag = "3")]
     pub body: ::prost::bytes::Bytes,
+    /// The time that the sender's disk needs for a sync of its log, in milliseconds.
+    #[prost(uint32, tag = "4")]
+    pub sync_ms: u32,
 }
 impl ::prost::Name for AppendStreamResponse {
     const NAME: &'static str = "AppendStreamResponse";

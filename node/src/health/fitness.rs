@@ -76,7 +76,7 @@ pub(crate) struct Stalls {
 }
 
 impl Stalls {
-    /// True if no leader has answered for longer than an election takes on sound disks.
+    /// True if no leader has answered for longer than an election takes.
     pub fn is_cut_off(&self, election_timeout: Duration) -> bool {
         let stalled_for = SAMPLE_INTERVAL * self.read_index.stalled_samples;
         self.read_index.is_stalled() && stalled_for >= election_timeout * CUT_OFF_ELECTION_TIMEOUTS

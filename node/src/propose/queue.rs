@@ -2,6 +2,7 @@
 
 use super::admission::AdmissionControl;
 use super::lanes::Lane;
+use super::pipeline::Pipeline;
 use super::{BATCH_MAX, Decision, Forwarder, LEADER_TIMEOUT, MAX_ENTRY_BYTES, ProposeError, Submitter};
 use ledger::rules::SetPriority;
 use ledger::{Call, Transaction};
@@ -12,9 +13,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 /// The maximum number of bytes of transactions in one log entry, roughly.
 const MAX_GROUP_BYTES: usize = 512 << 10;
-/// The maximum number of log entries of a lane in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7 and
-/// 29.2 thousand transactions a second with 1, 2, 4 and 8.
-const MAX_ENTRIES_IN_FLIGHT: usize = 2;
 /// The maximum number of submissions that may wait. Further ones are refused with [`ProposeError::Overloaded`].
 const MAX_QUEUED_SUBMISSIONS: usize = 16_384;
 /// The maximum number of KiB of transactions that may wait.
@@ -134,14 +132,12 @@ impl Batcher {
     /// Runs until the node stops.
     pub(super) async fn run(mut self, forwarder: Arc<Forwarder>, control: AdmissionControl) {
         let lane = self.lane;
-        let in_flight = Arc::new(Semaphore::new(MAX_ENTRIES_IN_FLIGHT));
+        let pipeline = Pipeline::new(lane);
         // A follower forwards the longest groups, because the leader splits them.
         let max_len = || if forwarder.consensus.leads() { control.max_entry_len(lane) } else { BATCH_MAX };
         loop {
-            let permit = in_flight.clone().acquire_owned();
-            let permit = match tokio::time::timeout(LEADER_TIMEOUT, permit).await {
-                Ok(Ok(permit)) => permit,
-                Ok(Err(_)) => return,
+            let slot = match tokio::time::timeout(LEADER_TIMEOUT, pipeline.reserve()).await {
+                Ok(slot) => slot,
                 Err(_) => {
                     // Nothing has been decided for a while, as under a leader that has lost its
                     // quorum. The transactions in the queue have not been proposed, so their
@@ -153,7 +149,7 @@ impl Batcher {
                 }
             };
             let Some(group) = self.next_group(&max_len).await else { return };
-            forwarder.clone().decide(group, permit).await;
+            forwarder.clone().decide(group, slot).await;
         }
     }
 

@@ -3,7 +3,8 @@
 //! [`Consensus`] is a handle that all tasks share. This file starts openraft, proposes entries, checks
 //! the leader lease and reports the [`RaftStatus`]. Each submodule adds the methods for one job:
 //!
-//! * `election`: the election timer and pre-votes.
+//! * `election`: the election timer and pre-votes. `early_votes` shortens elections on slow disks.
+//! * `heartbeat`: answers heartbeats while the disk is slow.
 //! * `read_index`: confirms leadership for linearizable reads.
 //! * `step_down`: makes a stalled or unreachable leader step down.
 //! * `membership`: membership changes and leadership transfer.
@@ -15,7 +16,9 @@
 
 pub mod clocks;
 mod compaction;
+mod early_votes;
 mod election;
+mod heartbeat;
 mod lend;
 mod membership;
 mod overruled;
@@ -199,6 +202,7 @@ impl Consensus {
         applied: watch::Sender<u64>,
     ) -> Result<Consensus, Fault> {
         let config = settings.to_openraft()?;
+        let log = log.with_group_commit();
         let machine = StateMachine::new(state.clone(), applied, pool.clone());
         let network = NetworkFactory::new(pool.clone(), log.clone());
         let raft = Raft::new(node, Arc::new(config), network, log.clone(), machine)
@@ -318,6 +322,16 @@ impl Consensus {
         self.log.progress.sync_progress()
     }
 
+    /// The duration of the log's last sync, or of the present one if that is longer already.
+    pub(crate) fn sync_time(&self) -> Duration {
+        self.log.progress.sync_time()
+    }
+
+    /// The median duration of the log's last syncs. Zero if there was none lately.
+    pub(crate) fn usual_sync_time(&self) -> Duration {
+        self.log.progress.usual_sync_time()
+    }
+
     /// Allows or forbids this node to campaign. A node below its vote floor never campaigns.
     pub fn allow_elections(&self, allowed: bool) {
         self.elections_allowed.send_replace(allowed && !self.is_below_vote_floor());
@@ -424,6 +438,7 @@ impl Consensus {
             biased;
             () = stop => {}
             never = self.run_election_timer() => match never {},
+            never = self.request_votes_early() => match never {},
             never = self.step_down_when_stalled() => match never {},
         }
     }

@@ -11,10 +11,12 @@
 //! * `synced_mark` notes how far the log has been synced.
 //! * `salvage` reads a damaged log and writes a new one, `chain` finds the entries that belong in it, and `lend` reads
 //!   entries for a peer that does so.
+//! * `group_commit` lets entries share a sync on a slow disk.
 //! * `progress` has the facts that can be read without the log's lock.
 //! * `page_cache` keeps the log's files out of the page cache.
 
 pub(super) mod chain;
+mod group_commit;
 mod lend;
 mod page_cache;
 mod progress;
@@ -28,6 +30,7 @@ pub use records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes,
 use super::entry_format::entry_size;
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
+use group_commit::GroupCommit;
 use ledger::codec;
 use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogStorage};
@@ -118,6 +121,7 @@ pub struct LogStore {
     pub(super) sync_times: Histogram,
     pub(super) progress: Arc<LogProgress>,
     page_cache: Arc<PageCacheAdvisor>,
+    group_commit: Option<Arc<GroupCommit>>,
     /// The fault with which this log has stopped the node.
     fault: Arc<Mutex<Option<Fault>>>,
 }
@@ -167,6 +171,7 @@ impl LogStore {
             sync_times: duration_histogram(),
             progress,
             page_cache: Arc::default(),
+            group_commit: None,
             fault: Arc::default(),
         })
     }
@@ -192,6 +197,11 @@ impl LogStore {
         log.purge(StoredLogId(last_applied))?;
         log.commit(StoredLogId(last_applied))?;
         self.sync(log)?.blocking_recv().map_err(io::Error::other)?
+    }
+
+    /// Lets entries share their syncs whenever the disk is slow. That needs a runtime for tasks.
+    pub(super) fn with_group_commit(self) -> LogStore {
+        LogStore { group_commit: Some(Arc::new(GroupCommit::new(&self))), ..self }
     }
 
     /// The fault with which this log has stopped the node, if any.
@@ -236,6 +246,10 @@ impl LogStore {
     /// Makes everything written so far durable. Then calls `on_flushed`.
     fn flush(&self, log: LogGuard<'_>, on_flushed: SyncCallback) -> io::Result<()> {
         *self.progress.promise.lock() = promise_of(&log);
+        let on_flushed = match &self.group_commit {
+            Some(group) => group.take_along(on_flushed),
+            None => on_flushed,
+        };
         platform::sync_log(
             &self.folder,
             |synced| write(log, synced),
@@ -389,10 +403,15 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             }
             self.sync(log)?
         };
-        synced.await.map_err(io::Error::other)??;
+        self.progress.unsynced_vote.send_replace(Some(vote));
 
+        // The new copy is synced beside the log, but it must not replace the old one before the log has the vote.
         let copy = self.vote_copy.clone();
-        platform::blocking(move || copy.write(vote)).await?.map_err(io::Error::other)?;
+        let staged = platform::blocking(move || copy.stage(vote)).await?.map_err(io::Error::other)?;
+        synced.await.map_err(io::Error::other)??;
+        platform::blocking(move || staged.commit()).await?.map_err(io::Error::other)?;
+
+        self.progress.unsynced_vote.send_replace(None);
         *self.progress.vote_sync_time.lock() = started.elapsed();
         Ok(())
     }
@@ -439,6 +458,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             done.io_completed(result);
             page_cache.record_synced(bytes, &folder);
         };
+        if let Some(group) = self.group_commit.as_ref().filter(|group| group.is_needed()) {
+            group.join(&log, Box::new(on_flushed));
+            return Ok(());
+        }
         self.flush(log, Box::new(on_flushed))
     }
 

@@ -10,7 +10,7 @@ use std::future::Future;
 use std::io;
 use std::time::Duration;
 
-/// The timeout for a vote, unless the election timeout is longer. The voter syncs three times before it responds,
+/// The timeout for a vote, unless the election timeout is longer. The voter waits for two syncs before it responds,
 /// and its disk may be slow.
 pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
 

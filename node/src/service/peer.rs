@@ -205,10 +205,17 @@ impl pb::peer_server::Peer for PeerService {
             });
 
         let mut sequence = 0;
+        let shared = self.shared.clone();
         let replies = self.shared.consensus.on_append_stream(bodies).map(move |reply| {
             sequence += 1;
             let body = reply?.into();
-            Ok(pb::AppendStreamResponse { header: Some(sender.reply_header.clone()), sequence, body })
+            let sync_ms = u32::try_from(shared.consensus.sync_time().as_millis()).unwrap_or(u32::MAX);
+            Ok(pb::AppendStreamResponse {
+                header: Some(sender.reply_header.clone()),
+                sequence,
+                body,
+                sync_ms,
+            })
         });
         Ok(Response::new(replies.boxed()))
     }

@@ -95,7 +95,7 @@ impl Shared {
             return Fitness::Unspecified;
         }
         let facts = Facts {
-            election_timeout: self.consensus.election_timeout(),
+            election_timeout: self.election_time(),
             is_removed: *self.consensus.removed.borrow(),
             is_barred: !*self.promises_checked.borrow() || self.consensus.is_below_vote_floor(),
             is_installing: self.snapshot_progress.is_installing(),
@@ -107,7 +107,12 @@ impl Shared {
 
     /// True if no leader has answered this node for long.
     pub(crate) fn is_cut_off(&self) -> bool {
-        self.progress.stalls.lock().is_cut_off(self.consensus.election_timeout())
+        self.progress.stalls.lock().is_cut_off(self.election_time())
+    }
+
+    /// The election timeout, extended by a sync. A node that waits for an election on slow disks is not cut off.
+    fn election_time(&self) -> Duration {
+        self.consensus.election_timeout() + self.consensus.usual_sync_time()
     }
 
     /// On the leader: the voters that are unresponsive, or lack much of its log.

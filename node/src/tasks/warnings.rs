@@ -13,6 +13,8 @@ use std::time::Duration;
 const MIN_FREE_DISK: f64 = 0.1;
 /// The clock skew above which a node warns. At twice this skew, it stops leading.
 const WARNING_CLOCK_SKEW: Duration = Duration::from_secs(5);
+/// The usual time of a sync from which a disk counts as slow. A sound one needs a few milliseconds.
+const SLOW_SYNC_TIME: Duration = Duration::from_millis(250);
 /// The largest age of the last backup: a day, and two hours for taking the next one.
 const MAX_BACKUP_AGE: Duration = Duration::from_secs(26 * 3_600);
 
@@ -24,6 +26,7 @@ impl Shared {
             (Warning::Clock, Vec::from_iter(self.clock_warning())),
             (Warning::Certificate, certificate.unwrap_or_default()),
             (Warning::Disk, Vec::from_iter(self.disk_warning())),
+            (Warning::SlowDisk, Vec::from_iter(self.slow_disk_warning())),
             (Warning::Checkpoint, Vec::from_iter(self.checkpoint_warning())),
             (Warning::Copy, Vec::from_iter(self.copy_warning())),
             (Warning::Backup, Vec::from_iter(self.backup_warning())),
@@ -37,6 +40,13 @@ impl Shared {
             warnings.extend(texts.into_iter().map(|text| RaisedWarning { kind, text }));
         }
         warnings
+    }
+
+    fn slow_disk_warning(&self) -> Option<String> {
+        let sync_time = self.consensus.usual_sync_time();
+        let ms = sync_time.as_millis();
+        (sync_time >= SLOW_SYNC_TIME)
+            .then(|| format!("its disk is slow, a sync takes {ms} ms: check the disk (iostat -x 5)"))
     }
 
     fn checkpoint_warning(&self) -> Option<String> {

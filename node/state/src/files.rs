@@ -34,9 +34,17 @@ pub fn replace_with<T: AsRef<[u8]>>(
     path: &Path,
     text: impl FnOnce(&File) -> io::Result<T>,
 ) -> Result<(), Fault> {
+    rename(&stage(path, text)?, path)
+}
+
+/// The first step of [`replace_with`]: syncs the text into a temporary file, and returns that file's path.
+pub fn stage<T: AsRef<[u8]>>(
+    path: &Path,
+    text: impl FnOnce(&File) -> io::Result<T>,
+) -> Result<PathBuf, Fault> {
     let temporary = path.with_extension("tmp");
     create_synced(&temporary, text).map_err(|e| Fault::io("write file", &temporary, e))?;
-    rename(&temporary, path)
+    Ok(temporary)
 }
 
 /// Creates a file with a text that depends on it, and syncs the file.

@@ -13,6 +13,7 @@
 //! failed one. The wait ends early if the election is known to have failed.
 
 use super::Consensus;
+use super::heartbeat::MAX_SYNC_TIME;
 use crate::raft::runtime::VOTE_TIMEOUT;
 use crate::raft::types::{TypeConfig, VoteBytes};
 use openraft::alias::InstantOf;
@@ -63,7 +64,7 @@ impl Consensus {
             let wait = if abandoned == Some(current) {
                 Duration::ZERO
             } else if current.vote.committed {
-                self.lease()
+                self.patience_with_leader()
             } else {
                 self.election_duration(elections)
             };
@@ -106,13 +107,20 @@ impl Consensus {
         }
     }
 
+    /// The time for which a leader may be silent. A leader sends nothing while it syncs the folder for a new file of its log.
+    /// If this node's disk is so slow that such a sync can outlast the lease, it would do no better, and waits longer.
+    fn patience_with_leader(&self) -> Duration {
+        let sync_time = self.usual_sync_time().min(MAX_SYNC_TIME);
+        if sync_time < self.election_timeout { self.lease() } else { self.lease() + sync_time * 2 }
+    }
+
     /// The time after its last vote in which this node starts no other election.
     ///
     /// `elections` counts those since the node last had a leader, including the present one. It is 0 if the vote
     /// is from before the node's start, and such an election is not worth waiting for.
     fn election_duration(&self, elections: u32) -> Duration {
         let Some(failed) = elections.checked_sub(1) else { return Duration::ZERO };
-        // The candidate syncs its own vote, and then the voters sync theirs.
+        // At worst, the candidate syncs its own vote, and then the voters sync theirs.
         let syncs = *self.log.progress.vote_sync_time.lock() * 2;
         let first = self.message_time() + syncs;
         first.saturating_mul(2u32.saturating_pow(failed)).min(VOTE_TIMEOUT.max(self.lease()))

@@ -90,8 +90,15 @@ impl Consensus {
         let request = self.decode_and_validate(body).await?;
         let prev = request.prev_log_id;
         let last = request.entries.last().map(|entry| entry.log_id);
-        let reply = self.raft.append_entries(request).await.map_err(stopped)?;
-        Ok(codec::encode(&AppendResponseBody::of(reply.into_stream_result(prev, last.or(prev)))))
+        let vote = request.vote;
+        let result = tokio::select! {
+            biased;
+            reply = self.raft.append_entries(request) => {
+                reply.map_err(stopped)?.into_stream_result(prev, last.or(prev))
+            }
+            () = self.may_acknowledge_early(vote, prev), if last.is_none() => Ok(prev),
+        };
+        Ok(codec::encode(&AppendResponseBody::of(result)))
     }
 
     /// Answers a request for this node's vote or pre-vote.
@@ -100,6 +107,10 @@ impl Consensus {
         let decoded: VoteRequestBody = types::decode(WHAT, body)?;
         self.check_vote(WHAT, decoded.vote, decoded.last).await?;
         self.check_candidate(WHAT, decoded.last)?;
+        if kind == VoteKind::PreVote && self.log.progress.unsynced_vote.borrow().is_some() {
+            // openraft would grant it right after the sync, and so end the election that this vote is about to decide.
+            return Err(Status::unavailable("this node is voting in an election"));
+        }
         let request = VoteRequest {
             vote: decoded.vote.into(),
             last_log_id: decoded.last.map(types::to_raft_log_id),

@@ -18,6 +18,8 @@ use tokio::time::{Instant, sleep, timeout};
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// The shortest time without progress after which a leader steps down. The largest entries take over a second.
 const STALL_TIMEOUT: Duration = Duration::from_secs(3);
+/// The number of syncs for which a checkpoint keeps the journal busy. A leader gets so much more time.
+const JOURNAL_SYNCS: u32 = 3;
 /// The shortest time without a call from a voter after which it counts as unable to call. Each voter asks all
 /// others for their clocks at least twice in this time.
 const INBOUND_TIMEOUT: Duration = Duration::from_secs(7);
@@ -26,7 +28,7 @@ const INBOUND_TIMEOUT: Duration = Duration::from_secs(7);
 struct LeaderProgress {
     /// The last applied entry.
     applied: u64,
-    /// The last time at which the leader had applied a new entry, or had none to apply.
+    /// The last time at which the leader had applied a new entry, or had no committed one to apply.
     last_progress: Instant,
     /// For each other voter, the time since which it has acknowledged the heartbeats without a break.
     responsive_since: BTreeMap<NodeId, Instant>,
@@ -38,7 +40,7 @@ impl LeaderProgress {
     }
 
     fn observe(&mut self, status: &RaftStatus) {
-        if status.applied != self.applied || status.applied >= status.last_log {
+        if status.applied != self.applied || status.applied >= status.committed {
             self.applied = status.applied;
             self.last_progress = Instant::now();
         }
@@ -92,7 +94,8 @@ impl Consensus {
 
     /// Returns the voter that has applied most, if this leader is stalled and that voter is ahead of it.
     async fn successor_if_stalled(&self, status: &RaftStatus, progress: &LeaderProgress) -> Option<NodeId> {
-        if progress.last_progress.elapsed() < STALL_TIMEOUT.max(self.lease()) {
+        let syncs = self.usual_sync_time() * JOURNAL_SYNCS;
+        if progress.last_progress.elapsed() < STALL_TIMEOUT.max(self.lease()) + syncs {
             return None;
         }
 

@@ -19,7 +19,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub(in crate::raft) struct VoteCopy {
     path: PathBuf,
-    /// The vote in the file. The lock is held while the file is written.
+    /// The vote in the file, unless another one is staged. The lock is held during a repair.
     written: Arc<Mutex<Option<VoteBytes>>>,
 }
 
@@ -55,10 +55,15 @@ impl VoteCopy {
 
     /// Writes a vote, durably.
     pub(super) fn write(&self, vote: VoteBytes) -> Result<(), Fault> {
-        let mut written = self.written.lock();
-        files::replace(&self.path, &encode(vote))?;
-        *written = Some(vote);
-        Ok(())
+        self.stage(vote)?.commit()
+    }
+
+    /// Syncs a vote into a temporary file. The copy itself stays as it is.
+    pub(super) fn stage(&self, vote: VoteBytes) -> Result<StagedVote, Fault> {
+        // A repair would use the same temporary file, and the copy is about to be replaced anyway.
+        *self.written.lock() = None;
+        let temporary = files::stage(&self.path, |_| Ok(encode(vote)))?;
+        Ok(StagedVote { copy: self.clone(), temporary, vote })
     }
 
     /// Writes the file again if it is damaged. Returns that damage.
@@ -79,6 +84,22 @@ impl VoteCopy {
                 format!("mv {place} {}/; start again: the log has the vote, too", quarantine.display());
             Fault::corrupt(place, what, hint)
         })
+    }
+}
+
+/// A vote that is durable in a temporary file.
+pub(super) struct StagedVote {
+    copy: VoteCopy,
+    temporary: PathBuf,
+    vote: VoteBytes,
+}
+
+impl StagedVote {
+    /// Makes the temporary file the copy, durably.
+    pub(super) fn commit(self) -> Result<(), Fault> {
+        files::rename(&self.temporary, &self.copy.path)?;
+        *self.copy.written.lock() = Some(self.vote);
+        Ok(())
     }
 }
 

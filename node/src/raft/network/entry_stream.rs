@@ -215,7 +215,7 @@ impl OpenStream {
         });
         match response.await.transpose()? {
             Ok(response) => {
-                window.acknowledge();
+                window.acknowledge(Duration::from_millis(response.sync_ms.into()));
                 Some(decode_append_response(&response.body, term))
             }
             Err(error) => Some(Err(error)),

@@ -13,6 +13,8 @@ use tokio::time::Instant;
 const TARGET_LATENCY: Duration = Duration::from_millis(500);
 /// The timeout for the acknowledgement of messages that fit into the window.
 const ACK_TIMEOUT: Duration = Duration::from_secs(5);
+/// The longest wait of an entry for a follower's disk, in sync times: the sync before its own, a pause, and its own.
+const SYNCS_PER_ACK: f64 = 2.2;
 const INITIAL_WINDOW_BYTES: usize = 256 << 10;
 const MIN_WINDOW_BYTES: usize = 8 << 10;
 const MAX_WINDOW_BYTES: usize = 8 << 20;
@@ -95,13 +97,15 @@ impl SendWindow {
         });
     }
 
-    /// Counts the oldest message as acknowledged, and adapts the window to its latency.
-    pub fn acknowledge(&self) {
+    /// Counts the oldest message as acknowledged, and adapts the window to its latency. The wait for the follower's disk,
+    /// whose syncs take `sync_time`, says nothing about the link, and does not count.
+    pub fn acknowledge(&self, sync_time: Duration) {
         self.0.send_modify(|state| {
             let Some(message) = state.in_flight.pop_front() else { return };
             state.last_ack = Some(Instant::now());
 
-            let latency = message.sent_at.elapsed().as_secs_f64().max(MIN_LATENCY_SECONDS);
+            let latency = message.sent_at.elapsed().saturating_sub(sync_time.mul_f64(SYNCS_PER_ACK));
+            let latency = latency.as_secs_f64().max(MIN_LATENCY_SECONDS);
             let scale = TARGET_LATENCY.as_secs_f64() / latency;
             let estimate = (message.bytes_in_flight as f64 * scale) as usize;
             state.size = if scale < 1.0 {
@@ -153,7 +157,7 @@ mod tests {
                     let (at, _) = due.pop_front().expect("it was sent");
                     let late = window.0.borrow().deadline().is_none_or(|due| due < Instant::now());
                     assert!(!late, "the stream would end");
-                    window.acknowledge();
+                    window.acknowledge(Duration::ZERO);
                     if remaining < total / 2 {
                         slowest = slowest.max(at.elapsed());
                     }
@@ -169,6 +173,16 @@ mod tests {
             let slowest = slowest_ack(rate, (rate * 60.0) as usize).await;
             assert!(slowest <= TARGET_LATENCY * 2, "{rate} bytes a second: {slowest:?}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_disk_does_not_shrink_the_window() {
+        let window = SendWindow::default();
+        let sync_time = Duration::from_secs(2);
+        window.reserve(100).await;
+        tokio::time::advance(sync_time * 2).await;
+        window.acknowledge(sync_time);
+        assert!(window.0.borrow().size >= INITIAL_WINDOW_BYTES);
     }
 
     #[tokio::test(start_paused = true)]
