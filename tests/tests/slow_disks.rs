@@ -1,5 +1,6 @@
-//! Voters elect a leader with the default settings, although storing a vote takes longer than the election timeout.
+//! With the default settings, voters elect a leader and keep it, although a sync takes longer than the election timeout.
 
+use client::v1::{Fitness, Warning};
 use std::time::Duration;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::chaos::strace::Strace;
@@ -20,8 +21,10 @@ async fn register_area(cluster: &Cluster, node_index: usize, area: &str) {
     assert!(matches!(outcome, Ok(client::Outcome::Done(_))), "{outcome:?}");
 }
 
-/// Kills the leader of three voters, while each sync of the other two takes so much longer.
-fn leader_is_replaced(delay: Duration) {
+/// Kills the leader of three voters, while each sync of the other two is slow.
+#[test]
+fn voters_with_slow_disks_elect_a_leader() {
+    let delay = Duration::from_millis(300);
     if !has_program("strace") {
         return;
     }
@@ -37,15 +40,56 @@ fn leader_is_replaced(delay: Duration) {
     });
 }
 
-#[test]
-fn voters_with_slow_disks_elect_a_leader() {
-    leader_is_replaced(Duration::from_millis(300));
+/// Sends a transaction to each of these nodes at once, with the SDK's defaults. Returns true if all are decided.
+async fn all_decide(cluster: &Cluster, node_indexes: &[usize]) -> bool {
+    let decides = async |node_index: &usize| {
+        let client = client::Client::connect_lazy([cluster.address(*node_index)]).expect("an address");
+        let outcome = client.acting_as(client::Caller::National).register_area("320900").send().await;
+        matches!(outcome, Ok(client::Outcome::Done(_) | client::Outcome::Refused(_)))
+    };
+    futures::future::join_all(node_indexes.iter().map(decides)).await.into_iter().all(|is_done| is_done)
 }
 
-/// Storing a vote takes longer than a leader's lease here.
+/// Each sync takes longer than a leader's lease. A busy machine may cause an election, so the test waits for a term
+/// without one.
 #[test]
-fn voters_with_very_slow_disks_elect_a_leader() {
-    leader_is_replaced(Duration::from_millis(800));
+fn a_cluster_whose_syncs_take_two_seconds_keeps_its_leader_and_names_its_disks() {
+    if !has_program("strace") {
+        return;
+    }
+    run(async |_| {
+        let mut cluster = Cluster::start(Options::default()).await;
+        cluster.converged().await;
+        let all = cluster.node_indexes();
+        let mut delays = Vec::new();
+        for node_index in &all {
+            delays.push(slow_down(&cluster, *node_index, Duration::from_secs(2)).await);
+        }
+
+        wait_for(CONVERGE_TIMEOUT * 2, "three rounds of transactions in one term", async || {
+            let term = cluster.status(0).await?.term;
+            for _ in 0..3 {
+                all_decide(&cluster, &all).await.then_some(())?;
+            }
+            (cluster.status(0).await?.term == term).then_some(())
+        })
+        .await;
+        wait_for(CONVERGE_TIMEOUT, "fit nodes that warn of their disks", async || {
+            let nodes = cluster.overview(0).await?.nodes;
+            let warning = nodes.iter().filter(|node| node.warnings().any(|kind| kind == Warning::SlowDisk));
+            let fit = warning.filter(|node| node.fitness() == Fitness::Fit);
+            (fit.filter(|node| node.trouble.contains("its disk is slow")).count() == all.len()).then_some(())
+        })
+        .await;
+
+        let leader = cluster.leader().await;
+        let others = cluster.others(leader);
+        cluster.kill(leader);
+        wait_for(CONVERGE_TIMEOUT, "transactions under another leader", async || {
+            all_decide(&cluster, &others).await.then_some(())
+        })
+        .await;
+    });
 }
 
 /// The candidate cannot tell from its own syncs how long it must wait. The other voter lacks an entry, so it cannot win.
@@ -107,7 +151,7 @@ fn a_voter_that_crashes_in_each_election_does_not_delay_the_next_one() {
             })
             .await;
             cluster.kill(voter);
-            // The candidate's request goes out after its three syncs, and must find the voter down.
+            // The candidate's request goes out after its syncs, and must find the voter down.
             tokio::time::sleep(SYNC_DELAY * 4).await;
         }
         drop(delayed);

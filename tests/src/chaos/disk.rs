@@ -203,7 +203,7 @@ impl Nemesis {
 
     async fn strace(&mut self, node_index: usize, inject: &str) -> Result<Strace, String> {
         Strace::check_available().await?;
-        let output_file = self.scenario.cluster.path().join("strace.txt");
+        let output_file = self.scenario.cluster.path().join(format!("strace-{node_index}.txt"));
         std::fs::remove_file(&output_file).ok();
         let attached = Strace::attach(self.scenario.cluster.pid(node_index), inject, output_file).await;
         Ok(attached.unwrap_or_else(|reason| panic!("node {node_index}: {reason}")))
@@ -216,6 +216,31 @@ impl Nemesis {
         let _active = self.monitor.activate(Fault::SlowSync, self.monitor.phases());
         sleep(Duration::from_secs(2)).await;
         self.background_faults(Fault::SlowSync, &self.scenario.cluster.running()).await;
+        Ok(())
+    }
+
+    /// Slows all disks down. Payments must go on, also after the leader is killed.
+    pub(super) async fn slow_disks(&mut self) -> FaultResult {
+        let delay_ms = self.rng.random_range(300..=2_000);
+        let inject = format!("inject=fsync,fdatasync:delay_exit={delay_ms}ms");
+        let all = self.scenario.cluster.running();
+        let phases = self.monitor.phases();
+        let mut straces = Vec::new();
+        for node_index in &all {
+            straces.push(self.strace(*node_index, &inject).await?);
+        }
+        for strace in &straces {
+            strace.wait_for_injection().await;
+        }
+        let active = self.monitor.activate(Fault::SlowDisks, phases);
+        self.check_liveness(Fault::SlowDisks, &all, sleep(FAULT_DURATION)).await;
+
+        let (leader, others) = self.leader_and_others().await;
+        self.scenario.cluster.kill(leader);
+        self.check_liveness(Fault::SlowDisks, &others, self.wait_for_leader_among(&others)).await;
+        self.background_faults(Fault::SlowDisks, &others).await;
+        drop((active, straces));
+        self.restart_node(leader).await;
         Ok(())
     }
 

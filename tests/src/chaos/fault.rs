@@ -58,6 +58,8 @@ pub enum Fault {
     DamagedLogs,
     /// Delay every sync of a node.
     SlowSync,
+    /// Delay every sync of all nodes by up to two seconds, and kill the leader meanwhile.
+    SlowDisks,
     /// Let the leader's journal hang, and then all syncs of the next leader.
     HungDisk,
     /// Fail a sync of a node.

@@ -171,6 +171,7 @@ impl Nemesis {
             Fault::FileFlip => self.file_flip().await,
             Fault::DamagedLogs => self.damaged_logs().await,
             Fault::SlowSync => self.slow_sync().await,
+            Fault::SlowDisks => self.slow_disks().await,
             Fault::HungDisk => self.hung_disk().await,
             Fault::FailedSync => self.failed_sync().await,
             Fault::LyingSync => self.lying_sync().await,

@@ -48,7 +48,7 @@ pub enum FaultEffect {
     DiskFull,
     /// After a full disk had refused a sync, some of the data was missing.
     HalfWrite,
-    /// A sync took a hundred times as long as usual.
+    /// A sync took a hundred times as long as usual, or all disks were slow.
     SlowDisk,
     /// A sync of the log waited for a disk that hangs.
     HungLog,

@@ -100,6 +100,8 @@ struct MachineDisk {
     root: PathBuf,
     disk_faults: DiskFaults,
     rng: SmallRng,
+    /// The time that each log sync takes in addition.
+    log_sync_delay: Duration,
     /// Log syncs run one after another.
     log_free_at: Instant,
     /// A log sync ends only with this lock. It is fair, so the syncs keep their order.
@@ -150,6 +152,7 @@ impl Machine {
             root: setup.root.to_path_buf(),
             disk_faults: setup.faults,
             rng: rng(seed, stream::disk(number)),
+            log_sync_delay: Duration::ZERO,
             log_free_at: Instant::now(),
             log_lock: Arc::default(),
             hung_part: None,
@@ -212,6 +215,11 @@ impl Machine {
     /// Gives the disk enough space again.
     pub fn free_disk(&self) {
         self.machine_disk().lock().space = DiskSpace::Enough;
+    }
+
+    /// Lets each later sync of the log take so much longer.
+    pub fn delay_log_syncs(&self, delay: Duration) {
+        self.machine_disk().lock().log_sync_delay = delay;
     }
 
     /// Lets the disk hang while `work` runs. A restarted node has another machine, whose disk works.
@@ -287,12 +295,13 @@ impl MachineDisk {
         if is_slow {
             latency *= SLOW_SYNC_FACTOR;
         }
-        self.log_free_at = self.log_free_at.max(Instant::now()) + latency;
+        self.log_free_at = self.log_free_at.max(Instant::now()) + latency + self.log_sync_delay;
 
         self.log_failed |= self.space == DiskSpace::Full;
         if self.log_failed {
             self.log_failures.get_or_insert(LogFailures { first: Instant::now(), count: 0 }).count += 1;
         }
+        let is_slow = is_slow || !self.log_sync_delay.is_zero();
         LogSync { ends_at: self.log_free_at, is_slow, fails: self.log_failed }
     }
 }

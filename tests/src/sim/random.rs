@@ -16,6 +16,7 @@ pub mod stream {
     pub const RESOLUTION: u64 = 13;
     pub const LASTING_FAULTS: u64 = 14;
     pub const LIVENESS: u64 = 15;
+    pub const SLOW_DISKS: u64 = 19;
 
     pub fn watcher(number: u64) -> u64 {
         20 + number

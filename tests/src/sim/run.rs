@@ -12,6 +12,7 @@ mod liveness;
 mod observer;
 mod recovery;
 mod report;
+mod slow_disks;
 
 pub use liveness::Liveness;
 
@@ -265,6 +266,7 @@ async fn simulate(
     let mut liveness = Liveness::default();
     if simulation.violations.lock().is_empty() {
         liveness = simulation.check_liveness().await;
+        simulation.check_slow_disks().await;
         last_index = simulation.resolve_transactions().await;
     }
 

@@ -1,4 +1,4 @@
-//! Faults that last while every process runs: disks that hang, one-way partitions, and overload.
+//! Faults that last while every process runs: disks that hang or are slow, one-way partitions, and overload.
 
 use super::FaultInjector;
 use crate::note;
@@ -6,6 +6,7 @@ use crate::sim::clients::SimClients;
 use crate::sim::coverage::FaultEffect;
 use crate::sim::machine::DiskPart;
 use crate::sim::net::Link;
+use crate::sim::random::DurationRange;
 use futures::future::join_all;
 use node::raft::NodeId;
 use rand::rngs::SmallRng;
@@ -22,6 +23,9 @@ const BULK_CALLERS: usize = 6;
 /// The maximum number of attempts of such a caller.
 const MAX_BULK_ATTEMPTS: usize = 40;
 
+/// The time by which each sync takes longer while all disks are slow.
+const SYNC_DELAY: DurationRange = DurationRange::from_millis(100, 2_000);
+
 /// A fault that lasts until it is ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LastingFault {
@@ -33,6 +37,15 @@ pub enum LastingFault {
     CannotCall,
     /// Many callers send a batch at once. It harms no node in particular.
     Overload,
+    /// Each sync of every node's log takes so much longer.
+    SlowDisks(Duration),
+}
+
+impl LastingFault {
+    /// Draws how slow all disks are.
+    pub fn slow_disks(rng: &mut SmallRng) -> LastingFault {
+        LastingFault::SlowDisks(SYNC_DELAY.sample(rng))
+    }
 }
 
 impl FaultInjector {
@@ -57,6 +70,7 @@ impl FaultInjector {
                 return;
             }
             let Some((fault, node)) = self.pick_lasting(&mut rng) else { continue };
+            let fault = if rng.random_ratio(1, 5) { LastingFault::slow_disks(&mut rng) } else { fault };
             let tenths = rng.random_range(5..100);
             let duration = async {
                 for _ in (0..tenths).take_while(|_| !self.is_over.load(Ordering::Relaxed)) {
@@ -95,8 +109,20 @@ impl FaultInjector {
                 let callers = (0..BULK_CALLERS).map(|_| self.send_bulk(clients, SmallRng::from_rng(rng)));
                 futures::future::join(join_all(callers), work).await;
             }
+            LastingFault::SlowDisks(delay) => {
+                self.delay_log_syncs(delay);
+                work.await;
+                self.delay_log_syncs(Duration::ZERO);
+            }
         }
         note!(self.trace, "{fault:?} is over");
+    }
+
+    /// Delays the syncs of all nodes that run. A restarted node has another machine, whose disk is sound.
+    fn delay_log_syncs(&self, delay: Duration) {
+        for (_, machine) in self.nodes.up().into_iter().filter_map(|node| self.nodes.node(node)) {
+            machine.delay_log_syncs(delay);
+        }
     }
 
     /// Sends a batch until it is answered.

@@ -48,7 +48,7 @@ impl Simulation {
 
         let payments = async {
             for first_node in 0..PAYMENTS {
-                let Some(latency) = self.pay(&healthy, first_node).await else {
+                let Some(latency) = self.pay(&healthy, first_node, LIVENESS_BOUND).await else {
                     let bound = LIVENESS_BOUND.as_secs();
                     let nodes = self.describe_nodes();
                     let violation = format!(
@@ -70,7 +70,7 @@ impl Simulation {
 
     /// Returns the healthy voters apart from the victim, if they are a quorum and no membership change
     /// is running.
-    fn healthy_quorum(&self, victim: Option<NodeId>) -> Option<Vec<NodeId>> {
+    pub(super) fn healthy_quorum(&self, victim: Option<NodeId>) -> Option<Vec<NodeId>> {
         let (leader, _) = self.nodes().leader_node()?;
         let status = leader.consensus().status();
         let is_healthy = |voter: &NodeId| {
@@ -83,13 +83,13 @@ impl Simulation {
     }
 
     /// Sends a payment to one of these nodes after another. Returns the time until its answer, if that is within the bound.
-    async fn pay(&self, nodes: &[NodeId], first_node: usize) -> Option<Duration> {
+    pub(super) async fn pay(&self, nodes: &[NodeId], first_node: usize, bound: Duration) -> Option<Duration> {
         let clients = &self.clients;
         let started = Instant::now();
         let op = clients.begin(clients.workload.lock().payment(clients.now()));
         for node in nodes.iter().cycle().skip(first_node) {
             sleep(RETRY_BACKOFF).await;
-            let remaining = LIVENESS_BOUND.checked_sub(started.elapsed())?;
+            let remaining = bound.checked_sub(started.elapsed())?;
             if clients.send_within(*node, &[op], ATTEMPT_TIMEOUT.min(remaining)).await.is_some() {
                 return Some(started.elapsed());
             }
