@@ -101,6 +101,13 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon, or is refused"
           next: "gongji status, then renew the certificate"
+      - alert: GongjiDiskSlow
+        expr: gongji_warning{about="slow_disk"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} needs 0.25 s or more for a sync"
+          next: "Check its disk (iostat -x 5). If all voters report this, check the storage that they share."
       - alert: GongjiCheckpointSlow
         expr: gongji_warning{about="checkpoint"} > 0
         for: 10m

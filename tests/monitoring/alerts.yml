@@ -21,6 +21,7 @@ tests:
       - { series: 'gongji_warning{instance="a",about="disk"}', values: '1x30' }
       - { series: 'gongji_warning{instance="a",about="clock"}', values: '1x30' }
       - { series: 'gongji_warning{instance="a",about="certificate"}', values: '1x30' }
+      - { series: 'gongji_warning{instance="a",about="slow_disk"}', values: '1x30' }
       - { series: 'gongji_warning{instance="a",about="checkpoint"}', values: '1x30' }
       - { series: 'gongji_warning{instance="a",about="backup"}', values: '1x30' }
       - { series: 'gongji_warning{instance="a",about="history"}', values: '1x30' }
@@ -42,6 +43,7 @@ tests:
           - { labels: '{alertname="GongjiDiskFull"}', value: 1 }
           - { labels: '{alertname="GongjiClockOff"}', value: 1 }
           - { labels: '{alertname="GongjiCertificateExpires"}', value: 1 }
+          - { labels: '{alertname="GongjiDiskSlow"}', value: 1 }
           - { labels: '{alertname="GongjiCheckpointSlow"}', value: 1 }
           - { labels: '{alertname="GongjiBackupOld"}', value: 1 }
           - { labels: '{alertname="GongjiHistoryNotSigned"}', value: 1 }
@@ -68,6 +70,7 @@ tests:
       - { series: 'gongji_warning{instance="a",about="disk"}', values: '0x30' }
       - { series: 'gongji_warning{instance="a",about="clock"}', values: '0x30' }
       - { series: 'gongji_warning{instance="a",about="certificate"}', values: '0x30' }
+      - { series: 'gongji_warning{instance="a",about="slow_disk"}', values: '0x30' }
       - { series: 'gongji_warning{instance="a",about="checkpoint"}', values: '0x30' }
       - { series: 'gongji_warning{instance="a",about="backup"}', values: '0x30' }
       - { series: 'gongji_warning{instance="a",about="history"}', values: '0x30' }
