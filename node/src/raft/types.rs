@@ -106,7 +106,7 @@ pub(super) fn from_raft_log_id(id: &RaftLogId) -> LogId {
 }
 
 /// Converts a log id to openraft's type.
-pub(super) fn to_raft_log_id(id: LogId) -> RaftLogId {
+pub(crate) fn to_raft_log_id(id: LogId) -> RaftLogId {
     RaftLogId::new(openraft::impls::leader_id_adv::LeaderId { term: id.term, node_id: id.node }, id.index)
 }
 

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod audit;
+mod autopilot;
 mod backup;
 mod bench;
 mod cert;
