@@ -200,6 +200,12 @@ impl SimClients {
         tokio::time::sleep(Duration::from_millis(OPENING_DELAY_MS + 100)).await;
         let accepted = self.workload.lock().accept();
         self.submit_all(rng, accepted).await;
+
+        if config.autopilot.is_some() {
+            // The autopilot is refused under the first rules, which all other seeds keep.
+            let newest = v1::ActivateRules { level: ledger::level::LATEST.into() };
+            self.submit_all(rng, vec![(client::Caller::National, Call::ActivateRules(newest))]).await;
+        }
     }
 
     async fn submit_all(&self, rng: &mut SmallRng, requests: Vec<Request>) {

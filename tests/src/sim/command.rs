@@ -206,6 +206,9 @@ impl Totals {
             self.slowest_seed = report.seed;
             sum.liveness.slowest = report.liveness.slowest;
         }
+        sum.autopilot.replacements += report.autopilot.replacements;
+        sum.autopilot.timed += report.autopilot.timed;
+        sum.autopilot.slowest = sum.autopilot.slowest.max(report.autopilot.slowest);
         sum.transactions += report.transactions;
         sum.reads += report.reads;
         sum.unknown += report.unknown;
@@ -252,6 +255,12 @@ impl Totals {
             self.liveness_seeds,
             self.sum.liveness.slowest.as_secs_f64(),
             self.slowest_seed
+        );
+        println!(
+            "autopilot: {} replacements; the slowest payment around {} timed ones took {:.1} s",
+            self.sum.autopilot.replacements,
+            self.sum.autopilot.timed,
+            self.sum.autopilot.slowest.as_secs_f64()
         );
     }
 }

@@ -53,20 +53,31 @@ pub struct SimConfig {
     pub weights: Vec<(FaultAction, u32)>,
     /// True if lasting faults, such as a disk that hangs, occur beside the weighted ones.
     pub has_lasting_faults: bool,
+    /// The times of the autopilot, in those seeds that turn it on.
+    pub autopilot: Option<AutopilotTimes>,
     /// The time between two calls of a client.
     pub think_time: DurationRange,
     /// The parameters of the ledger's rules.
     pub policy: Policy,
 }
 
+/// The times in the settings of the autopilot. They are so short that it acts in the midst of the faults.
+#[derive(Clone, Copy, Debug)]
+pub struct AutopilotTimes {
+    pub replace_after: Duration,
+    pub steady_for: Duration,
+}
+
 impl SimConfig {
     /// Draws the settings. The order of the draws is part of what a seed means.
     pub fn from_seed(seed: u64) -> SimConfig {
         let has_lasting_faults = rng(seed, stream::HAS_LASTING_FAULTS).random_ratio(1, 4);
+        let autopilot = autopilot_times(&mut rng(seed, stream::AUTOPILOT_CONFIG));
         let rng = &mut rng(seed, stream::CONFIG);
 
         let voters = one_of(rng, [3, 3, 3, 4, 5, 5, 5, 6, 7]);
         let learners = rng.random_range(0..=2usize.min(9 - voters));
+        let learners = if autopilot.is_some() { 2 } else { learners };
         let max_delay_ms = one_of(rng, [2, 5, 10, 20, 40]);
         let raft = raft_settings(rng, seed, max_delay_ms);
         let log = LogSettings {
@@ -116,6 +127,7 @@ impl SimConfig {
             fault_interval,
             weights,
             has_lasting_faults,
+            autopilot,
             think_time,
             policy,
         }
@@ -124,6 +136,13 @@ impl SimConfig {
 
 fn one_of<T: Copy, const N: usize>(rng: &mut SmallRng, choices: [T; N]) -> T {
     choices[rng.random_range(0..N)]
+}
+
+/// Turns the autopilot on in a quarter of the seeds.
+fn autopilot_times(rng: &mut SmallRng) -> Option<AutopilotTimes> {
+    let replace_after = Duration::from_millis(one_of(rng, [1_000, 1_000, 2_000, 4_000]));
+    let steady_for = Duration::from_millis(one_of(rng, [1_000, 1_000, 1_500]));
+    rng.random_ratio(1, 4).then_some(AutopilotTimes { replace_after, steady_for })
 }
 
 fn raft_settings(rng: &mut SmallRng, seed: u64, max_delay_ms: u64) -> RaftSettings {

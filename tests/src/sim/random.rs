@@ -17,6 +17,8 @@ pub mod stream {
     pub const LASTING_FAULTS: u64 = 14;
     pub const LIVENESS: u64 = 15;
     pub const SLOW_DISKS: u64 = 19;
+    pub const AUTOPILOT_CONFIG: u64 = 40;
+    pub const AUTOPILOT_CHECK: u64 = 41;
 
     pub fn watcher(number: u64) -> u64 {
         20 + number

@@ -29,6 +29,9 @@ pub struct Reduction {
     /// Have no hanging disks, barred calls and overload in the fault phase
     #[arg(long)]
     pub no_lasting: bool,
+    /// Leave the autopilot off
+    #[arg(long)]
+    pub no_autopilot: bool,
 }
 
 impl Reduction {
@@ -42,6 +45,7 @@ impl Reduction {
             config.clients = config.clients.min(limit);
         }
         config.has_lasting_faults &= !self.no_lasting;
+        config.autopilot = config.autopilot.filter(|_| !self.no_autopilot);
         if self.calm {
             config.network = NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() };
         }
@@ -75,6 +79,9 @@ impl Reduction {
         if config.has_lasting_faults {
             steps.push(Reduction { no_lasting: true, ..self.clone() });
         }
+        if config.autopilot.is_some() {
+            steps.push(Reduction { no_autopilot: true, ..self.clone() });
+        }
         steps
     }
 }
@@ -100,6 +107,9 @@ impl fmt::Display for Reduction {
         }
         if self.no_lasting {
             f.write_str(" --no-lasting")?;
+        }
+        if self.no_autopilot {
+            f.write_str(" --no-autopilot")?;
         }
         Ok(())
     }

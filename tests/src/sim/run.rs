@@ -3,17 +3,19 @@
 //! 1. The cluster is formed, and the ledger gets its fixture.
 //! 2. Clients send the workload while the nemesis injects faults.
 //! 3. All faults are healed, and the cluster must recover (`recovery`).
-//! 4. It must stay live under one lasting fault (`liveness`).
+//! 4. It must stay live under one lasting fault (`liveness`). With the `autopilot`, it must replace a dead voter.
 //! 5. The checkers compare the history, the log and all nodes with a reference ledger (`report`).
 //!
 //! The tasks in `observer` run beside all phases.
 
+mod autopilot;
 mod liveness;
 mod observer;
 mod recovery;
 mod report;
 mod slow_disks;
 
+pub use autopilot::AutopilotReport;
 pub use liveness::Liveness;
 
 use crate::corruption::memory_folder;
@@ -54,6 +56,8 @@ const SIMULATION_TIMEOUT: Duration = Duration::from_secs(420);
 const MAX_VIOLATIONS_PER_CHECK: usize = 5;
 /// The time for which clients go on after recovery.
 const SERVE_DURATION: Duration = Duration::from_secs(2);
+/// The interval at which the nodes are inspected.
+const SUPERVISE_INTERVAL: Duration = Duration::from_millis(20);
 /// The size of a page when journals are read.
 const JOURNAL_PAGE_BYTES: usize = 1 << 20;
 /// The number of clients that watch the entries.
@@ -83,6 +87,7 @@ pub struct SimReport {
     /// Faults that took effect.
     pub faults: Counts,
     pub liveness: Liveness,
+    pub autopilot: AutopilotReport,
     /// Messages between nodes.
     pub messages: u64,
     /// Digests that were compared.
@@ -176,6 +181,7 @@ struct Simulation {
     streamed: Mutex<BTreeMap<(NodeId, u32), BTreeSet<u64>>>,
     /// Nodes that go on although their log syncs fail.
     ignoring_sync_errors: Mutex<BTreeSet<NodeId>>,
+    autopilot: Mutex<AutopilotReport>,
     stopped: AtomicBool,
 }
 
@@ -219,6 +225,7 @@ async fn simulate(
         gaps: Mutex::default(),
         streamed: Mutex::default(),
         ignoring_sync_errors: Mutex::default(),
+        autopilot: Mutex::default(),
         stopped: AtomicBool::new(false),
     });
 
@@ -228,6 +235,7 @@ async fn simulate(
     node::platform::spawn(simulation.clone().observe());
     simulation.form().await;
     clients.create_ledger(&mut rng(seed, stream::SETUP), &config, CLUSTER_ID).await;
+    simulation.start_autopilot().await;
 
     // 2. Run the workload under faults.
     for number in 0..WATCHERS {
@@ -266,6 +274,7 @@ async fn simulate(
     let mut liveness = Liveness::default();
     if simulation.violations.lock().is_empty() {
         liveness = simulation.check_liveness().await;
+        simulation.check_autopilot().await;
         simulation.check_slow_disks().await;
         last_index = simulation.resolve_transactions().await;
     }
@@ -274,6 +283,7 @@ async fn simulate(
     let mut report = simulation.check(last_index).await;
     report.faults = coverage.counts();
     report.liveness = liveness;
+    report.autopilot = *simulation.autopilot.lock();
     report.messages = net.message_count();
     report.simulated = trace.now();
     nodes.drop_all();

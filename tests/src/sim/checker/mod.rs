@@ -6,6 +6,7 @@ pub mod api;
 pub mod audit;
 pub mod digests;
 pub mod journals;
+pub mod replacements;
 
 pub use testbed::checker::Violations;
 

@@ -1,7 +1,7 @@
 //! Background tasks of a simulation. They restart nodes, read journals and digests, and watch the
 //! entries.
 
-use super::{JOURNAL_PAGE_BYTES, Simulation, WatchedStream};
+use super::{JOURNAL_PAGE_BYTES, SUPERVISE_INTERVAL, Simulation, WatchedStream};
 use crate::note;
 use crate::sim::coverage::FaultEffect;
 use crate::sim::machine::CrashKind;
@@ -27,7 +27,6 @@ use tokio::time::Instant;
 /// The most that ledger time may be ahead of real time, in milliseconds. It may be an hour while
 /// two clocks disagree and neither is known to be right.
 const MAX_LEDGER_AHEAD_MS: u64 = 3_660_000;
-const SUPERVISE_INTERVAL: Duration = Duration::from_millis(20);
 const OBSERVE_INTERVAL: Duration = Duration::from_millis(100);
 /// A damaged node has caught up when it lags by fewer entries.
 const CAUGHT_UP_LAG_ENTRIES: u64 = 10;
