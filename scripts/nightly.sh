@@ -17,6 +17,7 @@ gist() { # name, output file: prints its tables and counts
     fuzz) grep ' inputs, .* accepted' "$2" ;;
     laws) grep -E ' worlds$|^refusals|^pairs' "$2" ;;
     country) grep '^occurred ' "$2" ;;
+    autopilot) grep 'longest pause' "$2" ;;
     *) tail -n 3 "$2" ;;
   esac
 }
@@ -59,6 +60,8 @@ part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --profile 
 part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --profile nightly --workspace --test system year:: -- --nocapture
 part hung-readers 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_HOSPITALS=2000 \
   cargo test --profile nightly --workspace --test system hung_readers:: -- --nocapture
+part autopilot 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_MAX_PAUSE_MS=3000 \
+  cargo test --profile nightly --workspace --test system autopilot:: -- --nocapture
 part books 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=10 GONGJI_TEST_SKIP_NONE=1 \
   cargo test --profile nightly --workspace --test bridge http_chaos:: -- --nocapture
 part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 GONGJI_TEST_SKIP_NONE=1 \

@@ -90,6 +90,11 @@ impl Cluster {
     /// Creates nodes without starting them.
     pub fn create(options: Options) -> Cluster {
         let folder = tempfile::Builder::new().prefix("gongji-tests-").tempdir().expect("a temporary folder");
+        Cluster::create_in(folder, options)
+    }
+
+    /// Creates nodes in this folder, without starting them.
+    pub fn create_in(folder: tempfile::TempDir, options: Options) -> Cluster {
         let mut flags = vec![
             format!("--raft-snapshot-entries={}", options.snapshot_entries),
             format!("--raft-keep-entries={}", options.keep_entries),

@@ -12,6 +12,13 @@ pub fn memory_folder() -> TempDir {
     folder.or_else(|_| TempDir::with_prefix("gongji-")).expect("a temporary folder")
 }
 
+/// A temporary folder in which no node warns of a full disk. It is in memory if the disk has little room.
+pub fn roomy_folder() -> TempDir {
+    let disk = rustix::fs::statvfs(std::env::temp_dir());
+    let has_room = disk.is_ok_and(|disk| disk.f_bavail * 5 > disk.f_blocks);
+    if has_room { TempDir::with_prefix("gongji-").expect("a temporary folder") } else { memory_folder() }
+}
+
 /// Copies a folder with its contents.
 pub fn copy_folder(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap_or_else(|error| panic!("create {}: {error}", to.display()));

@@ -3,7 +3,7 @@
 //! With real processes under a workload:
 //! * [`harness`] has the seeds, timeouts and waiting of every test.
 //! * [`testbed`] has clusters, fixtures, histories and their checkers, as in `gongji demo`.
-//! * [`program`] is the binary under test. [`cluster`] also copies and replaces nodes.
+//! * [`program`] is the binary under test. [`cluster`] also copies and replaces nodes, and [`autopilot`] lets it do so itself.
 //! * [`recorder`] and [`traffic`] make a random workload with the answers that are expected.
 //! * [`replay`] and [`read_values`] compare the nodes with the oracle, a reference ledger in memory.
 //! * [`scenario`] joins a cluster, its workload and all checkers.
@@ -15,6 +15,7 @@
 //! * [`storage`] checks the log and the state after crashes and flipped bits.
 
 pub mod attack;
+pub mod autopilot;
 pub mod bad_sector;
 pub mod chaos;
 pub mod cluster;

@@ -12,6 +12,7 @@ mod random;
 
 mod answers;
 mod attacks;
+mod autopilot;
 mod backup;
 mod bad_input;
 mod bad_start;

@@ -78,6 +78,8 @@ pub enum Fault {
     Promoted,
     Demoted,
     Removed,
+    /// Kill a voter until the autopilot has replaced it, and the leader in the middle of that.
+    Replaced,
 }
 
 /// Counts the injections of each fault, and its effects in each phase.

@@ -23,7 +23,7 @@ const MAX_ATTEMPTS: u32 = 6;
 
 /// A change between learner and voter.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum RoleChange {
+pub(super) enum RoleChange {
     Promote,
     Demote,
 }
@@ -119,13 +119,13 @@ impl Nemesis {
     }
 
     /// The permanent learner, if it was already added.
-    fn permanent_learner(&self) -> Option<usize> {
+    pub(super) fn permanent_learner(&self) -> Option<usize> {
         self.scenario.cluster.node_indexes().into_iter().find(|node_index| *node_index >= VOTERS)
     }
 
     /// Adds a machine as a learner, and waits until it has caught up. The leader may change
     /// meanwhile.
-    async fn join_learner(&mut self) -> usize {
+    pub(super) async fn join_learner(&mut self) -> usize {
         let node_index = self.scenario.cluster.add_node();
         let phases = self.monitor.phases();
         start_behind_proxy(&mut self.scenario.cluster, &self.proxy, &self.monitor, node_index).await;
@@ -220,7 +220,7 @@ impl Nemesis {
     }
 
     /// Waits until a node is no longer a member.
-    async fn wait_until_removed(&self, node_index: usize, contact: usize) {
+    pub(super) async fn wait_until_removed(&self, node_index: usize, contact: usize) {
         let id = self.scenario.cluster.nodes[node_index].id;
         wait_for(SERVE_TIMEOUT, "a member to be removed", async || {
             let overview = self.scenario.cluster.overview(contact).await?;
@@ -234,14 +234,14 @@ impl Nemesis {
     }
 
     /// Switches off a removed node, and stops watching it.
-    fn retire(&mut self, node_index: usize) {
+    pub(super) fn retire(&mut self, node_index: usize) {
         self.monitor.remove(&self.scenario.cluster.nodes[node_index].clients);
         self.readers.remove(node_index);
         self.scenario.cluster.retire(node_index);
     }
 
     /// Repeats the command at `contact` until a node has its new role, and no change is running.
-    async fn change_role(&self, node_index: usize, change: RoleChange, contact: usize) {
+    pub(super) async fn change_role(&self, node_index: usize, change: RoleChange, contact: usize) {
         let command = change.command();
         let should_vote = change == RoleChange::Promote;
         let id = self.scenario.cluster.nodes[node_index].id;

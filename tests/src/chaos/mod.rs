@@ -5,10 +5,12 @@
 //! * [`fault`] lists the faults, and counts the phases of the cluster that they met.
 //! * [`net`], [`process`], [`disk`] and [`membership`] inject them. [`strace`] tampers with syncs.
 //! * [`liveness`] makes the payments that must be answered during a fault, and causes overload.
+//! * [`autopilot`] has a dead voter replaced, and runs some passes with the autopilot on.
 //! * [`background`] adds elections, paused nodes and membership changes during a fault.
 //! * [`proxy`] stands in front of every node, and [`dialer`] tells it which node has connected.
 //! * [`monitor`] watches the phase of the cluster. [`readers`] make linearizable reads at every node.
 
+pub mod autopilot;
 pub mod background;
 pub mod command;
 pub mod dialer;

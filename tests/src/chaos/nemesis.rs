@@ -39,6 +39,9 @@ const MIN_TRANSACTIONS: usize = 1_000;
 /// A node has caught up when it lags the leader by at most so many entries.
 const CAUGHT_UP_LAG_ENTRIES: u64 = 100;
 
+/// One of so many passes has the autopilot on under all faults.
+const AUTOPILOT_PASSES: u64 = 3;
+
 /// An error is the reason why the fault is impossible here.
 pub type FaultResult = Result<(), String>;
 
@@ -74,8 +77,16 @@ impl Nemesis {
         let mut order = Fault::value_variants().to_vec();
         order.retain(|fault| only.is_empty() || only.contains(fault));
         order.shuffle(&mut nemesis.rng);
+        let has_autopilot = seed.is_multiple_of(AUTOPILOT_PASSES);
         for fault in order {
-            let result = tokio::time::timeout(FAULT_TIMEOUT, nemesis.run_fault(fault)).await;
+            let run = async {
+                if has_autopilot {
+                    nemesis.run_fault_with_autopilot(fault).await
+                } else {
+                    nemesis.run_fault(fault).await
+                }
+            };
+            let result = tokio::time::timeout(FAULT_TIMEOUT, run).await;
             result.unwrap_or_else(|_| panic!("{fault:?} did not end within {} s", FAULT_TIMEOUT.as_secs()));
         }
         let elapsed = started.elapsed();
@@ -111,7 +122,7 @@ impl Nemesis {
     }
 
     /// Waits for a healthy cluster, injects a fault, and waits for recovery.
-    async fn run_fault(&mut self, fault: Fault) {
+    pub(super) async fn run_fault(&mut self, fault: Fault) {
         let rate = self.wait_until_healthy(fault).await;
         let started = Instant::now();
         let before = self.scenario.history.answered();
@@ -182,6 +193,7 @@ impl Nemesis {
             Fault::Promoted => self.promote().await,
             Fault::Demoted => self.demote().await,
             Fault::Removed => self.remove().await,
+            Fault::Replaced => self.replace_voter().await,
         }
     }
 
