@@ -44,6 +44,25 @@ groups:
         annotations:
           summary: "No further voter may fail"
           next: "gongji status names the voters that do not answer or are unfit"
+      - alert: GongjiVoterReplaced
+        expr: sum without (action) (increase(gongji_autopilot_actions_total{action=~"replace|finish"}[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The autopilot of {{ $labels.instance }} has changed the voters"
+          next: "gongji status shows who votes now, and the trail of this node who was replaced. Repair that node."
+      - alert: GongjiLeadMoved
+        expr: increase(gongji_autopilot_actions_total{action="hand_over"}[15m]) > 0
+        labels: { severity: info }
+        annotations:
+          summary: "The autopilot of {{ $labels.instance }} has handed the lead to another node"
+          next: "Nothing, unless it comes again. Then see the log of the preferred node."
+      - alert: GongjiNoCandidate
+        expr: gongji_warning{about="no_candidate"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A voter is absent, and no learner can replace it"
+          next: "gongji status names the voter. Start it, or name a sound learner with gongji cluster autopilot."
       - alert: GongjiManyElections
         expr: changes(gongji_term[1h]) > 3
         labels: { severity: warning }

@@ -188,3 +188,25 @@ tests:
         eval_time: 5m
         exp_samples:
           - { labels: '{alertname="GongjiNodeUnfit"}', value: 1 }
+  - name: the actions of the autopilot fire for a while, and a missing candidate for as long as it lasts
+    interval: 1m
+    input_series:
+      - { series: 'gongji_ready{instance="a"}', values: '1x90' }
+      - { series: 'gongji_autopilot_actions_total{instance="a",action="replace"}', values: '0x4 1x85' }
+      - { series: 'gongji_autopilot_actions_total{instance="a",action="hand_over"}', values: '0x4 1x85' }
+      - { series: 'gongji_autopilot_actions_total{instance="b",action="finish"}', values: '0x4 1x85' }
+      - { series: 'gongji_warning{instance="a",about="no_candidate"}', values: '0x4 1x85' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="GongjiVoterReplaced"}', value: 2 }
+          - { labels: '{alertname="GongjiLeadMoved"}', value: 1 }
+          - { labels: '{alertname="GongjiNoCandidate"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="GongjiNoCandidate"}', value: 1 }
