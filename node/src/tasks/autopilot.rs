@@ -15,6 +15,8 @@ const MAX_SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 const MIN_SAMPLES: u32 = 4;
 /// The time for which an action is awaited. A change of the voters goes on after it.
 const ACTION_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time for which a new leader is awaited. If the transfer fails, this node may be elected again, and must go on sampling.
+const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the autopilot in the trail.
 const TRAIL_NAME: &str = "autopilot";
 
@@ -95,7 +97,7 @@ async fn execute(shared: &Shared, action: Action, observed: &RaftStatus) -> Resu
     let mut voters = observed.voters.clone();
     match action {
         Action::HandOver { to } => {
-            let leader = shared.consensus.transfer_leadership(Some(to), ACTION_TIMEOUT).await?;
+            let leader = shared.consensus.transfer_leadership(Some(to), HAND_OVER_TIMEOUT).await?;
             return Ok(format!("node/{leader} leads"));
         }
         Action::Replace { voter, learner } => {
