@@ -150,7 +150,7 @@ impl Model {
     /// The number of voters that may still fail. During a change, both the old and the new ones need a majority.
     fn spare(&self) -> i64 {
         let spare = |voters: &BTreeSet<NodeId>| {
-            let up = voters.iter().filter(|voter| self.health[voter].counts_for_quorum()).count();
+            let up = voters.iter().filter(|voter| self.health[*voter].counts_for_quorum()).count();
             up as i64 - (voters.len() / 2 + 1) as i64
         };
         spare(&self.voters).min(spare(&self.old_voters))
@@ -227,7 +227,8 @@ impl Model {
     /// Panics if an action breaks a promise.
     fn check(&self, action: Action) {
         let since = |second: u64| self.second - second;
-        let is_steady = |node| since(self.last_unsound[&node].max(self.watching_since)) > STEADY_FOR_S;
+        let is_steady =
+            |node: NodeId| since(self.last_unsound[&node].max(self.watching_since)) > STEADY_FOR_S;
         let is_settled = self.voters == self.old_voters && since(self.members_changed) > STEADY_FOR_S;
         let is_right = match action {
             Action::Replace { voter, learner } => {
@@ -304,17 +305,17 @@ proptest! {
         model.play(events).play([Event::Wait(120)]);
         let actions = model.actions.len();
         model.play([Event::Wait(40)]);
-        prop_assert_eq!(&model.actions[actions..], [], "it flaps");
+        prop_assert_eq!(model.actions.len(), actions, "it flaps");
         prop_assert_eq!(&model.voters, &model.old_voters, "a change stays half done");
 
         // Every voter that is still absent is reported, and only for a reason.
         let absent = model.voters.iter().copied().filter(|voter| !model.health[voter].counts_for_quorum());
-        prop_assert_eq!(&model.last_decision.without_candidate, &absent.collect());
-        let could_vote = |node: &&NodeId| !model.voters.contains(node) && model.health[node] == Health::Sound;
-        let has_candidate = model.settings.may_vote.keys().any(|node| could_vote(&node));
+        prop_assert_eq!(&model.last_decision.without_candidate, &BTreeSet::from_iter(absent));
+        let could_vote = |node: &NodeId| !model.voters.contains(node) && model.health[node] == Health::Sound;
+        let has_candidate = model.settings.may_vote.keys().any(could_vote);
         prop_assert!(!has_candidate || model.last_decision.without_candidate.is_empty());
 
-        let sound_voters = model.voters.iter().filter(|voter| model.health[voter] == Health::Sound);
+        let sound_voters = model.voters.iter().filter(|voter| model.health[*voter] == Health::Sound);
         let best = sound_voters.map(|voter| model.settings.lead_priority(*voter)).max();
         prop_assert!(best <= Some(model.settings.lead_priority(model.leader)));
     }
