@@ -53,18 +53,19 @@ async fn all_decide(cluster: &Cluster, node_indexes: &[usize]) -> bool {
 /// Each sync takes longer than a leader's lease. A busy machine may cause an election, so the test waits for a term
 /// without one.
 #[test]
-fn a_cluster_whose_syncs_take_two_seconds_keeps_its_leader_and_names_its_disks() {
+fn a_cluster_whose_syncs_take_two_seconds_forms_keeps_its_leader_and_names_its_disks() {
     if !has_program("strace") {
         return;
     }
     run(async |_| {
-        let mut cluster = Cluster::start(Options::default()).await;
-        cluster.converged().await;
+        let mut cluster = Cluster::create(Options::default());
+        cluster.start_all().await.expect("they start");
         let all = cluster.node_indexes();
         let mut delays = Vec::new();
         for node_index in &all {
             delays.push(slow_down(&cluster, *node_index, Duration::from_secs(2)).await);
         }
+        cluster.form().await;
 
         wait_for(CONVERGE_TIMEOUT * 2, "three rounds of transactions in one term", async || {
             let term = cluster.status(0).await?.term;

@@ -127,9 +127,8 @@ impl pb::cluster_server::Cluster for ClusterService {
             *member = self.identify(*node, member.clone()).await?;
         }
         self.shared.set_cluster(cluster)?;
-        for (node, member) in &voters {
-            self.join_peer(*node, member).await?;
-        }
+        let joins = voters.iter().map(|(node, member)| self.join_peer(*node, member));
+        futures::future::try_join_all(joins.collect::<Vec<_>>()).await?;
 
         tracing::info!(cluster = wire::cluster_to_proto(cluster), voters = voters.len(), "forming a cluster");
         if self.shared.consensus.status().members.is_empty() {

@@ -170,8 +170,8 @@ impl Shared {
         digest_index: u64,
         detail: StatusDetail,
     ) -> Result<pb::NodeStatusResponse, Status> {
-        let response =
-            self.fetch_status_at(node, &self.pool.resolve(node, member), digest_index, detail).await;
+        let member = self.pool.resolve(node, member);
+        let response = self.fetch_status_at(node, &member, digest_index, detail, STATUS_TIMEOUT).await;
         self.progress.peer_verdicts.record(node, response.as_ref().ok().map(pb::NodeStatusResponse::fitness));
         response
     }
@@ -183,13 +183,14 @@ impl Shared {
         member: &Member,
         digest_index: u64,
         detail: StatusDetail,
+        timeout: Duration,
     ) -> Result<pb::NodeStatusResponse, Status> {
         let client = self.pool.client_at(node, member.peer.clone(), TrafficClass::Control);
         let mut client = client.map_err(|error| Status::unavailable(error.to_string()))?;
         let digest_only = detail == StatusDetail::Short;
         let request =
             pb::NodeStatusRequest { header: Some(self.pool.header(node, member)), digest_index, digest_only };
-        let reply = tokio::time::timeout(STATUS_TIMEOUT, client.node_status(request)).await;
+        let reply = tokio::time::timeout(timeout, client.node_status(request)).await;
         Ok(reply.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())
     }
 

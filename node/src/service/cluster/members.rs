@@ -22,6 +22,8 @@ use tonic::{Request, Status};
 /// The timeout of a leadership transfer. It includes an election, in case the chosen node
 /// does not take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for a node to join. It syncs the cluster's id twice before it answers, and its disk may be slow.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The time for which a call waits for a new learner. After that, the cluster's status shows
 /// when it has caught up.
@@ -179,7 +181,7 @@ impl ClusterService {
         };
         let response = self
             .shared
-            .fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full)
+            .fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full, JOIN_TIMEOUT)
             .await
             .map_err(absent)?;
         let active_level = u32::from(match self.shared.reader()?.rule_level() {
