@@ -150,7 +150,7 @@ impl SimNodes {
         std::fs::create_dir_all(&folder).expect("a folder");
         let sim_node = SimNode {
             folder,
-            clock: Clock::counting_from(START_TIME),
+            clock: Clock::counting_from(START_TIME.plus_ms(self.trace.now().as_millis() as u64)),
             incarnation: 0,
             machine: None,
             node: None,
