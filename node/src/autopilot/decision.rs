@@ -51,7 +51,9 @@ pub(crate) fn decide(settings: &AutopilotSettings, history: &History) -> Decisio
     if status.joint {
         // The second step of a change follows the first at once, unless something has come in between.
         let is_interrupted = status.is_membership_inherited() || is_settled;
-        return Decision { action: is_interrupted.then_some(Action::Finish), ..Decision::default() };
+        let is_committed = status.membership.is_some_and(|at| at.index <= status.committed);
+        let action = (is_interrupted && is_committed).then_some(Action::Finish);
+        return Decision { action, ..Decision::default() };
     }
     // An operator who has just changed the members may have further steps to take.
     if !is_settled {

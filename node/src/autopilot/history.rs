@@ -52,8 +52,8 @@ impl Condition {
 struct Streak {
     condition: Condition,
     since: Instant,
-    /// The second of its start, if it has reported its status.
-    started_at: Option<i64>,
+    /// The time of its start, if it has reported its status.
+    started_at: Option<prost_types::Timestamp>,
 }
 
 /// The samples of one leader in one term.
@@ -90,7 +90,7 @@ impl History {
         for &node in status.members.keys().filter(|node| **node != status.node) {
             let report = reports.get(&node).and_then(|report| report.status.as_ref());
             let condition = Condition::of(status.is_caught_up(node), report);
-            let started_at = report.and_then(|report| report.started_at).map(|at| at.seconds);
+            let started_at = report.and_then(|report| report.started_at);
             // A node that has restarted between two samples is not steady. One that restarts all the time stays absent.
             let continues = |streak: &&Streak| {
                 streak.condition == condition
