@@ -76,14 +76,15 @@ export const en = {
   warning: {
     CLOCK: 'The clock is off: set it. ', CERTIFICATE: 'Renew the certificate. ',
     DISK: 'The disk is nearly full: enlarge it. ', CHECKPOINT: 'Checkpoints are slow: check the disk. ',
-    BACKUP: 'The last backup is old: run gongji backup save. ',
+    BACKUP: 'The last backup is old: run gongji backup save. ', SLOW_DISK: 'The disk is slow: check it. ',
     REPAIR: 'Damaged files were rebuilt: check the disk. ',
     HISTORY: 'Its signed history differs or is late: see gongji status. ', COPY: 'Its disk came back from a copy. ',
+    NO_CANDIDATE: 'A voter is absent, and no learner can replace it: see gongji status. ',
     DAMAGE: 'Damaged files are not repaired yet: see that the other nodes run. ',
   },
   fitness: {
     REMOVED: 'It was removed from the cluster. ', BARRED: 'It does not vote until the others have confirmed its log. ',
-    INSTALLING: 'It does not vote until it has installed the ledger. ',
+    STARTING: 'It is starting. ', INSTALLING: 'It does not vote until it has installed the ledger. ',
     UNCALLED: 'It runs, but cannot be called: check the way to it. ',
     NOT_APPLYING: 'It applies no entries: check its disk and link. ',
     NOT_DECIDING: "It leads, but decides nothing: check the voters' disks, links and clocks. ",

@@ -61,13 +61,15 @@ export const zh = {
   },
   warning: {
     CLOCK: '时钟不准，请校准。', CERTIFICATE: '证书即将到期或存在异常，请续期。', DISK: '磁盘空间不足，请扩容。',
-    CHECKPOINT: '检查点写入过慢，请检查磁盘。', BACKUP: '长时间未备份，请运行 gongji backup save。',
+    CHECKPOINT: '检查点写入过慢，请检查磁盘。', BACKUP: '长时间未备份，请运行 gongji backup save。', SLOW_DISK: '磁盘缓慢，请检查。',
     REPAIR: '文件曾损坏，现已修复，请检查磁盘。',
     HISTORY: '签名的历史不一致或滞后，详见 gongji status。', COPY: '磁盘由副本恢复。',
+    NO_CANDIDATE: '有投票节点缺席，且没有可接替的学习节点，详见 gongji status。',
     DAMAGE: '文件损坏，尚未修复，请确认其他节点运行正常。',
   },
   fitness: {
-    REMOVED: '已被移出集群。', BARRED: '其他节点确认其日志之前不投票。', INSTALLING: '账本安装完成前不参与投票。',
+    REMOVED: '已被移出集群。', BARRED: '其他节点确认其日志之前不投票。', STARTING: '正在启动。',
+    INSTALLING: '账本安装完成前不参与投票。',
     UNCALLED: '正在运行，但无法连接，请检查线路。', NOT_APPLYING: '已停止记账，请检查磁盘和线路。',
     NOT_DECIDING: '是主节点，却无法提交交易，请检查投票节点的磁盘、线路和时钟。', DISK_HANGS: '磁盘没有响应。',
     CUT_OFF: '无法连接正常的主节点。', LEFT_BEHIND: '主节点未收到其应答，或其落后过多。',

@@ -351,6 +351,8 @@ pub enum Reason {
     NotProvedYet = 9024,
     /// The cluster accepts only messages that their senders have signed.
     SealMissing = 9025,
+    /// The node is starting, and cannot serve yet. This call has not proposed anything.
+    NodeStarting = 9026,
     /// The node has another data directory than the one in the membership, or has forgotten its
     /// promises.
     WrongInstance = 9030,
@@ -530,6 +532,7 @@ impl Reason {
             Self::IndexInFuture => "REASON_INDEX_IN_FUTURE",
             Self::NotProvedYet => "REASON_NOT_PROVED_YET",
             Self::SealMissing => "REASON_SEAL_MISSING",
+            Self::NodeStarting => "REASON_NODE_STARTING",
             Self::WrongInstance => "REASON_WRONG_INSTANCE",
             Self::MemberRemoved => "REASON_MEMBER_REMOVED",
             Self::MemberAbsent => "REASON_MEMBER_ABSENT",
@@ -696,6 +699,7 @@ impl Reason {
             "REASON_INDEX_IN_FUTURE" => Some(Self::IndexInFuture),
             "REASON_NOT_PROVED_YET" => Some(Self::NotProvedYet),
             "REASON_SEAL_MISSING" => Some(Self::SealMissing),
+            "REASON_NODE_STARTING" => Some(Self::NodeStarting),
             "REASON_WRONG_INSTANCE" => Some(Self::WrongInstance),
             "REASON_MEMBER_REMOVED" => Some(Self::MemberRemoved),
             "REASON_MEMBER_ABSENT" => Some(Self::MemberAbsent),
@@ -16523,6 +16527,9 @@ pub struct StatusResponse {
     /// does not apply to their donors.
     #[prost(string, repeated, tag = "12")]
     pub provinces_without_fund: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The settings of the autopilot. Absent while it is off.
+    #[prost(message, optional, tag = "13")]
+    pub autopilot: ::core::option::Option<Autopilot>,
 }
 impl ::prost::Name for StatusResponse {
     const NAME: &'static str = "StatusResponse";
@@ -16887,6 +16894,84 @@ impl ::prost::Name for HandOverResponse {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.HandOverResponse".into()
+    }
+}
+/// The settings of the autopilot, which replaces absent voters and returns the lead to preferred nodes.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Autopilot {
+    /// The members that it may turn into voters. At least one.
+    #[prost(message, repeated, tag = "1")]
+    pub may_vote: ::prost::alloc::vec::Vec<EligibleNode>,
+    /// The time after which an absent voter is replaced, in milliseconds. From a second to 30 days.
+    #[prost(uint64, tag = "2")]
+    pub replace_after_ms: u64,
+    /// The time for which a node must have been sound before it gets a vote or the lead, in
+    /// milliseconds. From a second to 30 days.
+    #[prost(uint64, tag = "3")]
+    pub steady_for_ms: u64,
+}
+impl ::prost::Name for Autopilot {
+    const NAME: &'static str = "Autopilot";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Autopilot".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Autopilot".into()
+    }
+}
+/// A member that the autopilot may turn into a voter.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EligibleNode {
+    /// The node id.
+    #[prost(uint64, tag = "1")]
+    pub node: u64,
+    /// The lead goes to the steady voter with the highest priority. 0 for a node that is not preferred.
+    #[prost(uint32, tag = "2")]
+    pub lead_priority: u32,
+}
+impl ::prost::Name for EligibleNode {
+    const NAME: &'static str = "EligibleNode";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.EligibleNode".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.EligibleNode".into()
+    }
+}
+/// A request to turn the autopilot on or off.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SetAutopilotRequest {
+    /// The settings, which replace all earlier ones. Absent to turn it off.
+    #[prost(message, optional, tag = "1")]
+    pub autopilot: ::core::option::Option<Autopilot>,
+}
+impl ::prost::Name for SetAutopilotRequest {
+    const NAME: &'static str = "SetAutopilotRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.SetAutopilotRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.SetAutopilotRequest".into()
+    }
+}
+/// The result of setting the autopilot.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetAutopilotResponse {
+    /// The log index of the membership that has the settings.
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+}
+impl ::prost::Name for SetAutopilotResponse {
+    const NAME: &'static str = "SetAutopilotResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.SetAutopilotResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.SetAutopilotResponse".into()
     }
 }
 /// A request for a snapshot.
@@ -17350,7 +17435,7 @@ pub enum Role {
     Candidate = 3,
     /// A node without a vote.
     Learner = 4,
-    /// A node that is stopping, or that has found a fault in itself.
+    /// A node that is starting or stopping, or that has found a fault in itself.
     Down = 5,
     /// A node that does not answer.
     Unreachable = 6,
@@ -17409,6 +17494,11 @@ pub enum Warning {
     Copy = 8,
     /// It has found damage in its files, and could not repair it yet.
     Damage = 9,
+    /// The autopilot would replace a voter, but no learner can take its place. Only the leader reports
+    /// this.
+    NoCandidate = 10,
+    /// Its disk needs a quarter of a second or more for a sync of its log.
+    SlowDisk = 11,
 }
 impl Warning {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -17427,6 +17517,8 @@ impl Warning {
             Self::History => "WARNING_HISTORY",
             Self::Copy => "WARNING_COPY",
             Self::Damage => "WARNING_DAMAGE",
+            Self::NoCandidate => "WARNING_NO_CANDIDATE",
+            Self::SlowDisk => "WARNING_SLOW_DISK",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -17442,6 +17534,8 @@ impl Warning {
             "WARNING_HISTORY" => Some(Self::History),
             "WARNING_COPY" => Some(Self::Copy),
             "WARNING_DAMAGE" => Some(Self::Damage),
+            "WARNING_NO_CANDIDATE" => Some(Self::NoCandidate),
+            "WARNING_SLOW_DISK" => Some(Self::SlowDisk),
             _ => None,
         }
     }
@@ -17473,6 +17567,8 @@ pub enum Fitness {
     CutOff = 9,
     /// It takes itself for fit, but the leader does not hear it, or it lacks over 1000 entries.
     LeftBehind = 10,
+    /// It is starting: it reads or repairs its files, or builds its indexes. `trouble` has its progress.
+    Starting = 11,
 }
 impl Fitness {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -17492,6 +17588,7 @@ impl Fitness {
             Self::DiskHangs => "FITNESS_DISK_HANGS",
             Self::CutOff => "FITNESS_CUT_OFF",
             Self::LeftBehind => "FITNESS_LEFT_BEHIND",
+            Self::Starting => "FITNESS_STARTING",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -17508,6 +17605,7 @@ impl Fitness {
             "FITNESS_DISK_HANGS" => Some(Self::DiskHangs),
             "FITNESS_CUT_OFF" => Some(Self::CutOff),
             "FITNESS_LEFT_BEHIND" => Some(Self::LeftBehind),
+            "FITNESS_STARTING" => Some(Self::Starting),
             _ => None,
         }
     }
@@ -17776,6 +17874,32 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "HandOver"));
             self.inner.unary(req, path, codec).await
         }
+        /// Turns the autopilot on or off, for the whole cluster. Turning it on fails with MEMBER_TOO_OLD
+        /// until rule level 6 is in force.
+        pub async fn set_autopilot(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetAutopilotRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetAutopilotResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/SetAutopilot",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "SetAutopilot"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Writes a snapshot on the node that is asked.
         pub async fn snapshot(
             &mut self,
@@ -18039,6 +18163,15 @@ pub mod cluster_server {
             request: tonic::Request<super::HandOverRequest>,
         ) -> std::result::Result<
             tonic::Response<super::HandOverResponse>,
+            tonic::Status,
+        >;
+        /// Turns the autopilot on or off, for the whole cluster. Turning it on fails with MEMBER_TOO_OLD
+        /// until rule level 6 is in force.
+        async fn set_autopilot(
+            &self,
+            request: tonic::Request<super::SetAutopilotRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetAutopilotResponse>,
             tonic::Status,
         >;
         /// Writes a snapshot on the node that is asked.
@@ -18537,6 +18670,51 @@ pub mod cluster_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = HandOverSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Cluster/SetAutopilot" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetAutopilotSvc<T: Cluster>(pub Arc<T>);
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::SetAutopilotRequest>
+                    for SetAutopilotSvc<T> {
+                        type Response = super::SetAutopilotResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetAutopilotRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::set_autopilot(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetAutopilotSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -19104,6 +19282,9 @@ pub struct AppendStreamResponse {
     /// The Raft message.
     #[prost(bytes = "bytes", tag = "3")]
     pub body: ::prost::bytes::Bytes,
+    /// The time that the sender's disk needs for a sync of its log, in milliseconds.
+    #[prost(uint32, tag = "4")]
+    pub sync_ms: u32,
 }
 impl ::prost::Name for AppendStreamResponse {
     const NAME: &'static str = "AppendStreamResponse";
@@ -19498,6 +19679,155 @@ impl ::prost::Name for GetRecordsResponse {
         "/gongji.v1.GetRecordsResponse".into()
     }
 }
+/// A request for the end of the Raft log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DescribeLogRequest {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+}
+impl ::prost::Name for DescribeLogRequest {
+    const NAME: &'static str = "DescribeLogRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.DescribeLogRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.DescribeLogRequest".into()
+    }
+}
+/// The end of a Raft log.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DescribeLogResponse {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+    /// The last entry of each run of intact records. An intact log has one.
+    #[prost(message, repeated, tag = "2")]
+    pub ends: ::prost::alloc::vec::Vec<LogPosition>,
+    /// The last entry that is known to have been synced or committed, even if it cannot be read.
+    #[prost(message, optional, tag = "3")]
+    pub durable: ::core::option::Option<LogPosition>,
+    /// True if the node leads, and a quorum has confirmed that since the request arrived.
+    #[prost(bool, tag = "4")]
+    pub leads: bool,
+    /// The newest membership that the node can read, as in a log entry.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub membership: ::prost::bytes::Bytes,
+}
+impl ::prost::Name for DescribeLogResponse {
+    const NAME: &'static str = "DescribeLogResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.DescribeLogResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.DescribeLogResponse".into()
+    }
+}
+/// A request for entries of the Raft log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetEntriesRequest {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+    /// The first index.
+    #[prost(uint64, tag = "2")]
+    pub first: u64,
+    /// The last index. If the answer would be too large, it has the later entries.
+    #[prost(uint64, tag = "3")]
+    pub last: u64,
+}
+impl ::prost::Name for GetEntriesRequest {
+    const NAME: &'static str = "GetEntriesRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetEntriesRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetEntriesRequest".into()
+    }
+}
+/// Entries of the Raft log.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetEntriesResponse {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+    /// The wanted entries that the node can read.
+    #[prost(message, repeated, tag = "2")]
+    pub runs: ::prost::alloc::vec::Vec<EntryRun>,
+    /// The last entry that the node has purged. Absent if there is none.
+    #[prost(message, optional, tag = "3")]
+    pub purged: ::core::option::Option<LogPosition>,
+}
+impl ::prost::Name for GetEntriesResponse {
+    const NAME: &'static str = "GetEntriesResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetEntriesResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetEntriesResponse".into()
+    }
+}
+/// Entries that have followed one another in a log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EntryRun {
+    /// The entry before the first one. Absent if there is none, or if it is not known.
+    #[prost(message, optional, tag = "1")]
+    pub previous: ::core::option::Option<LogPosition>,
+    /// The entries, encoded by the node.
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub entries: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+impl ::prost::Name for EntryRun {
+    const NAME: &'static str = "EntryRun";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.EntryRun".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.EntryRun".into()
+    }
+}
+/// The cluster has overruled the history of the sender.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportOverruledRequest {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+    /// An index at which the sender has applied another entry than the leader's.
+    #[prost(uint64, tag = "2")]
+    pub index: u64,
+}
+impl ::prost::Name for ReportOverruledRequest {
+    const NAME: &'static str = "ReportOverruledRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportOverruledRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportOverruledRequest".into()
+    }
+}
+/// The report was noted.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportOverruledResponse {
+    /// The sender and the receiver.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<PeerHeader>,
+}
+impl ::prost::Name for ReportOverruledResponse {
+    const NAME: &'static str = "ReportOverruledResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportOverruledResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportOverruledResponse".into()
+    }
+}
 /// The snapshot was received.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct InstallSnapshotResponse {
@@ -19681,6 +20011,10 @@ pub struct NodeStatusResponse {
     /// Its verdict on itself.
     #[prost(enumeration = "Fitness", tag = "13")]
     pub fitness: i32,
+    /// The time since it last lost or gave up the lead, in milliseconds. Absent if it has not done so
+    /// since its start, or since the autopilot was set. Only with `status`.
+    #[prost(uint64, optional, tag = "14")]
+    pub led_ago_ms: ::core::option::Option<u64>,
 }
 impl ::prost::Name for NodeStatusResponse {
     const NAME: &'static str = "NodeStatusResponse";
@@ -20170,6 +20504,80 @@ pub mod peer_client {
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetRecords"));
             self.inner.unary(req, path, codec).await
         }
+        /// Says how the node's Raft log ends, for a node whose own is damaged. A starting node answers, too.
+        pub async fn describe_log(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DescribeLogRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLogResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::checked::Checked::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/DescribeLog",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "DescribeLog"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns entries of the Raft log, for a node whose own are damaged. A starting node answers, too.
+        pub async fn get_entries(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetEntriesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetEntriesResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::checked::Checked::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/GetEntries",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetEntries"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Reports that the leader's log lacks entries which the sender has applied. The sender then stops.
+        pub async fn report_overruled(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReportOverruledRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportOverruledResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::checked::Checked::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/ReportOverruled",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "ReportOverruled"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Forwards transactions to the leader.
         pub async fn propose(
             &mut self,
@@ -20411,6 +20819,30 @@ pub mod peer_server {
             request: tonic::Request<super::GetRecordsRequest>,
         ) -> std::result::Result<
             tonic::Response<super::GetRecordsResponse>,
+            tonic::Status,
+        >;
+        /// Says how the node's Raft log ends, for a node whose own is damaged. A starting node answers, too.
+        async fn describe_log(
+            &self,
+            request: tonic::Request<super::DescribeLogRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLogResponse>,
+            tonic::Status,
+        >;
+        /// Returns entries of the Raft log, for a node whose own are damaged. A starting node answers, too.
+        async fn get_entries(
+            &self,
+            request: tonic::Request<super::GetEntriesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetEntriesResponse>,
+            tonic::Status,
+        >;
+        /// Reports that the leader's log lacks entries which the sender has applied. The sender then stops.
+        async fn report_overruled(
+            &self,
+            request: tonic::Request<super::ReportOverruledRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportOverruledResponse>,
             tonic::Status,
         >;
         /// Forwards transactions to the leader.
@@ -21009,6 +21441,137 @@ pub mod peer_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetRecordsSvc(inner);
+                        let codec = crate::checked::Checked::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Peer/DescribeLog" => {
+                    #[allow(non_camel_case_types)]
+                    struct DescribeLogSvc<T: Peer>(pub Arc<T>);
+                    impl<T: Peer> tonic::server::UnaryService<super::DescribeLogRequest>
+                    for DescribeLogSvc<T> {
+                        type Response = super::DescribeLogResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DescribeLogRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peer>::describe_log(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DescribeLogSvc(inner);
+                        let codec = crate::checked::Checked::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Peer/GetEntries" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetEntriesSvc<T: Peer>(pub Arc<T>);
+                    impl<T: Peer> tonic::server::UnaryService<super::GetEntriesRequest>
+                    for GetEntriesSvc<T> {
+                        type Response = super::GetEntriesResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetEntriesRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peer>::get_entries(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetEntriesSvc(inner);
+                        let codec = crate::checked::Checked::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Peer/ReportOverruled" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportOverruledSvc<T: Peer>(pub Arc<T>);
+                    impl<
+                        T: Peer,
+                    > tonic::server::UnaryService<super::ReportOverruledRequest>
+                    for ReportOverruledSvc<T> {
+                        type Response = super::ReportOverruledResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportOverruledRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peer>::report_overruled(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportOverruledSvc(inner);
                         let codec = crate::checked::Checked::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

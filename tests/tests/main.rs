@@ -12,6 +12,7 @@ mod random;
 
 mod answers;
 mod attacks;
+mod autopilot;
 mod backup;
 mod bad_input;
 mod bad_start;
@@ -21,6 +22,7 @@ mod hosts;
 mod hung_readers;
 mod kill_leader;
 mod log_reader;
+mod log_repair;
 mod lost_disk;
 mod manual;
 mod reads;

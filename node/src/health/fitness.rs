@@ -76,7 +76,7 @@ pub(crate) struct Stalls {
 }
 
 impl Stalls {
-    /// True if no leader has answered for longer than an election takes on sound disks.
+    /// True if no leader has answered for longer than an election takes.
     pub fn is_cut_off(&self, election_timeout: Duration) -> bool {
         let stalled_for = SAMPLE_INTERVAL * self.read_index.stalled_samples;
         self.read_index.is_stalled() && stalled_for >= election_timeout * CUT_OFF_ELECTION_TIMEOUTS
@@ -149,6 +149,7 @@ pub(crate) fn reason(fitness: Fitness) -> Option<&'static str> {
     Some(match fitness {
         Fitness::Unspecified | Fitness::Fit => return None,
         Fitness::Removed => "it was removed from the cluster",
+        Fitness::Starting => "it is starting",
         Fitness::Barred => "it does not vote until the other voters have confirmed its log",
         Fitness::Installing => "it does not vote until it has installed the ledger",
         Fitness::Uncalled => "it runs, but cannot be called: check the way to its port for other nodes",

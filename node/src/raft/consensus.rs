@@ -3,19 +3,25 @@
 //! [`Consensus`] is a handle that all tasks share. This file starts openraft, proposes entries, checks
 //! the leader lease and reports the [`RaftStatus`]. Each submodule adds the methods for one job:
 //!
-//! * `election`: the election timer and pre-votes.
+//! * `election`: the election timer and pre-votes. `early_votes` shortens elections on slow disks.
+//! * `heartbeat`: answers heartbeats while the disk is slow.
 //! * `read_index`: confirms leadership for linearizable reads.
 //! * `step_down`: makes a stalled or unreachable leader step down.
 //! * `membership`: membership changes and leadership transfer.
 //! * `peer_requests`: handles the Raft messages of other nodes, after `validation` has checked them.
 //! * `compaction`: purges the entries that a snapshot covers. `scrub` purges a damaged log file.
+//! * `lend`: answers a peer that repairs its log. `overruled`: notices a leader that lacks an applied entry.
 //! * `vote_floor`: restricts the vote of a node whose data directory is a copy.
 //! * [`clocks`]: detects clock skew, and stamps entries.
 
 pub mod clocks;
 mod compaction;
+mod early_votes;
 mod election;
+mod heartbeat;
+mod lend;
 mod membership;
+mod overruled;
 mod peer_requests;
 mod read_index;
 mod scrub;
@@ -23,6 +29,7 @@ mod step_down;
 mod validation;
 mod vote_floor;
 
+pub(crate) use membership::MAX_CAUGHT_UP_LAG;
 pub use membership::removed_nodes;
 pub use proto::v1::Role;
 
@@ -141,6 +148,8 @@ pub struct RaftStatus {
     pub purged: u64,
     /// The voters. During a membership change, these are the new ones.
     pub voters: BTreeSet<NodeId>,
+    /// The voters before a membership change that is under way. Otherwise the same as `voters`.
+    pub old_voters: BTreeSet<NodeId>,
     /// True during joint consensus, when decisions need majorities of the old and of the new voters.
     pub joint: bool,
     /// The log id of the current membership.
@@ -175,6 +184,8 @@ pub struct Consensus {
     last_calls: Arc<Mutex<BTreeMap<NodeId, Instant>>>,
     /// The time of the last log line about a refused message.
     last_refusal_logged: Arc<Mutex<Option<Instant>>>,
+    /// The index at which a leader has another entry than the one that this node has applied.
+    overruled: watch::Sender<Option<u64>>,
     /// True once this node knows that it was removed from the cluster.
     pub removed: watch::Sender<bool>,
 }
@@ -191,6 +202,7 @@ impl Consensus {
         applied: watch::Sender<u64>,
     ) -> Result<Consensus, Fault> {
         let config = settings.to_openraft()?;
+        let log = log.with_group_commit();
         let machine = StateMachine::new(state.clone(), applied, pool.clone());
         let network = NetworkFactory::new(pool.clone(), log.clone());
         let raft = Raft::new(node, Arc::new(config), network, log.clone(), machine)
@@ -217,6 +229,7 @@ impl Consensus {
             stream_ended: Arc::default(),
             last_calls: Arc::default(),
             last_refusal_logged: Arc::default(),
+            overruled: watch::Sender::new(None),
             removed: watch::Sender::new(false),
         })
     }
@@ -270,6 +283,7 @@ impl Consensus {
             snapshot: index(&metrics.snapshot),
             purged: index(&metrics.purged),
             voters: configs.last().cloned().unwrap_or_default(),
+            old_voters: configs.first().cloned().unwrap_or_default(),
             joint: configs.len() > 1,
             membership: *membership.log_id(),
             members: membership.nodes().map(|(id, member)| (*id, member.clone())).collect(),
@@ -306,6 +320,16 @@ impl Consensus {
     /// The progress of the log's syncs, for detecting a disk that hangs.
     pub(crate) fn sync_progress(&self) -> WorkProgress {
         self.log.progress.sync_progress()
+    }
+
+    /// The duration of the log's last sync, or of the present one if that is longer already.
+    pub(crate) fn sync_time(&self) -> Duration {
+        self.log.progress.sync_time()
+    }
+
+    /// The median duration of the log's last syncs. Zero if there was none lately.
+    pub(crate) fn usual_sync_time(&self) -> Duration {
+        self.log.progress.usual_sync_time()
     }
 
     /// Allows or forbids this node to campaign. A node below its vote floor never campaigns.
@@ -414,6 +438,7 @@ impl Consensus {
             biased;
             () = stop => {}
             never = self.run_election_timer() => match never {},
+            never = self.request_votes_early() => match never {},
             never = self.step_down_when_stalled() => match never {},
         }
     }

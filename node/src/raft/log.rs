@@ -8,14 +8,21 @@
 //! with the unsynced pages.
 //!
 //! * `records` has the encoding of what is stored, and `vote_copy` a second copy of the vote.
-//! * `salvage` repairs a damaged log.
+//! * `synced_mark` notes how far the log has been synced.
+//! * `salvage` reads a damaged log and writes a new one, `chain` finds the entries that belong in it, and `lend` reads
+//!   entries for a peer that does so.
+//! * `group_commit` lets entries share a sync on a slow disk.
 //! * `progress` has the facts that can be read without the log's lock.
 //! * `page_cache` keeps the log's files out of the page cache.
 
+pub(super) mod chain;
+mod group_commit;
+mod lend;
 mod page_cache;
 mod progress;
 mod records;
 pub(crate) mod salvage;
+mod synced_mark;
 pub(super) mod vote_copy;
 
 pub use records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes, StoredVote};
@@ -23,6 +30,7 @@ pub use records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes,
 use super::entry_format::entry_size;
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
+use group_commit::GroupCommit;
 use ledger::codec;
 use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogStorage};
@@ -44,6 +52,7 @@ use std::ops::{Bound, Range, RangeBounds};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use synced_mark::SyncedMark;
 use tokio::sync::oneshot;
 use vote_copy::VoteCopy;
 
@@ -107,10 +116,12 @@ pub struct LogStore {
     pub(super) log: Arc<RwLock<raft_log::RaftLog<StoredTypes>>>,
     pub(super) folder: Arc<Path>,
     pub(super) vote_copy: VoteCopy,
+    synced_mark: Arc<SyncedMark>,
     /// The latencies of the syncs of new entries.
     pub(super) sync_times: Histogram,
     pub(super) progress: Arc<LogProgress>,
     page_cache: Arc<PageCacheAdvisor>,
+    group_commit: Option<Arc<GroupCommit>>,
     /// The fault with which this log has stopped the node.
     fault: Arc<Mutex<Option<Fault>>>,
 }
@@ -118,7 +129,7 @@ pub struct LogStore {
 impl LogStore {
     /// Opens the log in a folder. It must belong to `node`. Fails if a record is damaged, the log belongs to
     /// another node, or the folder cannot be read or written. A record that was cut off at the end is
-    /// removed, because it was never acknowledged.
+    /// removed, unless it is known to have been synced.
     pub fn open(dir: &Path, node: NodeId, settings: LogSettings) -> Result<LogStore, Fault> {
         let failed = |source| fault_of(dir, source);
         // The folder itself must be durable before a vote is. raft-log only syncs the files inside.
@@ -142,6 +153,13 @@ impl LogStore {
         files::sync_tree(dir)?;
         let vote_copy = VoteCopy::next_to(dir);
         vote_copy.reconcile(dir, log.log_state().vote().map(|vote| vote.0))?;
+        let synced_mark = SyncedMark::next_to(dir);
+        if let Some(synced) =
+            synced_mark.read().filter(|synced| synced_mark::has_lost(promise_of(&log), *synced))
+        {
+            let what = format!("entry {} was synced, but the end of the log is lost", synced.index);
+            return Err(Fault::corrupt(dir.display(), what, state::salvage::DAMAGED_SNAPSHOT_HINT));
+        }
 
         let progress = Arc::new(LogProgress::default());
         *progress.promise.lock() = promise_of(&log);
@@ -149,9 +167,11 @@ impl LogStore {
             log: Arc::new(RwLock::new(log)),
             folder: Arc::from(dir),
             vote_copy,
+            synced_mark: Arc::new(synced_mark),
             sync_times: duration_histogram(),
             progress,
             page_cache: Arc::default(),
+            group_commit: None,
             fault: Arc::default(),
         })
     }
@@ -179,6 +199,11 @@ impl LogStore {
         self.sync(log)?.blocking_recv().map_err(io::Error::other)?
     }
 
+    /// Lets entries share their syncs whenever the disk is slow. That needs a runtime for tasks.
+    pub(super) fn with_group_commit(self) -> LogStore {
+        LogStore { group_commit: Some(Arc::new(GroupCommit::new(&self))), ..self }
+    }
+
     /// The fault with which this log has stopped the node, if any.
     pub(super) fn fault(&self) -> Option<Fault> {
         self.fault.lock().clone()
@@ -188,7 +213,13 @@ impl LogStore {
     /// damage is repaired at the next start.
     fn record_read_error<T>(&self, read: io::Result<T>) -> io::Result<T> {
         read.inspect_err(|e| {
-            *self.fault.lock() = Some(fault_of(&self.folder, io::Error::new(e.kind(), e.to_string())))
+            let copy = match e.raw_os_error() {
+                Some(number) => io::Error::from_raw_os_error(number),
+                None => io::Error::new(e.kind(), e.to_string()),
+            };
+            let is_unreadable = platform::is_unreadable(&copy);
+            let source = if is_unreadable { io::Error::new(io::ErrorKind::InvalidData, copy) } else { copy };
+            *self.fault.lock() = Some(fault_of(&self.folder, source));
         })
     }
 
@@ -215,6 +246,10 @@ impl LogStore {
     /// Makes everything written so far durable. Then calls `on_flushed`.
     fn flush(&self, log: LogGuard<'_>, on_flushed: SyncCallback) -> io::Result<()> {
         *self.progress.promise.lock() = promise_of(&log);
+        let on_flushed = match &self.group_commit {
+            Some(group) => group.take_along(on_flushed),
+            None => on_flushed,
+        };
         platform::sync_log(
             &self.folder,
             |synced| write(log, synced),
@@ -368,10 +403,15 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             }
             self.sync(log)?
         };
-        synced.await.map_err(io::Error::other)??;
+        self.progress.unsynced_vote.send_replace(Some(vote));
 
+        // The new copy is synced beside the log, but it must not replace the old one before the log has the vote.
         let copy = self.vote_copy.clone();
-        platform::blocking(move || copy.write(vote)).await?.map_err(io::Error::other)?;
+        let staged = platform::blocking(move || copy.stage(vote)).await?.map_err(io::Error::other)?;
+        synced.await.map_err(io::Error::other)??;
+        platform::blocking(move || staged.commit()).await?.map_err(io::Error::other)?;
+
+        self.progress.unsynced_vote.send_replace(None);
         *self.progress.vote_sync_time.lock() = started.elapsed();
         Ok(())
     }
@@ -408,11 +448,20 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let started = Instant::now();
         let page_cache = self.page_cache.clone();
         let folder = self.folder.clone();
-        let on_flushed = move |result| {
+        let synced_mark = self.synced_mark.clone();
+        let end = promise_of(&log);
+        let on_flushed = move |result: io::Result<()>| {
+            if result.is_ok() {
+                synced_mark.advance(end);
+            }
             sync_times.observe(started.elapsed().as_secs_f64());
             done.io_completed(result);
             page_cache.record_synced(bytes, &folder);
         };
+        if let Some(group) = self.group_commit.as_ref().filter(|group| group.is_needed()) {
+            group.join(&log, Box::new(on_flushed));
+            return Ok(());
+        }
         self.flush(log, Box::new(on_flushed))
     }
 

@@ -1,5 +1,6 @@
 //! The status of this node and of the whole cluster: roles, replication lag, fitness and digests.
 
+use crate::autopilot::AutopilotSettings;
 use crate::health::fitness;
 use crate::health::last_survey::Survey;
 use crate::raft::clocks::describe_duration;
@@ -136,6 +137,11 @@ impl Shared {
             Ok(pb::NodeStatusResponse { status: Some(mut status), digest, digest_index, .. }) => {
                 status.digest = hex::encode(digest);
                 status.digest_index = digest_index;
+                if status.fitness() == pb::Fitness::Starting {
+                    // It does not know the membership yet.
+                    status.member = Some(member_to_proto(node, member));
+                    status.voter = self.consensus.status().voters.contains(&node);
+                }
                 status
             }
             other => {
@@ -164,8 +170,8 @@ impl Shared {
         digest_index: u64,
         detail: StatusDetail,
     ) -> Result<pb::NodeStatusResponse, Status> {
-        let response =
-            self.fetch_status_at(node, &self.pool.resolve(node, member), digest_index, detail).await;
+        let member = self.pool.resolve(node, member);
+        let response = self.fetch_status_at(node, &member, digest_index, detail, STATUS_TIMEOUT).await;
         self.progress.peer_verdicts.record(node, response.as_ref().ok().map(pb::NodeStatusResponse::fitness));
         response
     }
@@ -177,13 +183,14 @@ impl Shared {
         member: &Member,
         digest_index: u64,
         detail: StatusDetail,
+        timeout: Duration,
     ) -> Result<pb::NodeStatusResponse, Status> {
         let client = self.pool.client_at(node, member.peer.clone(), TrafficClass::Control);
         let mut client = client.map_err(|error| Status::unavailable(error.to_string()))?;
         let digest_only = detail == StatusDetail::Short;
         let request =
             pb::NodeStatusRequest { header: Some(self.pool.header(node, member)), digest_index, digest_only };
-        let reply = tokio::time::timeout(STATUS_TIMEOUT, client.node_status(request)).await;
+        let reply = tokio::time::timeout(timeout, client.node_status(request)).await;
         Ok(reply.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())
     }
 
@@ -213,6 +220,7 @@ impl Shared {
             ledger: survey.ledger.clone(),
             time: Some(wire::stamp_to_proto(self.consensus.time())),
             rule_level: survey.rule_level,
+            autopilot: AutopilotSettings::of(&raft_status.members).map(|settings| settings.to_proto()),
             provinces_without_fund: survey.without_fund.iter().map(ToString::to_string).collect(),
         }
     }
@@ -266,7 +274,7 @@ fn override_fitness(node: &mut pb::NodeStatus, verdict: pb::Fitness) {
 /// The highest index that all reachable nodes have applied. Nodes with a large lag do not count,
 /// because the others no longer have their digests of that time.
 fn common_digest_index(nodes: &[pb::NodeStatus]) -> u64 {
-    let applied = || nodes.iter().filter(|node| is_reachable(node)).map(|node| node.applied_index);
+    let applied = || nodes.iter().filter(|node| has_started(node)).map(|node| node.applied_index);
     let newest = applied().max().unwrap_or(0);
     applied().filter(|index| newest - index < DIGEST_HISTORY_LEN as u64 / 2).min().unwrap_or(0)
 }
@@ -278,7 +286,7 @@ fn measure_lag(nodes: &mut [pb::NodeStatus]) {
     let longest = nodes.iter().filter(|node| is_reachable(node)).map(|node| node.last_log_index).max();
     let last = leader.map(|leader| leader.applied_index).or(longest).unwrap_or(0);
     let write_rate = leader.map(|leader| leader.applied_a_minute);
-    for node in nodes.iter_mut().filter(|node| is_reachable(node)) {
+    for node in nodes.iter_mut().filter(|node| has_started(node)) {
         node.lag = last.saturating_sub(node.applied_index);
         let note =
             write_rate.and_then(|write_rate| describe_lag(node.lag, node.applied_a_minute, write_rate));
@@ -322,6 +330,10 @@ fn digests_agree(nodes: &[pb::NodeStatus], index: u64) -> Option<bool> {
 
 fn is_reachable(node: &pb::NodeStatus) -> bool {
     node.role() != pb::Role::Unreachable
+}
+
+fn has_started(node: &pb::NodeStatus) -> bool {
+    is_reachable(node) && node.fitness() != pb::Fitness::Starting
 }
 
 #[cfg(test)]

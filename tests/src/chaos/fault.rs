@@ -54,8 +54,12 @@ pub enum Fault {
     FullDisk,
     /// Flip a byte in the files of a stopped node.
     FileFlip,
+    /// Kill all nodes, tear the last write of most logs, and damage each log at another entry.
+    DamagedLogs,
     /// Delay every sync of a node.
     SlowSync,
+    /// Delay every sync of all nodes by up to two seconds, and kill the leader meanwhile.
+    SlowDisks,
     /// Let the leader's journal hang, and then all syncs of the next leader.
     HungDisk,
     /// Fail a sync of a node.
@@ -74,6 +78,8 @@ pub enum Fault {
     Promoted,
     Demoted,
     Removed,
+    /// Kill a voter until the autopilot has replaced it, and the leader in the middle of that.
+    Replaced,
 }
 
 /// Counts the injections of each fault, and its effects in each phase.

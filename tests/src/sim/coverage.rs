@@ -36,6 +36,10 @@ pub enum FaultEffect {
     LostCheckpoint,
     /// A node started with a flipped bit in a file.
     BitFlip,
+    /// A node started with a bad sector in a file.
+    BadSector,
+    /// A node started with a log that ends in a part of a record, and then zeros or old bytes.
+    TornWrite,
     /// A voter lost its disk, and was started as a new node.
     LostDisk,
     /// A voter's disk was replaced by an older copy.
@@ -44,7 +48,7 @@ pub enum FaultEffect {
     DiskFull,
     /// After a full disk had refused a sync, some of the data was missing.
     HalfWrite,
-    /// A sync took a hundred times as long as usual.
+    /// A sync took a hundred times as long as usual, or all disks were slow.
     SlowDisk,
     /// A sync of the log waited for a disk that hangs.
     HungLog,

@@ -100,11 +100,15 @@ struct MachineDisk {
     root: PathBuf,
     disk_faults: DiskFaults,
     rng: SmallRng,
+    /// The time that each log sync takes in addition.
+    log_sync_delay: Duration,
     /// Log syncs run one after another.
     log_free_at: Instant,
     /// A log sync ends only with this lock. It is fair, so the syncs keep their order.
     log_lock: Arc<tokio::sync::Mutex<()>>,
     hung_part: Option<DiskPart>,
+    /// Looking for bad sectors takes time, so only damaged disks do.
+    may_have_bad_sectors: bool,
     /// Set once the disk has hung.
     has_hung: bool,
     space: DiskSpace,
@@ -148,9 +152,11 @@ impl Machine {
             root: setup.root.to_path_buf(),
             disk_faults: setup.faults,
             rng: rng(seed, stream::disk(number)),
+            log_sync_delay: Duration::ZERO,
             log_free_at: Instant::now(),
             log_lock: Arc::default(),
             hung_part: None,
+            may_have_bad_sectors: false,
             has_hung: false,
             space: DiskSpace::Enough,
             log_failed: false,
@@ -195,6 +201,11 @@ impl Machine {
         loss
     }
 
+    /// Lets reads fail at the [bad sectors](crate::bad_sector) of the disk.
+    pub fn expect_bad_sectors(&self) {
+        self.machine_disk().lock().may_have_bad_sectors = true;
+    }
+
     /// Fills the disk partly or completely.
     pub fn fill_disk(&self) {
         let mut machine_disk = self.machine_disk().lock();
@@ -204,6 +215,11 @@ impl Machine {
     /// Gives the disk enough space again.
     pub fn free_disk(&self) {
         self.machine_disk().lock().space = DiskSpace::Enough;
+    }
+
+    /// Lets each later sync of the log take so much longer.
+    pub fn delay_log_syncs(&self, delay: Duration) {
+        self.machine_disk().lock().log_sync_delay = delay;
     }
 
     /// Lets the disk hang while `work` runs. A restarted node has another machine, whose disk works.
@@ -279,12 +295,13 @@ impl MachineDisk {
         if is_slow {
             latency *= SLOW_SYNC_FACTOR;
         }
-        self.log_free_at = self.log_free_at.max(Instant::now()) + latency;
+        self.log_free_at = self.log_free_at.max(Instant::now()) + latency + self.log_sync_delay;
 
         self.log_failed |= self.space == DiskSpace::Full;
         if self.log_failed {
             self.log_failures.get_or_insert(LogFailures { first: Instant::now(), count: 0 }).count += 1;
         }
+        let is_slow = is_slow || !self.log_sync_delay.is_zero();
         LogSync { ends_at: self.log_free_at, is_slow, fails: self.log_failed }
     }
 }
@@ -305,6 +322,10 @@ impl SimulatedMachine for Machine {
 
     fn disk_id(&self) -> u64 {
         self.machine_disk().lock().id
+    }
+
+    fn has_bad_sector(&self, path: &Path, bytes: std::ops::Range<u64>) -> bool {
+        self.machine_disk().lock().may_have_bad_sectors && crate::bad_sector::is_among(path, bytes)
     }
 
     fn sync(&self, path: &Path) -> io::Result<()> {

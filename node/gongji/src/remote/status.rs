@@ -7,6 +7,7 @@ use language::relayed::{NOTE, TIME};
 use node::raft::clocks;
 use proto::v1;
 use provinces::{node_label, province};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use textwrap::core::display_width;
 
@@ -36,6 +37,7 @@ pub fn render(status: &v1::StatusResponse) -> String {
     }
     let mut lines = vec![headline(status), nodes(status)];
     lines.extend(programs(status));
+    lines.extend(status.autopilot.as_ref().map(|settings| describe_autopilot(Some(settings))));
     lines.extend(scrubbing(status));
     lines.extend(quorum_advice(status));
     if status.compared_index > 0 {
@@ -87,6 +89,30 @@ fn programs(status: &v1::StatusResponse) -> Vec<String> {
     lines.chain(in_force).collect()
 }
 
+/// Describes the settings of the autopilot, or says that it is off.
+pub fn describe_autopilot(settings: Option<&v1::Autopilot>) -> String {
+    let Some(settings) = settings else { return tr!("the autopilot is off") };
+    let time = |ms| TIME.translate(&clocks::describe_duration(ms));
+    let list = |nodes: &[v1::EligibleNode]| {
+        nodes.iter().map(|eligible| eligible.node.to_string()).collect::<Vec<_>>().join(", ")
+    };
+    let mut lines = vec![
+        tr!(
+            "the autopilot is on: it replaces a voter after {absence} of absence, by a learner that has been sound for {steady}",
+            time(settings.replace_after_ms),
+            time(settings.steady_for_ms)
+        ),
+        tr!("nodes that may vote: {}", list(&settings.may_vote)),
+    ];
+    let mut preferred = settings.may_vote.clone();
+    preferred.retain(|eligible| eligible.lead_priority > 0);
+    preferred.sort_by_key(|eligible| Reverse(eligible.lead_priority));
+    if !preferred.is_empty() {
+        lines.push(tr!("nodes that should lead, in this order: {}", list(&preferred)));
+    }
+    lines.join("\n ")
+}
+
 /// The progress of the nodes that are in the middle of reading their files.
 fn scrubbing(status: &v1::StatusResponse) -> Option<String> {
     let nodes = status.nodes.iter().filter(|node| (1..100).contains(&node.scrubbed_percent));
@@ -134,11 +160,14 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
 /// The lead of ledger time over the time of day in milliseconds: the smallest one that any node
 /// reports. None if ledger time is behind.
 fn ledger_ahead_ms(status: &v1::StatusResponse) -> Option<i64> {
-    let up = status.nodes.iter().filter(|node| answers(node));
+    let up = status.nodes.iter().filter(|node| answers(node) && !is_starting(node));
     up.map(|node| node.ledger_ahead_ms).min().filter(|ahead_ms| *ahead_ms > 0)
 }
 
 fn headline(status: &v1::StatusResponse) -> String {
+    if !status.nodes.is_empty() && status.nodes.iter().all(is_starting) {
+        return tr!("only nodes that are starting have answered");
+    }
     if status.cluster.is_empty() {
         return tr!("no cluster is formed yet; next: gongji cluster init --voter NODE=PEER_ADDR,API_ADDR …");
     }
@@ -199,8 +228,8 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
     ]);
     let mut footnotes = String::new();
     for node in &status.nodes {
-        let label = role_label(node.role());
-        let up = answers(node);
+        let label = if is_starting(node) { tr!("starting") } else { role_label(node.role()) };
+        let up = answers(node) && !is_starting(node);
         let number = |value: u64| if up { show::number(value) } else { show::number("–") };
         let area = province(node.node / provinces::NODE_IDS_PER_PROVINCE).map_or("", |province| province.zh);
         let note = node.trouble.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -230,6 +259,10 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
 /// True if a node has answered the request for its status.
 fn answers(node: &v1::NodeStatus) -> bool {
     node.role() != v1::Role::Unreachable
+}
+
+fn is_starting(node: &v1::NodeStatus) -> bool {
+    node.fitness() == v1::Fitness::Starting
 }
 
 fn role_label(role: v1::Role) -> String {

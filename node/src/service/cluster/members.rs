@@ -22,6 +22,8 @@ use tonic::{Request, Status};
 /// The timeout of a leadership transfer. It includes an election, in case the chosen node
 /// does not take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for a node to join. It syncs the cluster's id twice before it answers, and its disk may be slow.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The time for which a call waits for a new learner. After that, the cluster's status shows
 /// when it has caught up.
@@ -35,8 +37,8 @@ type NodeClient = pb::cluster_client::ClusterClient<Channel>;
 
 /// A request to change the members, and the operator who made it.
 pub(super) struct ChangeRequest<T> {
-    request: T,
-    operator: String,
+    pub request: T,
+    pub operator: String,
 }
 
 impl<T> ChangeRequest<T> {
@@ -145,7 +147,7 @@ impl ClusterService {
             let message = format!("node {node} at {member} has another data directory");
             return Err(status::status(Reason::WrongInstance, &message));
         }
-        Ok(member)
+        Ok(Member { eligibility: existing.eligibility, ..member })
     }
 
     /// Asks a node for its id, at its address for clients. Returns its entry for the membership.
@@ -179,7 +181,7 @@ impl ClusterService {
         };
         let response = self
             .shared
-            .fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full)
+            .fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full, JOIN_TIMEOUT)
             .await
             .map_err(absent)?;
         let active_level = u32::from(match self.shared.reader()?.rule_level() {
@@ -332,7 +334,7 @@ impl ClusterService {
     }
 
     /// Refuses a change if another node leads, and names the leader.
-    fn check_is_leader(&self) -> Result<(), Status> {
+    pub(super) fn check_is_leader(&self) -> Result<(), Status> {
         if self.shared.consensus.leads() {
             return Ok(());
         }
@@ -369,7 +371,7 @@ struct QuorumShortfall {
     needed: usize,
 }
 
-fn membership_changing(error: &str) -> Status {
+pub(super) fn membership_changing(error: &str) -> Status {
     status::status(Reason::MembershipChanging, error)
 }
 
@@ -377,7 +379,7 @@ fn not_handed_over(reason: &str) -> Status {
     status::status(Reason::NotHandedOver, reason)
 }
 
-fn unknown_member(node: NodeId) -> Status {
+pub(super) fn unknown_member(node: NodeId) -> Status {
     status::status(Reason::MemberUnknown, &format!("node {node} is not a member"))
 }
 
