@@ -90,6 +90,11 @@ addEventListener('click', event => {
   event.preventDefault();
   event.stopPropagation();
 }, true);
+// The tab of the open page asks for that page again. Browsers do nothing for a link to the present address.
+addEventListener('click', event => {
+  const tab = /** @type {Element} */ (event.target).closest('.tabs a');
+  if (tab?.getAttribute('href') === location.hash) dispatchEvent(new HashChangeEvent('hashchange'));
+});
 catalogues.push('./desk/', './desk/month-');
 Object.assign(site, { hasCommands: false, findCard });
 setInterval(() => me.login && !document.hidden && refreshWho(), COUNT_MS);

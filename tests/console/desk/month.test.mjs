@@ -158,10 +158,19 @@ test('the nation closes the month with a second person', async () => {
   await follow(finance, '关账', '关账');
   assert.match(await finance.answer(), /关账不能撤销[^]*1,070\.50 元[^]*江苏\s+950\.00\s+120\.50/);
   await finance.inspectBoth('month-close', () => finance.answer());
-  await fourEyes(nation, '关账');
+  const promised = await finance.text('.preview > ul');
+  await handIn(finance);
+  assert.match(await look(finance), /待本单位复核/);
+  assert.ok((await review(nation.approver, '关账')).includes(promised));
+  await follow(nation.approver, '复核通过', '已办理');
+  // The page that she has left open learns of the approval by itself.
+  await finance.page.clock.fastForward(15_000);
+  await finance.page.getByText('待本单位复核').waitFor({ state: 'hidden' });
   assert.match(await nation.approver.text('.slip'), /4 项，1,150\.50 元/);
   assert.match(await look(finance), /江苏、河南尚未确认完毕[^]*江苏\s+950\.00\s+0\.00\s+950\.00\s+120\.50\s+0 \/ 3/);
 });
+
+test('the tab of the open page asks for it again', () => follow(jiangsu.finance, '月结', '1 项待办'));
 
 test('both sides download their files, which agree with their pages after the advance', async () => {
   await bothRead({ paid: 0, unconfirmed: 950, received: 0 });
