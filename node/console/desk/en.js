@@ -72,6 +72,7 @@ export const en = {
     '': 'Tasks', bind: 'Bind a relative', accept: 'Accept a proposal', decline: 'Decline or withdraw a proposal', offer: 'Accept an offer', quota: 'Set a quota',
     release: 'End a relation', wallet: 'Open the wallet', premium: 'Pay a premium', recall: 'Take back a quota', death: 'Register a death',
     date: 'Correct the day of death', revoke: 'Revoke the death', correct: 'Correct the id',
+    waiting: '{maker} has sent "{what}" for approval. It has not taken effect yet.',
     'recall.intro': 'This is only for a mistyped quota. Unused quota returns to the donor, and the relation stays.',
     'revoke.intro': 'This is only for a person who was registered as deceased by mistake.',
   },

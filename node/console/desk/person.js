@@ -4,18 +4,21 @@ import { answer } from '../parts.js';
 import { personPage } from '../person.js';
 import { isPerson } from '../target.js';
 import { t } from '../words.js';
-import { me, worksAs } from './api.js';
+import { itemsOf, me, worksAs } from './api.js';
 import { bindTask } from './bind.js';
 import { maskOf } from './card.js';
 import { counterPage } from './counter.js';
 import { correctionTasks } from './corrections.js';
+import { titleOf } from './explain.js';
 import { mistakeOf } from './form.js';
-import { officeName } from './names.js';
+import { clerkName, officeName } from './names.js';
 import { premiumTask } from './premium.js';
 import { relationTasks } from './relations.js';
+import { fieldsOf } from './steps.js';
 import { served } from './tasks.js';
 import { focusForm, workForm } from './work.js';
 
+/** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./tasks.js').Task} Task */
 /** @typedef {import('./tasks.js').Subject} Subject */
@@ -69,6 +72,16 @@ function workplace() {
   return { element, open, offer };
 }
 
+/** @type {(item: Item, subject: Subject) => boolean} */
+function concerns({ steps }, { id, relations }) {
+  const fields = fieldsOf(steps[0]);
+  return [fields.person, fields.id, fields.new_id].includes(id) || relations.some(({ relation }) => relation === fields.relation);
+}
+
+/** @param {Item} item The ledger knows nothing of a death or a correction until it is approved. */
+const waitingNotice = item => h('p.pending', t('task.waiting', { what: titleOf(item), maker: clerkName(item.maker) }), ' ',
+  h('a', { href: `#/item/${item.id}` }, t('form.other')));
+
 /** @type {(id: string, work: Element) => Element} The ledger does not tell an unknown person from one of another area. */
 const unknownPage = (id, work) => h('div.counter',
   answer(t('stranger.title'), maskOf(id) && t('stranger.card', { number: maskOf(id) })),
@@ -95,7 +108,9 @@ export async function deskPersonPage([id, name, chosen], frame) {
     Object.assign(subject, { id: person.person, person });
     return work.element;
   };
-  const page = await personPage([id, name], frame, { ofPerson, ofRelation });
+  const [page, waiting] = await Promise.all([personPage([id, name], frame, { ofPerson, ofRelation }),
+    worksAs('counter') ? itemsOf('list=inbox') : []]);
+  work.element.prepend(...waiting.filter(item => concerns(item, subject)).map(waitingNotice));
   served.person = subject.id;
   await work.offer(subject, name, chosen);
   if (!subject.person) return unknownPage(id, work.element);

@@ -63,6 +63,7 @@ export const zh = {
     '': '办理业务', bind: '绑定亲属', accept: '接受申请', decline: '拒绝或撤回申请', offer: '确认额度', quota: '设置额度',
     release: '解除共济', wallet: '开通钱包', premium: '缴纳保费', recall: '收回误设额度', death: '登记死亡', date: '更正死亡日期',
     revoke: '撤销死亡登记', correct: '更正证件号码',
+    waiting: '{maker}已提交“{what}”，待复核，尚未生效。',
     'recall.intro': '仅用于更正录入错误。未使用的额度退回共济人，共济关系保留。', 'revoke.intro': '仅用于参保人被误登记死亡的情形。',
   },
   field: {

@@ -397,6 +397,8 @@ test('nobody approves an own item, and one that is withdrawn, rejected or out of
   await finish(approver, /登记该参保人死亡/, '待复核');
   assert.match(await approver.text('main'), /不能由本人复核/);
   assert.equal(await approver.page.getByRole('button', { name: '复核通过' }).count(), 0);
+  await serve(suzhou, CARDS.grandfather);
+  assert.match(await suzhou.text('.pending'), /王芳.*已提交“登记死亡”，待复核/);
   await approver.press('撤回');
   await approver.sees('已撤回');
 
