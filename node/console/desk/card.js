@@ -13,20 +13,24 @@ const TYPES = ['01', '990201'];
 /** What may be wrong with the number of a real person. */
 const ODD = ['CHECK_DIGIT', 'BIRTH_DATE', 'FORM'];
 
-/** @type {Map<string, string>} The masked numbers of the latest persons, by their ids. They are only in memory. */
-const masks = new Map();
-const MASKS_KEPT = 50;
+/** @type {Map<string, {mask: string, birthYear: number}>} What the latest cards said, by persons' ids. It is only in memory. */
+const cards = new Map();
+const CARDS_KEPT = 50;
 
-/** @type {(person: string, number: string) => void} */
-function remember(person, number) {
+/** @type {(person: string, card: {type: string, number: string}) => void} */
+function remember(person, { type, number }) {
   const text = plain(number).replace(/ /g, '').toUpperCase(), [head, tail] = text.length < 15 ? [1, 2] : [3, 4];
-  masks.delete(person);
-  masks.set(person, text.slice(0, head) + '*'.repeat(Math.max(0, text.length - head - tail)) + text.slice(-tail));
-  if (masks.size > MASKS_KEPT) masks.delete([...masks.keys()][0]);
+  const mask = text.slice(0, head) + '*'.repeat(Math.max(0, text.length - head - tail)) + text.slice(-tail);
+  cards.delete(person);
+  cards.set(person, { mask, birthYear: type === TYPES[0] && text.length === 18 ? Number(text.slice(6, 10)) : 0 });
+  if (cards.size > CARDS_KEPT) cards.delete([...cards.keys()][0]);
 }
 
 /** @param {string} person The number by which a person was found on this page, masked. Empty if there was none. */
-export const maskOf = person => masks.get(person) || '';
+export const maskOf = person => cards.get(person)?.mask || '';
+
+/** @param {string} person The year of birth in the identity card's number by which a person was found. Zero if there was none. */
+export const birthYearOf = person => cards.get(person)?.birthYear || 0;
 
 /** @type {(field: string, text: string) => string} */
 function typeCode(field, text) {
@@ -66,7 +70,7 @@ export function cardField({ name, label, value, isOptional }) {
     const card = { type: type.read() === 'other' ? code.read() : type.read(), number: text, allow_odd: odd.read() };
     try {
       const { person } = await identify(card);
-      remember(person, text);
+      remember(person, card);
       return person;
     } catch (problem) {
       if (!(problem instanceof Problem) || problem.error.field !== 'number') throw problem;

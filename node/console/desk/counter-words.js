@@ -3,7 +3,7 @@ import { area } from '../areas.js';
 import { h } from '../dom.js';
 import { get } from '../server.js';
 import { day, donorOf, fen, money, second, short, sum, t, word, yuan } from '../words.js';
-import { maskOf } from './card.js';
+import { birthYearOf, maskOf } from './card.js';
 import { premiumName } from './premium.js';
 import { eventsOf, fieldsOf } from './steps.js';
 import { isOurs, served } from './tasks.js';
@@ -54,6 +54,16 @@ async function quotaNext({ relation, donor }, isActive) {
   return isOurDonor ? [{ href: `#/person/${donor}/quota/${relation}`, label: t('task.quota') }] : [];
 }
 
+/** @param {string} key A sentence that must not be overlooked. */
+const warning = key => h('strong.warning', t(key));
+
+/** @param {Message} relation True if the cards make a parent the younger one, or a child the older one. */
+function isReversed({ donor, beneficiary, kinship }) {
+  if (!birthYearOf(donor) || !birthYearOf(beneficiary)) return false;
+  const yearsOlder = birthYearOf(donor) - birthYearOf(beneficiary);
+  return /PARENT/.test(kinship) && yearsOlder <= 0 || /CHILD/.test(kinship) && yearsOlder >= 0;
+}
+
 /** @type {Explainer} */
 async function binding(fields, step) {
   const isActive = eventsOf(step, 'relation_accepted').length > 0, isDone = step.result?.outcome === 'OUTCOME_DONE';
@@ -63,7 +73,8 @@ async function binding(fields, step) {
     party: t(one.person === fields.donor ? 'fact.donor' : 'fact.beneficiary').toLowerCase() }));
   return {
     ...about(relation), back: partyPage(fields), next: await quotaNext(relation, isDone && isActive),
-    will: [t(isActive ? 'will.bind' : 'will.propose'), isActive && served.person === fields.beneficiary && t('will.bind.consent'),
+    will: [isReversed(fields) && warning('will.bind.reversed'),
+      t(isActive ? 'will.bind' : 'will.propose'), isActive && served.person === fields.beneficiary && t('will.bind.consent'),
       ...enrolled.map(values => t('will.enrol', values)),
       eventsOf(step, 'wallet_activated').length > 0 && t('will.wallets'), isActive && t('will.bind.quota')],
     headline: t(isActive ? 'did.bind' : 'did.propose'),
@@ -177,8 +188,8 @@ function death({ person }, step, steps) {
 const revoking = fields => ({ ...ofPerson(fields.person, 'revoke', [fileRow(fields)]), notes: [t('will.revoke.relations')],
   will: [t('will.revoke'), t('will.revoke.relations'), t('will.revoke.province')] });
 
-/** @type {(step: Step) => string|false} Two records become one if the new id has a record already. */
-const joining = step => eventsOf(step, 'id_replaced').some(one => one.joined) && t('will.join');
+/** @type {(step: Step) => Element|false} Two records become one if the new id has a record already. */
+const joining = step => eventsOf(step, 'id_replaced').some(one => one.joined) && warning('will.join');
 
 /** @type {Explainer} */
 const replacing = (fields, step) => ({

@@ -123,6 +123,7 @@ export const en = {
   will: {
     bind: 'The relation begins at once.', 'bind.quota': 'The beneficiary can pay with it once the donor has set a quota.',
     wallets: 'A wallet that is not open yet opens with it.', 'bind.consent': 'Your office acts for the donor, too. Make sure that the donor agrees.',
+    'bind.reversed': 'Take care: the years of birth on the cards do not fit this kinship. You may have chosen it the wrong way round.',
     propose: "The donor gets a proposal. The relation begins when the donor, or the donor's agency, accepts it.",
     enrol: 'The {party} will be enrolled in {area} ({insurance} insurance). That agency confirms it later.', decline: 'The proposal ends, and no relation begins.',
     quota: "{amount} yuan of the donor's account are frozen. The beneficiary can use them at once.",

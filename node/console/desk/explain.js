@@ -9,7 +9,7 @@ import { verbOf } from './steps.js';
 /** @typedef {import('./api.js').Item} Item */
 /**
  * @typedef {Object} Explanation
- * @property {Array<string|false>} will What will happen, in whole sentences. They are shown until the item is decided.
+ * @property {Array<string|Element|false>} will What will happen, in whole sentences. They are shown until the item is decided.
  * @property {Array<any[]|false>} facts Terms and values: for whom, and which amounts. They are always shown.
  * @property {Element|false} [details] Follows the facts, such as a table of lines.
  * @property {Array<string|false>} [notes] What the slip says below the facts.

@@ -190,7 +190,12 @@ test('a relative who is new to the ledger is enrolled, and what was typed is kep
   await recheck(suzhou)();
   await suzhou.inspectBoth('bind', recheck(suzhou));
 
-  await suzhou.choose('该亲属是本人的', '配偶');
+  assert.doesNotMatch(await suzhou.text('.preview'), /选反/);
+  await suzhou.choose('该亲属是本人的', '子女');
+  await recheck(suzhou)();
+  assert.match(await suzhou.text('.warning'), /长幼与所选亲属关系不符/);
+  await suzhou.tabTo('该亲属是本人的');
+  await suzhou.page.keyboard.press('ArrowUp');
   assert.equal(await suzhou.page.locator('.preview').count(), 0, 'a change discards the draft');
   await suzhou.page.keyboard.press('ArrowUp');
   await finish(suzhou, /被共济人将登记为河南郑州的居民医保参保人[^]*父母/, '共济关系已建立');
