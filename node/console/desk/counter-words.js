@@ -41,7 +41,7 @@ const pageOf = id => ({ href: `#/person/${id}`, label: t('next.person') });
 /** @param {Message} relation The facts that every item about a relation has. */
 const about = ({ relation, donor, beneficiary, kinship }) => ({
   facts: [personRow('fact.donor', donor), personRow('fact.beneficiary', beneficiary),
-    !!kinship && [t('fact.kinship'), t('fact.kinship.is', { kin: word('kin', kinship) })], !!relation && [t('overview.relation'), relation]],
+    !!kinship && [t('fact.kinship'), t('fact.kinship.is', { kin: word('kin', kinship) })], !!relation && [t('fact.relation'), relation]],
   persons: [donor, beneficiary].filter(Boolean),
 });
 

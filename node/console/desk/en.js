@@ -43,6 +43,7 @@ export const en = {
     CHECK_DIGIT: 'The check digit does not fit, so a digit is probably mistyped. Compare the number with the card.',
     BIRTH_DATE: 'The number has no valid date of birth. Compare it with the card.',
     FORM: "An identity card's number has 18 digits, or 15 on an old card. For another document, choose its kind.",
+    NO_NUMBER: "Type the document's number. The ledger has no names to search for.",
     SAME_PERSON: "That is the person's own number. Type the relative's.", DATE_IN_FUTURE: 'The day cannot be after today.',
     NOT_PERMITTED: 'Your office may not do this. It is for the agency that insures the person concerned.',
     WALLET_INACTIVE: "The wallet of a person concerned is not open. That person, or that person's agency, opens it first.",
@@ -94,7 +95,7 @@ export const en = {
   premium: {
     which: 'Premium', RESIDENT: 'Resident insurance for {year}', CARE: 'Long-term care for {year}', tariff: 'The tariff is {amount} yuan',
     any: 'There is no fixed tariff, so you give the amount', amount: 'Amount (yuan)',
-    none: 'This person has no premium to pay here for this year or the next.',
+    none: "This person has no premium to pay here for this year or the next. To pay a relative's, set a quota. The relative's agency then pays it from the relative's page.",
   },
   correct: {
     kind: 'What has happened?', card: 'The right or new number', same: 'That is the present number, so there is nothing to correct.',
@@ -115,7 +116,7 @@ export const en = {
   },
   fact: {
     person: 'Person', donor: 'Donor', beneficiary: 'Beneficiary', kinship: 'Kinship', 'kinship.is': "The beneficiary is the donor's {kin}",
-    yuan: '{amount} yuan', added: 'Added to the quota', applied: 'Applied for', unused: 'Unused quota afterwards',
+    relation: 'Relation', yuan: '{amount} yuan', added: 'Added to the quota', applied: 'Applied for', unused: 'Unused quota afterwards',
     available: 'In the account afterwards', returned: 'Back to the donor', 'returned.later': 'Back to the donor on {day}', premium: 'Amount',
     own: 'From the own account', aid: 'From the {donor}', cash: 'In cash', ended: 'Relations that end', former: 'Old number', new: 'New number',
     wrong: 'Wrong number', right: 'Right number', keeps: 'Keeps the money', returns: 'Returns',
@@ -176,10 +177,10 @@ export const en = {
     'waiting.more': 'It takes effect when it is approved. You can go on with other work, and find the outcome under My items.',
     'review.more': 'Compare it with the papers. It takes effect as soon as you approve it.',
     'own.more': 'Nobody approves their own item, so another approver decides it.', unknown: '{what}: the outcome is not known yet',
-    'unknown.more': 'It may have been done. Do not do it again, and take no cash yet. This page shows the outcome as soon as it is known.',
+    'unknown.more': 'It may have been done. Do not do it again. If cash is due, do not take it yet. This page shows the outcome as soon as it is known.',
     done: '{what}: done', refused: '{what}: refused', 'refused.more': '{why} Nothing has changed.',
     partly_done: '{what}: {done} of {count} done', 'partly_done.more': 'The others were refused. {why}', rejected: '{what}: rejected',
-    'rejected.more': '{checker} has rejected it, and nothing was done. Correct what the reason names, and make it anew.',
+    'rejected.more': '{checker} has rejected it: "{why}". Nothing was done. Its maker can correct it and make it anew.',
     withdrawn: '{what}: withdrawn', 'withdrawn.more': 'Its maker has withdrawn it, and nothing was done.', outdated: '{what}: out of date',
     'outdated.records.more': 'The records have changed since its maker saw them, so nothing was done. Make it anew if it is still needed.',
     'outdated.age.more': 'It has waited too long, so nothing was done. Make it anew if it is still needed.',

@@ -86,7 +86,7 @@ function headline(item, words) {
   const { state, steps, checker } = item, what = titleOf(item);
   if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isInVain ? 'down' : words.isPending ? 'behind' : 'well');
   const done = steps.filter(step => step.result?.outcome === 'OUTCOME_DONE').length;
-  const values = { what, done, count: steps.length, checker: checker && clerkName(checker), why: reasons(item) };
+  const values = { what, done, count: steps.length, checker: checker && clerkName(checker), why: item.checker_note || reasons(item) };
   if (item.is_given_up) return answer(t('item.lost', values), t('item.lost.more'), 'behind');
   const isRefused = state === 'refused' || state === 'partly_done';
   return answer(t(`item.${state}`, values), t(`item.${adviceFor(item)}.more`, values), isRefused ? 'down' : 'well');

@@ -109,7 +109,7 @@ export async function deskPersonPage([id, name, chosen], frame) {
     return work.element;
   };
   const [page, waiting] = await Promise.all([personPage([id, name], frame, { ofPerson, ofRelation }),
-    worksAs('counter') ? itemsOf('list=inbox') : []]);
+    worksAs('counter') ? itemsOf('list=inbox').catch(() => []) : []]);
   work.element.prepend(...waiting.filter(item => concerns(item, subject)).map(waitingNotice));
   served.person = subject.id;
   await work.offer(subject, name, chosen);

@@ -11,8 +11,8 @@ const TECHNICAL = /gongji|systemctl|[a-z]_[a-z]|请求编号|节点|证书|reque
 export const reasonOf = refused => String(refused.reason || '').replace('REASON_', '');
 
 /** @param {Array<string|false|undefined>} parts Joins them as sentences. */
-export const sentences = parts =>
-  parts.filter(Boolean).map(part => String(part).replace(/[。.]?$/, t('stop'))).join(t('reader.gap'));
+export const sentences = parts => parts.filter(Boolean)
+  .map(part => String(part).replace(/^[a-z]/, letter => letter.toUpperCase()).replace(/[。.]?$/, t('stop'))).join(t('reader.gap'));
 
 /** @param {Message} hint What would have been possible. */
 function hintWords(hint) {

@@ -4,6 +4,7 @@ import { facts } from '../parts.js';
 import { second, t } from '../words.js';
 import { titleOf } from './explain.js';
 import { clerkName, officeName } from './names.js';
+import { verbOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('./explain.js').Explanation} Explanation */
@@ -14,10 +15,13 @@ function decisions({ steps }) {
   return ids.length > 3 ? t('slip.many', { first: ids[0], last: ids[ids.length - 1], count: ids.length }) : ids.join(t('list.comma'));
 }
 
+/** @param {Item} item The note of a payment is the bank's reference. */
+const noteName = ({ steps }) => t(verbOf(steps[0]) === 'pay_clearing' ? 'ask.reference' : 'form.note');
+
 /** @param {Item} item Who has done what, and when. */
 export const record = item => facts([
   [t('slip.office'), officeName(item.office)], [t('slip.maker'), clerkName(item.maker)], [t('slip.made'), second(item.made_at)],
-  item.note && [t('form.note'), item.note], item.checker && [t('slip.checker'), clerkName(item.checker)],
+  item.note && [noteName(item), item.note], item.checker && [t('slip.checker'), clerkName(item.checker)],
   item.checked_at && [t('slip.checked'), second(item.checked_at)], item.checker_note && [t('item.why'), item.checker_note],
   decisions(item) && [t('slip.decision'), decisions(item)], [t('slip.item'), h('code', item.id)],
 ]);

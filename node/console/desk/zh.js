@@ -35,6 +35,7 @@ export const zh = {
   refusal: {
     CHECK_DIGIT: '号码的校验位不符，可能输错了一位。请对照证件重新输入。', BIRTH_DATE: '号码中的出生日期无效。请对照证件重新输入。',
     FORM: '居民身份证号码应为 18 位（旧证 15 位）。其他证件请先选择证件类型。',
+    NO_NUMBER: '请输入证件号码。账本不保存姓名，不能按姓名查询。',
     SAME_PERSON: '这是参保人本人的证件号码，请填写亲属的证件号码。', DATE_IN_FUTURE: '日期不能晚于今天。',
     NOT_PERMITTED: '本单位无权办理此项业务，请到有关参保人的参保地经办机构办理。',
     WALLET_INACTIVE: '有关参保人的医保钱包未开通，请先由其参保地经办机构或本人开通。',
@@ -79,7 +80,8 @@ export const zh = {
   },
   premium: {
     which: '缴费项目', RESIDENT: '{year} 年居民医保费', CARE: '{year} 年长护险费', tariff: '缴费标准 {amount} 元',
-    any: '未设固定缴费标准，请填写金额', amount: '缴费金额（元）', none: '该参保人今明两年均无可在此缴纳的保费。',
+    any: '未设固定缴费标准，请填写金额', amount: '缴费金额（元）',
+    none: '该参保人今明两年均无可在此缴纳的保费。为亲属缴费的，请先为其设置额度，再由其参保地经办机构查询该亲属并办理。',
   },
   correct: {
     kind: '更正原因', card: '正确的（新）证件号码', same: '与现有号码相同，无需更正。',
@@ -98,7 +100,7 @@ export const zh = {
   },
   fact: {
     person: '参保人', donor: '共济人', beneficiary: '被共济人', kinship: '亲属关系', 'kinship.is': '被共济人是共济人的{kin}',
-    yuan: '{amount} 元', added: '本次增加额度', applied: '申请额度', unused: '办理后未使用额度', available: '办理后账户可用余额',
+    relation: '共济关系编号', yuan: '{amount} 元', added: '本次增加额度', applied: '申请额度', unused: '办理后未使用额度', available: '办理后账户可用余额',
     returned: '退回共济人', 'returned.later': '{day} 退回共济人', premium: '保费', own: '本人账户支付', aid: '{donor}共济支付',
     cash: '现金支付', ended: '解除共济关系数', former: '原号码', new: '新号码', wrong: '错误号码', right: '正确号码',
     keeps: '保留资金的参保人', returns: '恢复的参保人',
@@ -147,9 +149,10 @@ export const zh = {
     draft: '{what}：尚未提交', 'draft.more': '本业务尚未办理。{why}', waiting: '{what}：待复核',
     'waiting.more': '复核通过后生效。可先办理其他业务，稍后在“我的业务”中查看结果。', 'review.more': '请对照申请材料核对以下内容。复核通过后立即生效。',
     'own.more': '本人经办的业务不能由本人复核，须由另一位复核人办理。', unknown: '{what}：结果未知，正在核实',
-    'unknown.more': '可能已经办理，请勿重新办理，也暂勿收取现金。核实后本页自动显示结果。', done: '{what}：已办理',
+    'unknown.more': '可能已经办理，请勿重新办理；涉及现金的，暂勿收取。核实后本页自动显示结果。', done: '{what}：已办理',
     refused: '{what}：未能办理', 'refused.more': '{why}账本未作任何变更。', partly_done: '{what}：{count} 项中已办理 {done} 项',
-    'partly_done.more': '其余未能办理：{why}', rejected: '{what}：已退回', 'rejected.more': '{checker}已退回本业务，未办理。请按退回原因改正后重新办理。',
+    'partly_done.more': '其余未能办理：{why}', rejected: '{what}：已退回',
+    'rejected.more': '{checker}已退回本业务，原因是“{why}”。本业务未办理，经办人可改正后重新办理。',
     withdrawn: '{what}：已撤回', 'withdrawn.more': '经办人已撤回本业务，未办理。', outdated: '{what}：已失效',
     'outdated.records.more': '有关记录在经办人核对之后发生了变化，本业务未办理。如仍需要，请按最新情况重新办理。',
     'outdated.age.more': '等待时间过长，本业务未办理。如仍需要，请重新办理。',
@@ -168,7 +171,7 @@ export const zh = {
   next: { counter: '下一位', inbox: '返回待复核', person: '查看参保人' },
   list: {
     what: '业务', own: '待他人复核', others: '待省级复核', inbox: '{count} 项业务待复核', 'inbox.none': '没有待您复核的业务',
-    'inbox.more': '清算、死亡登记和各项更正须双人复核，按提交先后排列。', mine: '{count} 项业务尚未办结', 'mine.closed': '业务均已办结',
+    'inbox.more': '清算、死亡登记和各项更正须双人复核，按提交先后排列。', mine: '{count} 项业务尚未办结', 'mine.closed': '没有在办的业务',
     'mine.none': '尚无业务记录', 'mine.more': '本人最近提交的业务，可查看结果或补打回执。刚才中断的业务如未列出，即未提交。',
   },
 };

@@ -415,6 +415,7 @@ test('nobody approves an own item, and one that is withdrawn, rejected or out of
   await approver.page.keyboard.press('Enter');
   await suzhou.sees('已退回');
   assert.match(await suzhou.text('aside'), /王芳[^]*缺少死亡证明/);
+  assert.match(await suzhou.text('.answer'), /原因是“缺少死亡证明”/);
   await suzhou.inspectBoth('item-rejected');
 
   await fillDeath(suzhou, CARDS.grandfather);
@@ -449,7 +450,7 @@ test('two records are joined and parted again, and a wrong number is freed', () 
   await serve(suzhou, CARDS.right, /当前可用|不能结算/);
 
   await suzhou.press('我的业务');
-  await suzhou.sees('业务均已办结');
+  await suzhou.sees('没有在办的业务');
   assert.match(await suzhou.text('.items'), /更正错误号码[^]*已失效[^]*已退回/);
   await suzhou.inspectBoth('mine');
 }));
