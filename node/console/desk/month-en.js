@@ -47,6 +47,7 @@ export const en = {
     disputed: 'Look into {count} disputed {count:line|lines} ({amount}), and confirm {count:it|each by itself}',
     pay: 'Pay {count} {count:line|lines} of {amount} yuan by the payment order, then mark {count:it|them}',
     recalled: 'The other side has yet to confirm our recall of {count} {count:payment|payments}, {amount} yuan',
+    contested: 'We have confirmed {count} disputed {count:line|lines} ({amount}), and the other side has not',
     unconfirmed: 'The other side has yet to confirm {count} {count:line|lines} ({amount})',
     unpaid: 'The other side has yet to pay us {amount} yuan for {count} {count:line|lines}',
     'unconfirmed.nation': 'Yet to confirm: {names}', 'unpaid.nation': 'Yet to pay {amount} yuan: {names}',
@@ -55,6 +56,7 @@ export const en = {
   listed: {
     accept: 'Recalls for us to confirm', confirm: 'Lines for us to confirm', disputed: 'Disputed lines', pay: 'Lines for us to pay',
     recalled: 'Our recalls that wait', unconfirmed: 'Lines for the other side to confirm', unpaid: 'Lines for the other side to pay',
+    contested: 'Disputed lines for the other side to confirm',
   },
   direction: {
     payable: 'Payable', receivable: 'Receivable', inside: 'Between areas of the province', 'payable.sum': '{amount} yuan payable',

@@ -27,9 +27,10 @@ const MAX_LISTED = 200;
 const KINDS = {
   accept: { has: line => allows('accept', line), figure: 'recall' },
   confirm: { has: line => coveredBy('confirm', [line]).length > 0 },
-  disputed: { has: line => !line.item && line.disputes.length > 0 && !isConfirmed(line) },
+  disputed: { has: line => allows('confirm', line) && line.disputes.length > 0 },
   pay: { has: line => allows('pay', line), figure: 'outstanding' },
   recalled: { has: line => line.recall > 0 && !weReceive(line), figure: 'recall' },
+  contested: { has: line => weHaveConfirmed(line) && !isConfirmed(line) && line.disputes.length > 0 },
   unconfirmed: { has: line => weHaveConfirmed(line) && !isConfirmed(line) && !line.disputes.length },
   unpaid: { has: line => !wePay(line) && isConfirmed(line) && line.toPayee > 0, figure: 'toPayee' },
 };

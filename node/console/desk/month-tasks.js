@@ -22,7 +22,7 @@ import { troubleWords } from './refusals.js';
 
 /** The kinds of tasks in the order in which they are done, and the kinds of waiting. */
 const OURS = ['approve', 'close', 'accept', 'confirm', 'disputed', 'pay'];
-const THEIRS = ['item', 'unclosed', 'recalled', 'unconfirmed', 'unpaid'];
+const THEIRS = ['item', 'unclosed', 'recalled', 'contested', 'unconfirmed', 'unpaid'];
 /** The time for which a month without tasks is not read again. A recall can open any month, however old it is. */
 const SETTLED_MS = 600_000;
 /** The pause after which open items are asked for again. */

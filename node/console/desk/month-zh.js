@@ -37,13 +37,14 @@ export const zh = {
     disputed: '{count} 项清算项有异议（{amount}），须核实后逐项确认',
     pay: '按付款单支付 {count} 项清算项，共 {amount} 元，付款后标记',
     recalled: '本方申请撤回 {count} 项付款，共 {amount} 元，待对方同意',
+    contested: '{count} 项清算项有异议（{amount}），本方已确认，待对方确认',
     unconfirmed: '{count} 项清算项待对方确认（{amount}）', unpaid: '{count} 项清算项待对方付款，未收 {amount} 元',
     'unconfirmed.nation': '{names}尚未确认完毕', 'unpaid.nation': '{names}尚未付清，未付 {amount} 元',
   },
   go: { look: '查看', approve: '复核', confirm: '全部确认', handle: '办理' },
   listed: {
     accept: '待本方同意的撤回申请', confirm: '待本方确认', disputed: '有异议的清算项', pay: '待本方付款', recalled: '待对方同意的撤回申请',
-    unconfirmed: '待对方确认', unpaid: '待对方付款',
+    contested: '有异议，待对方确认', unconfirmed: '待对方确认', unpaid: '待对方付款',
   },
   direction: {
     payable: '应付', receivable: '应收', inside: '省内各地区之间', 'payable.sum': '应付 {amount} 元', 'receivable.sum': '应收 {amount} 元',

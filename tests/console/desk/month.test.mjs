@@ -259,6 +259,9 @@ test('both sides confirm all but the disputed line at once, and then that one', 
     await choose(office.finance, '确认', FROM_NANJING);
     assert.match(await office.finance.answer(), /河南提出异议/);
     await fourEyes(office, '确认清算项');
+    const after = await look(office.finance);
+    assert.doesNotMatch(after, /须核实后逐项确认/);
+    if (office === jiangsu) assert.match(after, /等待中[^]*有异议.*本方已确认，待对方确认/);
   }
   await bothRead({ paid: 0, toPayee: 250, toFund: 700, received: 0 });
 });
