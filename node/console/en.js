@@ -22,7 +22,7 @@ export const en = {
   flow: {
     now: 'Last minute', year: 'This year', period: 'Period', first: '{when}: {total} crossed provinces',
     of: '{when}: {name} paid {paid} and got {got}', none: '{when}: nothing crossed provinces',
-    'none.of': '{when}: nothing to or from {name}', today: '{count} payments today so far. ',
+    'none.of': '{when}: nothing to or from {name}', today: '{count} {count:payment|payments} today so far. ',
     most: 'The largest flow is from {from} to {to}.', between: 'Payments between provinces',
     grid: 'A small square is a pair: rows pay, columns receive', beat: '; lit when they pay',
     key:

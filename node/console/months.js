@@ -4,7 +4,7 @@ import { clearingOf, largest, lineOf, withRecalls } from './clearing.js';
 import { h } from './dom.js';
 import { linesOf, linesWhere } from './lines.js';
 import { lineRow, list, matrix } from './matrix.js';
-import { addr, answer, asOf, badge, command, copyButton, facts, section } from './parts.js';
+import { addr, answer, asOf, badge, command, copyButton, facts, section, site } from './parts.js';
 import { pair } from './pair.js';
 import { balance, balances, remarkList } from './progress.js';
 import { placeOf } from './provinces.js';
@@ -82,7 +82,7 @@ function province({ month, closed: isClosed, lines, details, home }, fund) {
     tasks.length ? rows(t('months.todo', { name, count: tasks.length }), tasks) : rows(t('months.most'), owed),
     remarked && section(t('months.remarks'), remarked),
     fundBox(fund),
-    isOwn && section(t('months.statement'), h('div.next',
+    isOwn && site.hasCommands && section(t('months.statement'), h('div.next',
       h('span.muted', t('months.files', { file: `gongji-${month}-${home.code}${open && '-open'}.xlsx` })),
       h('code', statement), copyButton(statement))),
   ];

@@ -320,6 +320,11 @@ test('a recall can be withdrawn, and otherwise waits for the payee', async () =>
   await bothRead({ paid: 150, toPayee: 250, toFund: 550, received: 0 });
 });
 
+test("the province's page of the clearing has no command line", async () => {
+  assert.match(await look(jiangsu.finance, `months/${MONTH}`), /江苏应付/);
+  await jiangsu.finance.inspect('month-province-console');
+});
+
 test('a city sees and downloads only its own lines, and nobody gets buttons that are not theirs', async () => {
   const city = await signIn('sun.yue'), viewer = await signIn('zhou.min');
   assert.deepEqual(await agreed(city, '河南'), { payable: [650, 400, 150, 500, 0, 250, 250], receivable: [120.5, 0, 0, 120.5] });
