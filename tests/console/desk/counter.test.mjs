@@ -190,7 +190,12 @@ test('a relative who is new to the ledger is enrolled, and what was typed is kep
   await recheck(suzhou)();
   await suzhou.inspectBoth('bind', recheck(suzhou));
 
-  await suzhou.choose('该亲属是本人的', '配偶');
+  assert.doesNotMatch(await suzhou.text('.preview'), /选反/);
+  await suzhou.choose('该亲属是本人的', '子女');
+  await recheck(suzhou)();
+  assert.match(await suzhou.text('.warning'), /长幼与所选亲属关系不符/);
+  await suzhou.tabTo('该亲属是本人的');
+  await suzhou.page.keyboard.press('ArrowUp');
   assert.equal(await suzhou.page.locator('.preview').count(), 0, 'a change discards the draft');
   await suzhou.page.keyboard.press('ArrowUp');
   await finish(suzhou, /被共济人将登记为河南郑州的居民医保参保人[^]*父母/, '共济关系已建立');
@@ -397,6 +402,8 @@ test('nobody approves an own item, and one that is withdrawn, rejected or out of
   await finish(approver, /登记该参保人死亡/, '待复核');
   assert.match(await approver.text('main'), /不能由本人复核/);
   assert.equal(await approver.page.getByRole('button', { name: '复核通过' }).count(), 0);
+  await serve(suzhou, CARDS.grandfather);
+  assert.match(await suzhou.text('.pending'), /王芳.*已提交“登记死亡”，待复核/);
   await approver.press('撤回');
   await approver.sees('已撤回');
 
@@ -408,6 +415,7 @@ test('nobody approves an own item, and one that is withdrawn, rejected or out of
   await approver.page.keyboard.press('Enter');
   await suzhou.sees('已退回');
   assert.match(await suzhou.text('aside'), /王芳[^]*缺少死亡证明/);
+  assert.match(await suzhou.text('.answer'), /原因是“缺少死亡证明”/);
   await suzhou.inspectBoth('item-rejected');
 
   await fillDeath(suzhou, CARDS.grandfather);
@@ -442,7 +450,7 @@ test('two records are joined and parted again, and a wrong number is freed', () 
   await serve(suzhou, CARDS.right, /当前可用|不能结算/);
 
   await suzhou.press('我的业务');
-  await suzhou.sees('业务均已办结');
+  await suzhou.sees('没有在办的业务');
   assert.match(await suzhou.text('.items'), /更正错误号码[^]*已失效[^]*已退回/);
   await suzhou.inspectBoth('mine');
 }));
