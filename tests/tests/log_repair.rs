@@ -189,7 +189,7 @@ fn a_payment_that_no_voter_can_read_is_not_dropped() {
 #[test]
 fn a_node_whose_history_was_overruled_says_so_and_the_others_warn() {
     run(async |_| {
-        let mut quorum = BareQuorum::stopped().await;
+        let quorum = BareQuorum::stopped().await;
         quorum.cut_off_payment(quorum.follower);
         let BareQuorum { mut cluster, leader, follower, absent, .. } = quorum;
         // The follower has no trace of the payment.
