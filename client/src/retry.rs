@@ -10,6 +10,7 @@ use crate::error::{Error, classify};
 use crate::unary::{unary, with_timeout};
 use proto::status;
 use proto::v1::Reason;
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::time::Duration;
@@ -155,6 +156,7 @@ impl Client {
         let mut failures = 0_usize;
         let mut unresponsive_count = 0;
         let mut was_overloaded = false;
+        let mut nodes_without_history = BTreeSet::new();
         loop {
             let Target { slot, channel, mark } = self.endpoints.preferred();
             let started = Instant::now();
@@ -194,7 +196,13 @@ impl Client {
 
             let class = classify(&status);
             may_have_reached |= class.may_have_reached && mark.was_connected();
-            if !class.is_retryable {
+            // Another node may keep the entries that this one lacks.
+            let lacks_history = status::reason_of(&status) == Some(Reason::IndexCompacted);
+            if lacks_history {
+                nodes_without_history.insert(slot);
+            }
+            let may_ask_another = lacks_history && nodes_without_history.len() < self.endpoints.len();
+            if !class.is_retryable && !may_ask_another {
                 return Err(RetryError { status, is_permanent: true, may_have_reached });
             }
 
@@ -241,6 +249,24 @@ mod tests {
         for round in times.chunks(5) {
             assert!(round.iter().all(|time| *time == round[0]), "{round:?}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_call_for_old_entries_fails_only_if_no_node_has_them() {
+        let client = Client::connect_lazy((7701..7704).map(|port| format!("http://127.0.0.1:{port}")));
+        let client = client.expect("addresses");
+        let ask = async |keeper: Option<usize>| {
+            let deadline = Instant::now() + Duration::from_secs(10);
+            let call = |_, _| {
+                let has_them = keeper == Some(client.endpoints.preferred_slot());
+                std::future::ready(has_them.then_some(()).ok_or(status::status(Reason::IndexCompacted, "")))
+            };
+            client.call_with_retries(deadline, call).await.map_err(|error| error.is_permanent)
+        };
+        for keeper in [2, 1, 0] {
+            assert_eq!(ask(Some(keeper)).await, Ok(()));
+        }
+        assert_eq!(ask(None).await, Err(true));
     }
 
     #[test]

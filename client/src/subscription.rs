@@ -8,6 +8,7 @@ use futures::FutureExt;
 use proto::status;
 use proto::v1::Reason;
 use proto::v1::ledger_client::LedgerClient;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
@@ -32,9 +33,9 @@ pub(crate) struct Subscription<M> {
     pub lost: Option<Range<u64>>,
     stream: Option<OpenStream<M>>,
     backoff: Backoff,
-    /// The number of nodes in a row that cannot send this stream: they lack the index, or their program is
-    /// too old.
-    unable_nodes: usize,
+    /// The nodes in a row that cannot send this stream: they lack the index, or their program is too old. Other
+    /// calls of the client change its preferred node, so one may be asked twice.
+    unable_nodes: BTreeSet<usize>,
 }
 
 /// An open stream, and the number of its node.
@@ -53,7 +54,7 @@ impl<M> Subscription<M> {
             lost: None,
             stream: None,
             backoff: Backoff::new(),
-            unable_nodes: 0,
+            unable_nodes: BTreeSet::new(),
         }
     }
 
@@ -71,7 +72,7 @@ impl<M> Subscription<M> {
         // A node sends its first heartbeat before it knows if it has the index.
         if self.next.is_none_or(|previous| previous < next) {
             self.next = Some(next);
-            self.unable_nodes = 0;
+            self.unable_nodes.clear();
         }
     }
 
@@ -147,9 +148,9 @@ impl<M> Subscription<M> {
         let is_compacted = status::reason_of(status) == Some(Reason::IndexCompacted);
         if is_compacted || status.code() == Code::Unimplemented {
             // Another node may still keep older entries, or have a newer program.
-            self.unable_nodes += 1;
-            if self.unable_nodes >= self.client.endpoints.len() {
-                self.unable_nodes = 0;
+            self.unable_nodes.insert(slot);
+            if self.unable_nodes.len() >= self.client.endpoints.len() {
+                self.unable_nodes.clear();
                 let wanted = self.next.unwrap_or_default();
                 let oldest = index("oldest").unwrap_or_default();
                 return Err(if is_compacted {
@@ -159,7 +160,7 @@ impl<M> Subscription<M> {
                 });
             }
         } else {
-            self.unable_nodes = 0;
+            self.unable_nodes.clear();
             if !classify(status).is_retryable {
                 return Err(Error::of(status));
             }
