@@ -30,6 +30,8 @@ causes! {
     NO_INODES = 10 "df -i {place}: no more files fit on this disk; delete some, then start the node again"
     /// The file system is mounted read-only. Linux does this after an error of the disk.
     READ_ONLY = 10 "the disk can only be read, as after an error: dmesg | tail; mount it for writing, then start the node again"
+    /// The file system can be written, but this process sees it read-only, as a service does outside of its folders.
+    READ_ONLY_VIEW = 10 "the disk is sound, but this process may only read {parent}: the service writes only below /var/lib/gongji, unless ReadWritePaths= names the data directory (systemctl edit gongji)"
     /// The node's user lacks the permission.
     PERMISSION_DENIED = 10 "ls -ld {place}; give the node's user the right to write there"
     /// The process or the machine has too many open files.
@@ -70,6 +72,7 @@ impl Cause {
             (Some(Errno::AGAIN), _) => TOO_MANY_THREADS,
             (Some(Errno::NOSPC), _) if free_inodes(path) == Some(0.0) => NO_INODES,
             (_, io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => DISK_FULL,
+            (_, io::ErrorKind::ReadOnlyFilesystem) if is_read_only_view(path) => READ_ONLY_VIEW,
             (_, io::ErrorKind::ReadOnlyFilesystem) => READ_ONLY,
             (_, io::ErrorKind::PermissionDenied) => PERMISSION_DENIED,
             (_, io::ErrorKind::NotADirectory) => NOT_A_FOLDER,
@@ -86,6 +89,28 @@ impl Cause {
         let parent = path.parent().unwrap_or(path).display().to_string();
         self.hint.replace("{place}", &path.display().to_string()).replace("{parent}", &parent)
     }
+}
+
+/// True if a path lies in a read-only mount of a file system that can be written.
+fn is_read_only_view(path: &Path) -> bool {
+    // The file itself may not exist.
+    let path = std::path::absolute(path).unwrap_or_default();
+    let Some(path) = path.ancestors().find_map(|path| path.canonicalize().ok()) else { return false };
+    std::fs::read_to_string("/proc/self/mountinfo").is_ok_and(|mounts| is_read_only_view_in(&mounts, &path))
+}
+
+/// Looks a path up in the text of `mountinfo`. A line has the options of the mount, and ends with those of its file system.
+fn is_read_only_view_in(mounts: &str, path: &Path) -> bool {
+    const MOUNT_POINT_FIELD: usize = 4;
+    let is_read_only = |options: &str| options.split(',').any(|option| option == "ro");
+    let mounts_above = mounts.lines().filter_map(|line| {
+        let mut fields = line.split(' ').skip(MOUNT_POINT_FIELD);
+        let mount_point = fields.next()?.replace("\\040", " ");
+        let is_view = is_read_only(fields.next()?) && !is_read_only(fields.last()?);
+        path.starts_with(&mount_point).then_some((mount_point.len(), is_view))
+    });
+    // Of several mounts at one place, the last one hides the others.
+    mounts_above.max_by_key(|(depth, _)| *depth).is_some_and(|(_, is_view)| is_view)
 }
 
 /// The fraction of a disk's inodes that is free. None if its file system has no fixed number, or does not report it.
@@ -127,6 +152,19 @@ mod tests {
         ] {
             assert_eq!(Cause::of(&error, &file), cause, "{error}");
         }
+    }
+
+    #[test]
+    fn the_limit_of_a_service_is_not_taken_for_a_broken_disk() {
+        let mounts = "\
+            1 0 8:1 / / ro,relatime shared:1 - ext4 /dev/sda1 rw,errors=remount-ro\n\
+            2 1 8:1 /var/lib/gongji /var/lib/gongji rw,relatime - ext4 /dev/sda1 rw\n\
+            3 1 8:2 / /broken ro,relatime - ext4 /dev/sdb1 ro\n\
+            4 1 8:3 / /new\\040disk ro - xfs /dev/sdc1 ro\n\
+            5 4 8:4 / /new\\040disk ro - xfs /dev/sdd1 rw";
+        let is_view = |path: &str| is_read_only_view_in(mounts, Path::new(path));
+        assert!(is_view("/data/gongji") && is_view("/new disk/gongji") && is_view("/broken-not"));
+        assert!(!is_view("/var/lib/gongji/LOCK") && !is_view("/broken/gongji"));
     }
 
     #[test]

@@ -10,6 +10,7 @@ use program::log;
 use std::env;
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
 use std::process::Command;
 
 /// Passes the place and the kind of the damage to the next process, in two lines.
@@ -57,16 +58,22 @@ impl Restart {
         if !may_help || self.previous_damage.as_ref() == Some(&damage) {
             return fault;
         }
-        let Ok(program) = env::current_exe() else { return fault };
 
         tracing::error!("{}: the node starts anew to mend it", fault.without_hint());
         log::flush();
-        let mut command = Command::new(program);
-        command.args(env::args_os().skip(1)).env(DAMAGE_VARIABLE, damage);
+        let mut arguments = env::args_os();
+        let mut command = Command::new(running_program());
+        command.arg0(arguments.next().unwrap_or_default()).args(arguments).env(DAMAGE_VARIABLE, damage);
         if let Some(addresses) = addresses {
             command.env(ADDRESSES_VARIABLE, addresses.map(|address| address.to_string()).join(" "));
         }
         tracing::error!(error = %command.exec(), "the program cannot be started anew");
         fault
     }
+}
+
+/// The path of the program that runs. A package may have replaced or removed its file, and a repair must not upgrade the
+/// node. The ordinary path is preferred, because the process is named after it.
+fn running_program() -> PathBuf {
+    env::current_exe().ok().filter(|path| path.exists()).unwrap_or_else(|| "/proc/self/exe".into())
 }
