@@ -24,7 +24,7 @@ use crate::read::Reads;
 use crate::service::starting::{LentFiles, StartingNode};
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, Shared, until_stop};
-use crate::tasks::{autopilot, divergence, heads, progress, promise_check, scrub, tick, trail};
+use crate::tasks::{autopilot, backfill, divergence, heads, progress, promise_check, scrub, tick, trail};
 use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
 use client::trust::Keyring;
@@ -256,6 +256,7 @@ impl Node {
             progress: Default::default(),
             surveys: Default::default(),
             scrub_status: Default::default(),
+            backfilled_bytes: Default::default(),
             autopilot: Default::default(),
             commit: settings.commit,
             notary,
@@ -277,6 +278,7 @@ impl Node {
         fatal.spawn_critical("the progress", progress::run(shared.clone()));
         fatal.spawn_critical("the replay", record_replay(shared.clone(), last_log_index));
         fatal.spawn_critical("the autopilot", autopilot::run(shared.clone()));
+        fatal.spawn_critical("the backfill", backfill::run(shared.clone()));
         fatal.spawn_critical("the notary", heads::run(shared.clone()));
         fatal.spawn_critical("the scrubber", scrub::run(shared.clone(), settings.state.scrub_interval));
         let keep_entries = settings.raft.keep_entries;

@@ -81,6 +81,8 @@ pub(crate) struct Shared {
     pub surveys: Surveys,
     /// The progress of the scrubber.
     pub scrub_status: Mutex<ScrubStatus>,
+    /// The bytes that other nodes have sent for the gaps of the journal since the start.
+    pub backfilled_bytes: AtomicU64,
     /// What the autopilot has done on this node, and what it cannot do.
     pub autopilot: Mutex<AutopilotStatus>,
     /// The signed history of the ledger.

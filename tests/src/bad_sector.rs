@@ -15,6 +15,9 @@ pub const MARKER: &str = "<bad sector>";
 const LIBRARY_SOURCE: &str = r#"
 #define _GNU_SOURCE
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -36,7 +39,28 @@ ssize_t read(int file, void *buffer, size_t wanted) {
     errno = EIO;
     return -1;
 }
+
+static int cuts_bad_block(int file, off64_t edge) {
+    char name[32], block[4096];
+    if (edge % sizeof block == 0) return 0;
+    snprintf(name, sizeof name, "/proc/self/fd/%d", file);
+    int reader = open(name, O_RDONLY);
+    int is_bad = pread64(reader, block, sizeof block, edge - edge % sizeof block) < 0 && errno == EIO;
+    close(reader);
+    return is_bad;
+}
+
+ssize_t pwrite64(int file, const void *buffer, size_t length, off64_t offset) {
+    if (getenv("WHOLE_BLOCKS") && (cuts_bad_block(file, offset) || cuts_bad_block(file, offset + length))) {
+        errno = EIO;
+        return -1;
+    }
+    return syscall(SYS_pwrite64, file, buffer, length, offset);
+}
 "#;
+
+/// Added to a [`runner`], this lets a write to a part of a bad block fail, too, because a system must read it first.
+pub const WHOLE_BLOCKS: &str = "WHOLE_BLOCKS=1";
 
 /// Makes a file unreadable at an offset.
 pub fn make(path: &Path, offset: u64) {

@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::cluster::{Cluster, Options};
 use tests::corruption::files;
-use tests::harness::{number_from_env, run, wait_for};
-use tests::program;
-use tests::scenario::Scenario;
+use tests::harness::{number_from_env, report_skipped, run, wait_for};
+use tests::scenario::{Scenario, stream_of};
 use tests::traffic::LoadConfig;
+use tests::{bad_sector, program};
 
 fn flip(path: &Path, offset: u64) -> std::io::Result<()> {
     let file = File::options().read(true).write(true).open(path)?;
@@ -204,5 +204,155 @@ fn a_cluster_with_damage_in_every_directory_is_recovered_from_all_of_them() {
         assert!(alone.code == Some(8) && alone.stderr.contains("another node's data directory"), "{alone:?}");
         let output = program::run(&command, b"");
         assert!(output.code == Some(0) && output.stdout.contains(&digest[..8]), "{digest}: {output:?}");
+    });
+}
+
+/// Makes a bad sector in the middle of a file with this pattern, and returns its path. It takes the largest or the newest
+/// one, which is in use.
+fn make_bad_sector(cluster: &Cluster, node_index: usize, pattern: &str) -> PathBuf {
+    let found = files_with(cluster, node_index, pattern).into_iter();
+    let (path, length) = match pattern {
+        "1/parts/" | ".seg" | ".keys" => found.max_by_key(|(_, length)| *length),
+        _ => found.max(),
+    }
+    .unwrap_or_else(|| panic!("no file {pattern}"));
+    let middle = length.saturating_sub(bad_sector::MARKER.len() as u64) / 2;
+    bad_sector::make(&path, middle);
+    if pattern == "1/parts/" {
+        // One of two places lies in a part, not between two.
+        bad_sector::make(&path, middle + 40);
+    }
+    path
+}
+
+/// An idle cluster, and a follower whose disk can have bad sectors. None without a C compiler.
+async fn scenario_with_bad_disk(seed: u64, flags: &[&str]) -> Option<(Scenario, usize)> {
+    let mut scenario = idle_scenario(seed).await;
+    let cluster = &mut scenario.cluster;
+    let runner = bad_sector::runner(cluster.path()).inspect_err(|reason| report_skipped(reason)).ok()?;
+    let node_index = (cluster.leader().await + 1) % 3;
+    cluster.terminate(node_index).await;
+    cluster.nodes[node_index].runner = [runner, vec![bad_sector::WHOLE_BLOCKS.into()]].concat();
+    cluster.nodes[node_index].flags.extend(flags.iter().map(|flag| (*flag).to_owned()));
+    cluster.start_node(node_index).await;
+    sign_history(cluster, node_index).await;
+    Some((scenario, node_index))
+}
+
+/// Waits until a node has signed a head, for which it needs its tree and its key.
+async fn sign_history(cluster: &Cluster, node_index: usize) {
+    let client = cluster.client_of(node_index);
+    wait_for(CONVERGE_TIMEOUT, "a signed head", async || client.head(0).await.ok()).await;
+}
+
+#[test]
+fn the_scrubber_mends_a_bad_sector_in_every_kind_of_file() {
+    const KINDS: [&str; 15] = [
+        "1/parts/",
+        ".seg",
+        "MARK",
+        "CURRENT",
+        ".runs",
+        ".owner",
+        "LIST",
+        "VERSION",
+        "VOTE",
+        "MEMBERS",
+        "tree/0",
+        "tree/signed",
+        "witness",
+        ".keys",
+        "1/pages/",
+    ];
+    run(async |seed| {
+        let Some((mut scenario, node_index)) = scenario_with_bad_disk(seed, &["--state-scrub=200ms"]).await
+        else {
+            return;
+        };
+        let cluster = &mut scenario.cluster;
+        for kind in KINDS {
+            let path = make_bad_sector(cluster, node_index, kind);
+            wait_for(CONVERGE_TIMEOUT, format!("{} to be mended", path.display()), async || {
+                (!bad_sector::is_among(&path, 0..u64::MAX)).then_some(())
+            })
+            .await;
+            wait_for_scrub(cluster, node_index, kind).await;
+        }
+        assert!(cluster.server(node_index).stderr().contains("an unreadable block is discarded"));
+        assert_audited(cluster);
+        scenario.check(200).await.assert_clean("bad sectors in a running node");
+    });
+}
+
+#[test]
+fn a_reader_gets_an_unreadable_part_from_another_node_without_a_restart() {
+    run(async |seed| {
+        let Some((mut scenario, node_index)) = scenario_with_bad_disk(seed, &[]).await else { return };
+        let cluster = &mut scenario.cluster;
+        make_bad_sector(cluster, node_index, "1/parts/");
+        assert_audited(cluster);
+        let stderr = cluster.server(node_index).stderr();
+        assert!(stderr.contains("mended from another node") && !stderr.contains("starts anew"), "{stderr}");
+    });
+}
+
+#[test]
+fn a_node_starts_with_a_bad_sector_in_every_kind_of_file() {
+    const ROUNDS: [&[&str]; 5] = [
+        &["MARK", ".runs", "VOTE", "tree/0", "trail/", "trail-ends/"],
+        &[".seg", ".keys", "LIST", "witness"],
+        &["1/pages/"],
+        &["index/db", "MEMBERS"],
+        &["CURRENT"],
+    ];
+    run(async |seed| {
+        let Some((mut scenario, node_index)) = scenario_with_bad_disk(seed, &[]).await else { return };
+        let cluster = &mut scenario.cluster;
+        // sled may write into its bad block without a read, and a write that fails stops a node.
+        cluster.nodes[node_index].runner.pop();
+        for kinds in ROUNDS {
+            cluster.snapshot(node_index).await;
+            cluster.terminate(node_index).await;
+            for kind in kinds {
+                make_bad_sector(cluster, node_index, kind);
+            }
+            cluster.start_node(node_index).await;
+            let applied = cluster.converged().await[0].applied_index;
+            wait_for(CONVERGE_TIMEOUT, format!("the whole journal after {kinds:?}"), async || {
+                (stream_of(cluster, node_index, applied).await.from <= 1).then_some(())
+            })
+            .await;
+            sign_history(cluster, node_index).await;
+        }
+        let stderr = cluster.server(node_index).stderr();
+        assert!(
+            stderr.contains("lost lines of the admin log") && !stderr.contains("cannot be written"),
+            "{stderr}"
+        );
+        assert_audited(cluster);
+        scenario.check(200).await.assert_clean("bad sectors in a stopped node");
+    });
+}
+
+#[test]
+fn a_node_starts_anew_to_repair_itself_after_a_package_has_replaced_its_program() {
+    run(async |seed| {
+        let mut scenario = idle_scenario(seed).await;
+        let cluster = &mut scenario.cluster;
+        let node_index = (cluster.leader().await + 1) % 3;
+        let installed = cluster.path().join("installed").display().to_string();
+        cluster.terminate(node_index).await;
+        let install = format!("cp \"$0\" {installed} && exec {installed} \"$@\"");
+        cluster.nodes[node_index].runner = vec!["sh".into(), "-c".into(), install];
+        cluster.nodes[node_index].flags.push("--state-scrub=200ms".into());
+        cluster.start_node(node_index).await;
+
+        std::fs::remove_file(&installed).expect("removed");
+        std::fs::write(&installed, "another version").expect("written");
+        flip_in(cluster, node_index, ".keys", |length| length / 3);
+        wait_for(CONVERGE_TIMEOUT, "the node to start anew", async || {
+            cluster.status(node_index).await.filter(|status| status.trouble.contains("started anew"))
+        })
+        .await;
     });
 }

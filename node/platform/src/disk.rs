@@ -2,7 +2,7 @@
 
 use crate::current;
 use crate::fault::Fault;
-use rustix::fs::{AtFlags, StatxFlags, statx};
+use rustix::fs::{AtFlags, FallocateFlags, StatxFlags, fallocate, statx};
 use rustix::io::Errno;
 use std::fs::File;
 use std::io;
@@ -78,6 +78,21 @@ pub fn check_readable(path: &Path, bytes: Range<u64>) -> io::Result<()> {
 pub fn read_exact_at(file: &File, path: &Path, buffer: &mut [u8], offset: u64) -> io::Result<()> {
     check_readable(path, offset..offset + buffer.len() as u64)?;
     file.read_exact_at(buffer, offset)
+}
+
+/// Frees the block of a file in which an offset lies, if that block is unreadable. It reads as zeros afterwards.
+///
+/// The system reads a block before it changes a part of it. So a part of an unreadable block cannot be written.
+pub fn discard_if_unreadable(file: &File, path: &Path, offset: u64) -> io::Result<()> {
+    let block_bytes = file.metadata()?.blksize().max(1);
+    let start = offset - offset % block_bytes;
+    match file.read_at(&mut vec![0; block_bytes as usize], start) {
+        Err(error) if is_unreadable(&error) => {
+            tracing::warn!(path = %path.display(), start, block_bytes, "an unreadable block is discarded");
+            Ok(fallocate(file, FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, start, block_bytes)?)
+        }
+        read => read.map(drop),
+    }
 }
 
 /// Makes a file or the entries of a folder durable.

@@ -19,8 +19,8 @@ mod task;
 mod thread;
 
 pub use disk::{
-    KvChange, KvStore, KvVisitor, SyncCallback, check_readable, file_id, is_same_file, is_unreadable,
-    open_kv_store, read_exact_at, sync_all, sync_data, sync_log,
+    KvChange, KvStore, KvVisitor, SyncCallback, check_readable, discard_if_unreadable, file_id, is_same_file,
+    is_unreadable, open_kv_store, read_exact_at, sync_all, sync_data, sync_log,
 };
 pub use task::{Task, TaskError, blocking, spawn};
 pub use thread::{Worker, lower_priority, start_thread};

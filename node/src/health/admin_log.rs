@@ -202,8 +202,9 @@ impl AdminLog {
         if let Some(earlier) = newest.filter(|newest| *newest != path) {
             sync(&earlier)?;
         }
+        let earlier_lines = if path.exists() { read_to_continue(&path)? } else { Vec::new() };
+        let lines = earlier_lines.iter().filter(|byte| **byte == b'\n').count() as u64;
         let file = OpenOptions::new().append(true).create(true).open(&path)?;
-        let lines = fs::read(&path)?.iter().filter(|byte| **byte == b'\n').count() as u64;
         Ok(DayFile { day, file, lines })
     }
 
@@ -222,10 +223,23 @@ fn sync(path: &Path) -> std::io::Result<()> {
     platform::sync_data(&File::open(path)?, path)
 }
 
+/// Reads the file of a day that may get more lines. One with unreadable sectors is kept as evidence, and a copy takes
+/// its place. The lost lines break the chain of the copy.
+fn read_to_continue(day: &Path) -> std::io::Result<Vec<u8>> {
+    let salvaged = files::salvage(day)?;
+    if salvaged.has_lost_bytes {
+        let evidence = day.with_extension(format!("unreadable-{}", clock::now().0));
+        tracing::error!(kept = %evidence.display(), "the disk has lost lines of the admin log");
+        fs::hard_link(day, &evidence).ok();
+        files::replace(day, &salvaged.bytes).map_err(std::io::Error::other)?;
+    }
+    Ok(salvaged.bytes)
+}
+
 /// Removes a last line that a power failure has cut off. Returns the hash of the last complete line.
 fn recover_last_hash(folder: &Path) -> std::io::Result<Option<TreeHash>> {
     for day in day_files(folder)?.into_iter().rev() {
-        let bytes = fs::read(&day)?;
+        let bytes = read_to_continue(&day)?;
         let end = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         if end < bytes.len() {
             OpenOptions::new().write(true).open(&day)?.set_len(end as u64)?;
@@ -255,7 +269,7 @@ pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
     let mut broken = None;
     let mut previous_hash = None;
     for day in day_files(&folder).map_err(failed)? {
-        let text = fs::read(&day).map_err(failed)?;
+        let text = files::salvage(&day).map_err(failed)?.bytes;
         for (number, line) in String::from_utf8_lossy(&text).lines().enumerate() {
             // A line that is not JSON breaks the chain.
             let parsed = serde_json::from_str::<Value>(line).ok();

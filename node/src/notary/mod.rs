@@ -19,12 +19,14 @@
 //! Leaf n is log entry n. Only the log of a restored cluster begins later: see
 //! [`crate::offline::backup::first_index`].
 
+mod backfill;
 mod background;
 mod entry;
 mod evidence;
 mod scrub;
 mod tree_files;
 
+pub(crate) use backfill::{Anchor, PageProof, Verifier};
 pub(crate) use entry::{DecidedEntry, DecidedTransaction};
 pub(crate) use evidence::{Comparison, compare};
 pub(crate) use tree_files::root_of_ends;
@@ -44,6 +46,7 @@ use state::{JournalRecord, State, files};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 use tokio::sync::watch;
@@ -53,8 +56,15 @@ use tree_files::TreeFiles;
 const PAGE_BYTES: usize = 1 << 20;
 /// The timeout for the tree to catch up with the size of a head.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(800);
+/// The tree counts as stuck after more failed attempts in a row.
+const TOLERATED_FAILURES: u64 = 3;
 /// The file with the last head that this node has signed.
 const SIGNED_HEAD_FILE: &str = "signed";
+/// The step of a fault that is about a read of the tree.
+const READ_STEP: &str = "read tree";
+/// The kinds of damage to the tree.
+const WRONG_HASH: &str = "a hash is not the one that was written";
+const MISSING_HASHES: &str = "it lacks the hashes of entries that the journal has";
 
 /// The tree of a node, and its key.
 pub(crate) struct Notary {
@@ -75,6 +85,9 @@ pub(crate) struct Notary {
     pub(crate) evidence: Evidence,
     /// The reason why the tree is not up to date.
     last_error: Mutex<Option<String>>,
+    /// The attempts in a row to extend the tree that have failed, because of an error or of a gap whose hashes too few
+    /// nodes know.
+    failed_attempts: AtomicU64,
     /// The first log entry without a valid seal. This node signs no history that contains it.
     unsealed: Arc<OnceLock<UnsealedEntry>>,
     /// The log index of the first leaf, once the tree is opened.
@@ -135,6 +148,7 @@ impl Notary {
             collected: tokio::sync::Mutex::default(),
             evidence,
             last_error: Mutex::default(),
+            failed_attempts: AtomicU64::new(0),
             unsealed: Arc::default(),
             first_index: OnceLock::new(),
             key: Mutex::default(),
@@ -160,6 +174,17 @@ impl Notary {
             tracing::error!(text, "this node does not sign the history of the ledger");
         }
         *self.last_error.lock() = text;
+    }
+
+    /// True if the tree has failed to grow for longer than other nodes may lag.
+    fn is_stuck(&self) -> bool {
+        self.failed_attempts.load(Ordering::Relaxed) > TOLERATED_FAILURES
+    }
+
+    /// Records an attempt to extend the tree.
+    pub(crate) fn record_attempt(&self, has_succeeded: bool) {
+        let failures = if has_succeeded { 0 } else { self.failed_attempts.load(Ordering::Relaxed) + 1 };
+        self.failed_attempts.store(failures, Ordering::Relaxed);
     }
 
     /// Closes the tree after an error, which may have left it incomplete. It is opened again at the last
@@ -206,7 +231,15 @@ impl Notary {
     /// Reads the seed of the node's secret key, or creates it.
     fn load_seed(&self) -> Result<[u8; 32], Fault> {
         let path = self.state.dir().join(SECRET_FILE);
-        let Some(seed) = files::read(&path)? else {
+        let stored = files::read(&path)?;
+        if stored.as_ref().is_some_and(Vec::is_empty) {
+            // The disk may read the old key again some day.
+            let kept = self.state.dir().join("quarantine").join(format!("{SECRET_FILE}-{}", clock::now().0));
+            files::rename(&path, &kept)?;
+            let damage = Fault::corrupt(path.display(), files::UNREADABLE, "");
+            self.state.record_repair(&damage, "the node has a new key: publish it (gongji witnesses)");
+        }
+        let Some(seed) = stored.filter(|seed| !seed.is_empty()) else {
             let seed = client::trust::random_secret();
             files::replace(&path, &seed)?;
             return Ok(seed);
@@ -243,6 +276,8 @@ impl Notary {
                 tracing::warn!(dir = %self.dir.display(), kept = ?truncated, "the tree is damaged, and built again");
                 files.clear().map_err(io_fault)?;
             }
+        } else {
+            files.clear().map_err(io_fault)?;
         }
 
         // A key that does not fit the last signature was damaged or replaced.
@@ -362,14 +397,19 @@ impl Notary {
             if tree.files.size() < size || is_unsealed {
                 return Ok(None);
             }
-            Ok(Some(OwnHead { signed: notary.sign_new(tree, size)?, key }))
+            match notary.sign_new(tree, size) {
+                Err(Fault::Io { step: READ_STEP, source, .. }) if platform::is_unreadable(&source) => {
+                    notary.rebuild(tree, files::UNREADABLE).map(|()| None)
+                }
+                signed => Ok(Some(OwnHead { signed: signed?, key })),
+            }
         })
         .await
     }
 
     /// Signs a new head, after checking that the tree still has the root of the last one.
     fn sign_new(&self, tree: &mut Tree, size: u64) -> Result<SignedHead, Fault> {
-        let io_fault = |error| Fault::io("read tree", &self.dir, error);
+        let io_fault = |error| Fault::io(READ_STEP, &self.dir, error);
         if let Some(SignedHead { head, .. }) = &tree.signed {
             let ours = match tree::root(&tree.files, head.size) {
                 // These leaves came before a snapshot, and `continue_at` has compared them.
@@ -393,7 +433,7 @@ impl Notary {
         let now = clock::time_of_day().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_secs());
         let signed = SignedHead { signatures: vec![tree.secret.sign(&head, now)], head };
         // Nobody may see a signature that this node could forget.
-        tree.files.sync().map_err(io_fault)?;
+        tree.files.sync().map_err(|error| Fault::io("write tree", &self.dir, error))?;
         files::replace(&self.dir.join(SIGNED_HEAD_FILE), signed.to_string().as_bytes())?;
         tree.signed = Some(signed.clone());
         Ok(signed)
@@ -407,30 +447,48 @@ impl Notary {
         self.with_tree(|tree, _| Ok(Some(tree.secret.key().to_string()))).await
     }
 
-    /// Proves that a log entry is in a head. Returns the position of its leaf and the inclusion path. None if
-    /// the files are damaged. Then the tree is built again. Fails if the files cannot be read, or this node
-    /// lacks old entries.
+    /// Empties a damaged tree, so that it is built again from the journal.
+    fn rebuild(&self, tree: &mut Tree, what: &str) -> Result<(), Fault> {
+        tree.files.clear().map_err(|error| Fault::io("write tree", &self.dir, error))?;
+        self.size.send_replace(0);
+        self.state.record_repair(&Fault::corrupt(self.dir.display(), what, ""), "the tree is built again");
+        Ok(())
+    }
+
+    /// True if the tree may have a hole, because the journal lacks some of its entries.
+    fn may_have_hole(&self, tree: &Tree) -> bool {
+        self.state.journal_gaps().last().is_some_and(|gap| gap.last >= tree.first_index)
+    }
+
+    /// Proves that a log entry is in a head. Fails if the files cannot be read.
     pub(crate) async fn prove(
         self: &Arc<Self>,
         entry: &EntryLeaf,
         head: &TreeHead,
-    ) -> Result<Option<(u64, Vec<TreeHash>)>, Fault> {
+    ) -> Result<Inclusion, Fault> {
         let index = entry.index;
         let hash = entry.hash();
         let head = head.clone();
-        self.with_tree(move |tree, notary| {
+        let inclusion = self.with_tree(move |tree, notary| {
             let leaf = index - tree.first_index;
-            let io_fault = |error| Fault::io("read tree", &notary.dir, error);
-            let path = tree::inclusion_path(&tree.files, leaf, head.size).map_err(io_fault)?;
-            if tree::root_of_path(hash, leaf, head.size, &path) == Some(head.root) {
-                return Ok(Some((leaf, path)));
+            if tree.files.size() < head.size {
+                return Ok(None);
             }
-            tracing::warn!(dir = %notary.dir.display(), index, "the tree is damaged, and built again");
-            tree.files.clear().map_err(io_fault)?;
-            notary.size.send_replace(0);
-            Ok(None)
-        })
-        .await
+            let damage = match tree::inclusion_path(&tree.files, leaf, head.size) {
+                Ok(path) if tree::root_of_path(hash, leaf, head.size, &path) == Some(head.root) => {
+                    return Ok(Some(Inclusion::Proved { leaf, path }));
+                }
+                Ok(_) => WRONG_HASH,
+                Err(error) if error.kind() == ErrorKind::NotFound && notary.may_have_hole(tree) => {
+                    return Ok(Some(Inclusion::InHole));
+                }
+                Err(error) if error.kind() == ErrorKind::NotFound => MISSING_HASHES,
+                Err(error) if platform::is_unreadable(&error) => files::UNREADABLE,
+                Err(error) => return Err(Fault::io(READ_STEP, &notary.dir, error)),
+            };
+            notary.rebuild(tree, damage).map(|()| None)
+        });
+        Ok(inclusion.await?.unwrap_or(Inclusion::NotYet))
     }
 
     /// The proof that the tree with `size` log entries continues the one with `old`. None if this node
@@ -442,7 +500,10 @@ impl Notary {
     ) -> Result<Option<Vec<TreeHash>>, Fault> {
         self.with_tree(move |tree, notary| match tree::consistency_path(&tree.files, old, size) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-            path => path.map(Some).map_err(|error| Fault::io("read tree", &notary.dir, error)),
+            Err(error) if platform::is_unreadable(&error) => {
+                notary.rebuild(tree, files::UNREADABLE).map(|()| None)
+            }
+            path => path.map(Some).map_err(|error| Fault::io(READ_STEP, &notary.dir, error)),
         })
         .await
     }
@@ -485,6 +546,16 @@ impl Notary {
         });
         Ok(job.await?.is_some())
     }
+}
+
+/// The result of proving that a log entry is in a head.
+pub(crate) enum Inclusion {
+    /// The position of its leaf, and the inclusion path.
+    Proved { leaf: u64, path: Vec<TreeHash> },
+    /// The tree is being built.
+    NotYet,
+    /// The path needs the hashes of entries that this node lacks.
+    InHole,
 }
 
 /// A head with the signature of one node, and the node's public key.

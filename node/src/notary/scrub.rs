@@ -1,7 +1,7 @@
 //! Scrubs the notary's files, and repairs the damage that it finds.
 
-use super::tree_files::Tile;
-use super::{Notary, SECRET_FILE, SIGNED_HEAD_FILE};
+use super::tree_files::{Tile, TileCheck};
+use super::{MISSING_HASHES, Notary, READ_STEP, SECRET_FILE, SIGNED_HEAD_FILE, WRONG_HASH};
 use platform::fault::Fault;
 use state::files;
 use std::path::Path;
@@ -22,20 +22,17 @@ impl Notary {
     /// Checks some tiles of the tree, and after the last one the key and the signed head.
     pub(crate) async fn scrub(self: &Arc<Self>, first: Tile) -> Result<TreeScrubStep, Fault> {
         let scrubbed = self.with_tree(move |tree, notary| {
-            let io_fault = |error| Fault::io("read tree", &notary.dir, error);
+            let io_fault = |error| Fault::io(READ_STEP, &notary.dir, error);
             let mut next = Some(first);
             let mut bytes_read = 0;
             for _ in 0..TILES_PER_STEP {
                 let Some(tile) = next else { break };
-                let Some(bytes) = tree.files.verify_tile(tile).map_err(io_fault)? else {
-                    tree.files.clear().map_err(io_fault)?;
-                    notary.size.send_replace(0);
-                    let damage =
-                        Fault::corrupt(notary.dir.display(), "a hash is not the one that was written", "");
-                    notary.state.record_repair(&damage, "the tree is built again");
-                    return Ok(None);
-                };
-                bytes_read += bytes;
+                match tree.files.verify_tile(tile).map_err(io_fault)? {
+                    TileCheck::Intact(bytes) => bytes_read += bytes,
+                    TileCheck::InHole if notary.may_have_hole(tree) => {}
+                    TileCheck::InHole => return notary.rebuild(tree, MISSING_HASHES).map(|()| None),
+                    TileCheck::Damaged => return notary.rebuild(tree, WRONG_HASH).map(|()| None),
+                }
                 next = tree.files.next_tile(tile);
             }
 

@@ -6,8 +6,8 @@
 //! tree/2    one hash for each 256 hashes of tree/1, and so on
 //! ```
 //!
-//! Files only grow. A node that got its state as a snapshot lacks old leaves. Its files begin with a hole,
-//! which takes no space, and reads as zeros.
+//! Files only grow. A node that got its state as a snapshot lacks old leaves until its journal is backfilled. Its files
+//! have a hole there, which takes no space, and reads as zeros.
 
 use client::proof::tree::{self, Subtrees, TreeHash};
 use std::fs::File;
@@ -30,6 +30,14 @@ pub(crate) struct Tile {
     level: usize,
     /// The number of the tile within its level.
     number: u64,
+}
+
+/// The result of verifying a tile.
+pub(super) enum TileCheck {
+    /// It has this size.
+    Intact(u64),
+    InHole,
+    Damaged,
 }
 
 /// The open files of the tree.
@@ -57,7 +65,7 @@ impl Level {
 
     fn read(&self, first: u64, count: usize) -> io::Result<Vec<TreeHash>> {
         let mut bytes = vec![0; count * HASH_BYTES as usize];
-        self.file.read_exact_at(&mut bytes, first * HASH_BYTES)?;
+        platform::read_exact_at(&self.file, &self.path, &mut bytes, first * HASH_BYTES)?;
         let hashes: Vec<TreeHash> = bytes.as_chunks().0.to_vec();
         if hashes.contains(&[0; 32]) {
             let message = "this node does not have the oldest log entries";
@@ -143,9 +151,20 @@ impl TreeFiles {
         Ok(())
     }
 
-    /// Compares a tile with its hash in the next level, or with memory if it is not full. Returns its size,
-    /// or none if they differ.
-    pub(super) fn verify_tile(&self, Tile { level, number }: Tile) -> io::Result<Option<u64>> {
+    /// Writes hashes into a hole. Does nothing unless the tree has grown past them.
+    pub(super) fn fill(&self, extension: &Extension) -> io::Result<()> {
+        if self.size() < extension.size {
+            return Ok(());
+        }
+        for (level, (files, hashes)) in self.levels.iter().zip(&extension.levels).enumerate() {
+            let end = extension.size >> (TILE_HEIGHT * level);
+            files.file.write_all_at(hashes.as_flattened(), (end - hashes.len() as u64) * HASH_BYTES)?;
+        }
+        Ok(())
+    }
+
+    /// Compares a tile with its hash in the next level, or with memory if it is not full.
+    pub(super) fn verify_tile(&self, Tile { level, number }: Tile) -> io::Result<TileCheck> {
         let ours = &self.levels[level];
         let first = number * TILE_HASHES as u64;
         let count = ours.count.saturating_sub(first).min(TILE_HASHES as u64) as usize;
@@ -157,12 +176,12 @@ impl TreeFiles {
                 _ => Ok(hashes == ours.partial_tile),
             });
         match is_intact {
-            // It lies in a hole.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Some(0)),
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(TileCheck::InHole),
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(TileCheck::Damaged),
+            Err(error) if platform::is_unreadable(&error) => Ok(TileCheck::Damaged),
             Err(error) => Err(error),
-            Ok(true) => Ok(Some(HASH_BYTES * count as u64)),
-            Ok(false) => Ok(None),
+            Ok(true) => Ok(TileCheck::Intact(HASH_BYTES * count as u64)),
+            Ok(false) => Ok(TileCheck::Damaged),
         }
     }
 
@@ -216,6 +235,40 @@ pub(crate) fn root_of_ends(size: u64, ends: &[Vec<TreeHash>]) -> Option<TreeHash
     Some(root)
 }
 
+/// The hashes that some leaves add to a tree, with the partial tiles that they continue.
+pub(super) struct Extension {
+    /// The size of the tree with these leaves.
+    size: u64,
+    /// The hashes of each level. They begin with a tile.
+    levels: Vec<Vec<TreeHash>>,
+}
+
+impl Extension {
+    /// Adds leaves to the [`TreeFiles::ends`] of a tree of this size. None if the ends do not fit the size.
+    pub(super) fn new(size: u64, ends: &[Vec<TreeHash>], leaves: &[TreeHash]) -> Option<Extension> {
+        root_of_ends(size, ends)?;
+        let root_of_tile = |tile: &[TreeHash]| {
+            let Ok(root) = tree::root(tile, TILE_HASHES as u64);
+            root
+        };
+        let mut added = leaves.to_vec();
+        let mut levels = Vec::new();
+        for end in ends {
+            let hashes = [&end[..], &added].concat();
+            added = hashes.chunks_exact(TILE_HASHES).map(root_of_tile).collect();
+            levels.push(hashes);
+        }
+        Some(Extension { size: size + leaves.len() as u64, levels })
+    }
+
+    /// The root of the extended tree.
+    pub(super) fn root(&self) -> Option<TreeHash> {
+        let partial_tile =
+            |hashes: &Vec<TreeHash>| hashes[hashes.len() / TILE_HASHES * TILE_HASHES..].to_vec();
+        root_of_ends(self.size, &self.levels.iter().map(partial_tile).collect::<Vec<_>>())
+    }
+}
+
 struct Ends<'a> {
     size: u64,
     ends: &'a [Vec<TreeHash>],
@@ -261,6 +314,28 @@ mod tests {
         let Ok(older) = root(&leaves[..], 66_000);
         assert_eq!(root_of_ends(66_000, &files.ends(66_000).expect("read")), Some(older));
         assert_eq!(root_of_ends(66_001, &files.ends(66_000).expect("read")), None);
+    }
+
+    #[test]
+    fn a_hole_is_filled_in_pieces_of_any_size_and_order() {
+        let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
+        let [mut whole, mut joined] = [0, 1].map(|dir| TreeFiles::open(dirs[dir].path()).expect("opened"));
+        let leaves = leaves(67_000);
+        whole.add(&leaves).expect("written");
+        joined.add(&leaves[..300]).expect("written");
+        joined.continue_at(66_321, whole.ends(66_321).expect("read")).expect("written");
+        joined.add(&leaves[66_321..]).expect("written");
+        for piece in [65_536..66_321, 300..301, 512..65_536, 301..512] {
+            let size = piece.start as u64;
+            let ends = whole.ends(size).expect("read");
+            assert!(Extension::new(size + 1, &ends, &[]).is_none());
+            let extension = Extension::new(size, &ends, &leaves[piece.clone()]).expect("the ends fit");
+            assert_eq!(extension.root(), root(&whole, piece.end as u64).ok());
+            joined.fill(&extension).expect("written");
+        }
+        for (ours, theirs) in joined.levels.iter().zip(&whole.levels) {
+            assert!(std::fs::read(&ours.path).ok() == std::fs::read(&theirs.path).ok(), "{:?}", ours.path);
+        }
     }
 
     #[test]

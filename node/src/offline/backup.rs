@@ -74,8 +74,6 @@ pub const ARCHIVE_EXTENSION: &str = ".log";
 /// cluster writes more.
 const MAX_ENTRIES_PER_MS: u64 = 10;
 const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
-/// The number of journal bytes that are read at a time.
-const PAGE_BYTES: usize = 1 << 20;
 
 /// The first voter of a new cluster.
 #[derive(Clone, Debug)]

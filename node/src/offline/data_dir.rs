@@ -278,16 +278,17 @@ fn read_with_file_id(path: &Path) -> io::Result<(Vec<u8>, String)> {
 }
 
 fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
-    let (bytes, actual_file_id) = match read_with_file_id(path) {
-        Ok(read) => read,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(Fault::io("read VERSION", path, error)),
-    };
-
     let damaged = |what: &str| {
         let hint = "keep the directory for study, and replace this node under a new id: gongji start --new, gongji cluster replace";
         Fault::corrupt(path.display(), what, hint)
     };
+    let (bytes, actual_file_id) = match read_with_file_id(path) {
+        Ok(read) => read,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) if platform::is_unreadable(&error) => return Err(damaged(files::UNREADABLE)),
+        Err(error) => return Err(Fault::io("read VERSION", path, error)),
+    };
+
     let text = String::from_utf8(bytes).map_err(|_| damaged("it is not text"))?;
     let mut fields = BTreeMap::new();
     for line in text.lines() {

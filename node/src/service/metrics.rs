@@ -90,6 +90,7 @@ pub(crate) async fn render(shared: &Arc<Shared>) -> String {
     add_state(&mut metrics, shared, &survey);
     add_upkeep(&mut metrics, shared, &survey);
     add_scrubbing(&mut metrics, shared);
+    add_backfill(&mut metrics, shared);
     add_start(&mut metrics, None);
     metrics.text()
 }
@@ -241,6 +242,13 @@ fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
         "Damage that the node has mended",
         ConstCounter::new(shared.state.repair_count()),
     );
+}
+
+fn add_backfill(metrics: &mut Metrics, shared: &Shared) {
+    let gaps = shared.state.wanted_journal_gaps().len() as f64;
+    metrics.gauge("journal_gaps", "Ranges of entries that the journal lacks, and is set to keep", gaps);
+    let bytes = ConstCounter::new(shared.backfilled_bytes.load(Ordering::Relaxed));
+    metrics.0.register("journal_backfill_bytes", "Bytes that other nodes have sent for these gaps", bytes);
 }
 
 fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {

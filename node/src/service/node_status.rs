@@ -37,10 +37,12 @@ impl Shared {
         let verdict = self.fitness();
 
         let transfer = self.snapshot_progress.describe();
+        let backfill = self.describe_backfill();
         let mut notes: Vec<&str> = Vec::new();
         notes.extend(fitness::reason(verdict));
         notes.extend(transfer.as_deref());
         notes.extend(warnings.iter().map(|warning| warning.text.as_str()));
+        notes.extend(backfill.as_deref());
         let mut kinds: Vec<i32> = warnings.iter().map(|warning| warning.kind.into()).collect();
         kinds.dedup();
         let scrubbing = self.scrub_status.lock().clone();

@@ -4,7 +4,7 @@
 use super::authorization::Viewer;
 use super::fault_status;
 use super::redaction::{Bill, Disclosure};
-use crate::notary::{DecidedEntry, DecidedTransaction};
+use crate::notary::{DecidedEntry, DecidedTransaction, Inclusion};
 use crate::shared::Shared;
 use ::ledger::{Position, State};
 use bytes::Bytes;
@@ -51,10 +51,13 @@ pub(super) async fn prove(
     let not_proved_yet = || status::status(Reason::NotProvedYet, "");
     let size = shared.notary.leaf_position(index).ok_or_else(not_proved_yet)? + 1;
     let signed = shared.signed_head(size).await.ok_or_else(not_proved_yet)?;
-    let path = shared.notary.prove(&entry.leaf(), &signed.head).await.map_err(fault_status)?;
+    let path = match shared.notary.prove(&entry.leaf(), &signed.head).await.map_err(fault_status)? {
+        Inclusion::Proved { leaf, path } => (leaf, path),
+        Inclusion::NotYet => return Err(not_proved_yet()),
+        Inclusion::InHole => return Err(missing_hashes()),
+    };
     let decision = (position, entry.decisions[position].message.clone());
-    let proof =
-        Proof::new(&entry.leaf(), &entry.hashes(), decision, path.ok_or_else(not_proved_yet)?, signed);
+    let proof = Proof::new(&entry.leaf(), &entry.hashes(), decision, path, signed);
     Ok(pb::ProveResponse { proof: proof.to_string() })
 }
 
@@ -70,10 +73,14 @@ pub(super) async fn get_head(
         return Err(not_proved_yet());
     }
     let signed = shared.signed_head(size).await.ok_or_else(not_proved_yet)?;
-    let message = "this node does not have the oldest log entries: ask another node";
     let path = shared.notary.consistency_proof(since, signed.head.size).await.map_err(fault_status)?;
-    let path = path.ok_or_else(|| status::status(Reason::IndexCompacted, message))?;
+    let path = path.ok_or_else(missing_hashes)?;
     Ok(pb::GetHeadResponse { head: Continuation::new(since, path, signed).to_string() })
+}
+
+/// The status for a proof that needs hashes which this node lacks.
+fn missing_hashes() -> Status {
+    status::status(Reason::IndexCompacted, "this node does not have the oldest log entries: ask another node")
 }
 
 /// Returns this node's own head over this many log entries, and its key. Both are empty if it lacks the

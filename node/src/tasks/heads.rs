@@ -65,6 +65,7 @@ async fn follow_journal(shared: &Arc<Shared>) {
             Err(fault) => Err(fault),
         };
         notary.set_error(result.as_ref().err());
+        notary.record_attempt(matches!(result, Ok(true)));
         if result.is_err() {
             notary.close().await;
         }
@@ -137,7 +138,7 @@ async fn bridge_gap(
 
 impl Shared {
     /// Asks a node for the hashes with which a tree of this size continues.
-    async fn fetch_tree_ends(
+    pub(super) async fn fetch_tree_ends(
         &self,
         node: NodeId,
         member: &Member,

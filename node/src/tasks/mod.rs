@@ -7,10 +7,12 @@
 //! * `progress` samples the node's work for its health check. `survey` inspects its disk and its ledger for the status.
 //! * `autopilot` replaces absent voters, and returns the lead to preferred nodes.
 //! * `scrub` reads all files from time to time, and repairs damage.
+//! * `backfill` fills the gaps of the journal from other nodes.
 //! * `trail` signs the end of the audit trail.
 //! * `warnings` finds problems of the node before they lead to an outage.
 
 pub(crate) mod autopilot;
+pub(crate) mod backfill;
 pub mod divergence;
 pub(crate) mod heads;
 pub(crate) mod progress;

@@ -8,6 +8,11 @@ use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+/// The description of damage that the disk reports itself.
+pub const UNREADABLE: &str = "the disk cannot read it";
+/// The unit in which disks and the page cache lose bytes.
+pub(crate) const SECTOR_BYTES: usize = 4 << 10;
+
 /// Syncs a folder. Without this, new and renamed files may be lost in a power failure.
 pub fn sync_dir(dir: &Path) -> Result<(), Fault> {
     File::open(dir)
@@ -55,10 +60,32 @@ fn create_synced<T: AsRef<[u8]>>(path: &Path, text: impl FnOnce(&File) -> io::Re
     platform::sync_all(&file, path)
 }
 
-/// Writes bytes over damaged ones, durably.
+/// Writes bytes over damaged ones, durably. Other bytes of an unreadable block become zeros, which their readers
+/// take for damage in turn.
 pub fn overwrite(path: &Path, offset: u64, bytes: &[u8]) -> Result<(), Fault> {
-    let write = |file: File| file.write_all_at(bytes, offset).and_then(|()| platform::sync_data(&file, path));
-    File::options().write(true).open(path).and_then(write).map_err(|e| Fault::io("write file", path, e))
+    let last = offset + (bytes.len() as u64).saturating_sub(1);
+    let written = change_in_place(path, &[offset, last], |file| file.write_all_at(bytes, offset));
+    written.and_then(|file| platform::sync_data(&file, path)).map_err(|e| Fault::io("write file", path, e))
+}
+
+/// Changes a file. If the system cannot read a block at one of the `edges` of the change, that block is discarded, and
+/// the change is repeated.
+pub(crate) fn change_in_place(
+    path: &Path,
+    edges: &[u64],
+    change: impl Fn(&File) -> io::Result<()>,
+) -> io::Result<File> {
+    let file = File::options().read(true).write(true).open(path)?;
+    match change(&file) {
+        Err(error) if platform::is_unreadable(&error) => {
+            for edge in edges {
+                platform::discard_if_unreadable(&file, path, *edge)?;
+            }
+            change(&file)?;
+        }
+        result => result?,
+    }
+    Ok(file)
 }
 
 /// Renames a file, and makes this durable.
@@ -84,13 +111,56 @@ pub fn hard_link(file: &Path, link: &Path) -> Result<(), Fault> {
     result.map_err(|e| Fault::io("link file", link, e))
 }
 
-/// The content of a file, or none if it does not exist.
+/// The content of a small file, or none if it does not exist.
+///
+/// A file with an unreadable sector has lost its content, and reads as empty. No reader accepts that, so each deals
+/// with it as with any other damage.
 pub fn read(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
-    match fs::read(path) {
+    match platform::check_readable(path, 0..u64::MAX).and_then(|()| fs::read(path)) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) if platform::is_unreadable(&error) => {
+            tracing::warn!(path = %path.display(), %error, "{UNREADABLE}");
+            Ok(Some(Vec::new()))
+        }
         Err(e) => Err(Fault::io("read file", path, e)),
     }
+}
+
+/// The content of a file, as far as it can be read.
+pub struct SalvagedFile {
+    /// Its bytes. Unreadable ones are replaced.
+    pub bytes: Vec<u8>,
+    /// True if some were unreadable.
+    pub has_lost_bytes: bool,
+}
+
+/// Reads a file of records, of which the readable ones are still of use. Each unreadable sector is replaced by a line of
+/// question marks.
+pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
+    match fs::read(path) {
+        Err(error) if platform::is_unreadable(&error) => {}
+        read => return read.map(|bytes| SalvagedFile { bytes, has_lost_bytes: false }),
+    }
+    let file = File::open(path)?;
+    let mut bytes = vec![0; file.metadata()?.len() as usize];
+    let mut has_lost_bytes = false;
+    for (number, sector) in bytes.chunks_mut(SECTOR_BYTES).enumerate() {
+        match file.read_exact_at(sector, (number * SECTOR_BYTES) as u64) {
+            Err(error) if platform::is_unreadable(&error) => {
+                sector.fill(b'?');
+                sector[sector.len() - 1] = b'\n';
+                has_lost_bytes = true;
+            }
+            read => read?,
+        }
+    }
+    Ok(SalvagedFile { bytes, has_lost_bytes })
+}
+
+/// The fault for a read that has failed. An unreadable sector is damage, for which `damaged` makes the fault.
+pub fn read_fault(path: &Path, error: io::Error, damaged: impl FnOnce(&str) -> Fault) -> Fault {
+    if platform::is_unreadable(&error) { damaged(UNREADABLE) } else { Fault::io("read file", path, error) }
 }
 
 /// Removes a file, if it exists.

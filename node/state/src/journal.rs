@@ -12,22 +12,28 @@
 //! journal is not synced for each entry, because the Raft log has them all. A checkpoint syncs the
 //! journal and writes MARK before it is valid itself. Everything before MARK must therefore be complete.
 //! Anything after it may be a torn write, and is written again when the log is replayed.
+//!
+//! Entries that other nodes have sent for the gaps lie in a folder of their own (`journal/segment/backfill.rs`).
 
+pub(crate) mod retention;
+pub(crate) mod salvage;
 pub(crate) mod segment;
 mod writer;
 
 use crate::batch::{Answers, Batch};
 use crate::files;
 use crate::poison::{Poison, catch_panic};
-use crate::repair::{Repairs, ScrubTarget};
+use crate::repair::Repairs;
 use crate::{StateSettings, Steps};
 use bytes::Bytes;
 use ledger::{Answer, codec};
 use parking_lot::{Mutex, RwLock};
 use platform::Worker;
 use platform::fault::Fault;
-use segment::{Gap, JournalFiles, RawRecord};
+use segment::backfill::Backfills;
+use segment::{Gap, JournalFiles, RawRecord, StoredRecord};
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -42,11 +48,6 @@ const ANSWER_BYTES: usize = 100;
 
 /// The size of the batch's length at the start of a body.
 const BATCH_LENGTH_BYTES: usize = size_of::<u32>();
-
-/// The last index that the journal in a folder covers. The folder is not changed.
-pub fn journal_covered_index(dir: &Path) -> Result<u64, Fault> {
-    Ok(segment::read_mark(dir)?.covered)
-}
 
 /// An entry of the journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -156,10 +157,13 @@ impl Journal {
             dir: dir.to_path_buf(),
             segments: RwLock::new(opened.segments.into_iter().map(Arc::new).collect()),
             gaps: RwLock::new(gaps),
+            backfills: RwLock::new(Backfills::open(dir, notes)?),
+            segment_bytes: settings.journal_segment_bytes,
+            pruned_from: AtomicU64::new(0),
             keep_bytes: settings.journal_keep_bytes,
             covered: AtomicU64::new(covered),
         });
-        let mut writer = SegmentWriter::new(files.clone(), settings.journal_segment_bytes)?;
+        let mut writer = SegmentWriter::new(files.clone())?;
         if lags_state {
             // MARK must have the gap before later entries are written. Otherwise a crash would hide it.
             writer.sync(covered)?;
@@ -175,7 +179,7 @@ impl Journal {
         Ok(Journal { files, recent_bytes, recent: Mutex::default(), writer, poison })
     }
 
-    pub(crate) fn files(&self) -> &JournalFiles {
+    pub(crate) fn files(&self) -> &Arc<JournalFiles> {
         &self.files
     }
 
@@ -222,7 +226,8 @@ impl Journal {
     pub(crate) fn read(&self, from: u64, max_bytes: usize, repairs: &Repairs) -> Result<JournalPage, Fault> {
         let covered = self.covered();
         let from = from.max(1);
-        let gaps = self.files.gaps.read().clone();
+        let backfills = self.files.backfills();
+        let gaps = self.files.open_gaps(&backfills);
 
         // A page can describe only one gap. So it begins after the gap that contains `from`, and ends before the next one.
         let missing = gaps.iter().find(|gap| gap.contains(from)).map(|gap| Gap { first: from, ..*gap });
@@ -234,8 +239,12 @@ impl Journal {
         let recent = self.recent.lock().read(start, stop, max_bytes);
         let (entries, bytes) = match recent {
             Some(found) => found,
-            None => self.read_from_disk(start, stop, max_bytes, repairs)?,
+            None => self.read_from_disk(&backfills, start..=stop, max_bytes, repairs)?,
         };
+        if start <= stop && self.files.open_gaps(&backfills).iter().any(|gap| gap.contains(start)) {
+            // A segment was pruned meanwhile, so the read may have skipped entries.
+            return self.read(from, max_bytes, repairs);
+        }
         let next = match entries.last() {
             Some(last) if bytes >= max_bytes => last.index + 1,
             _ => stop.saturating_add(1).max(start),
@@ -246,27 +255,30 @@ impl Journal {
     /// Reads entries from the segments, and counts their bytes. A damaged segment becomes suspect.
     fn read_from_disk(
         &self,
-        start: u64,
-        stop: u64,
+        backfills: &Backfills,
+        indexes: RangeInclusive<u64>,
         max_bytes: usize,
         repairs: &Repairs,
     ) -> Result<(Vec<JournalRecord>, usize), Fault> {
         self.flush()?;
-        let suspect = |first| {
-            repairs.suspects.lock().insert(ScrubTarget::Journal(first));
+        let suspect = |target| {
+            repairs.suspects.lock().insert(target);
         };
         let mut entries = Vec::new();
         let mut bytes = 0;
-        for record in segment::read(&self.files, start, stop, max_bytes, &suspect)? {
+        segment::visit_records(&self.files, backfills, indexes, &suspect, |stored| {
+            let record = decompress_record(&self.files.dir, stored)?;
             bytes += record.raw.len();
             entries.push(decode_record(&self.files.dir, record)?);
-        }
+            Ok(bytes < max_bytes)
+        })?;
         Ok((entries, bytes))
     }
 
     /// The size on disk.
     pub(crate) fn bytes(&self) -> u64 {
-        self.files.segments.read().iter().map(|segment| segment.length()).sum()
+        let segment_bytes: u64 = self.files.segments.read().iter().map(|segment| segment.length()).sum();
+        segment_bytes + self.files.backfills().segments().map(|segment| segment.length()).sum::<u64>()
     }
 
     /// Sends a command to the journal's thread, and waits for its result.
@@ -360,6 +372,12 @@ pub(crate) fn encode_body(batch: &[u8], answers: &[Answer]) -> Vec<u8> {
     codec::copy_into(batch, &mut raw);
     codec::encode_into(&answers, &mut raw);
     raw
+}
+
+fn decompress_record(dir: &Path, stored: StoredRecord) -> Result<RawRecord, Fault> {
+    let index = stored.index;
+    let place = || format!("{}, entry {index}", dir.display());
+    stored.decompress().ok_or_else(|| segment::corrupt(place(), "a record that does not decompress", dir))
 }
 
 pub(crate) fn decode_record(dir: &Path, record: RawRecord) -> Result<JournalRecord, Fault> {

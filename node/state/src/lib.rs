@@ -26,7 +26,7 @@
 //! | `read` | queries, forecasts, read views and audits | |
 //! | `checkpoint` | decides when a checkpoint is due, and drives its steps | |
 //! | `store` | the files of checkpoints: parts, pages, the LSM tree of keys, sled, compaction | `sm/gen-N/` |
-//! | `journal` | entries with their answers, for watchers | `journal/` |
+//! | `journal` | entries with their answers, for watchers | `journal/`, `backfill/` |
 //! | `snapshot` | builds, serves, receives and installs snapshots | `snap/` |
 //! | `recovery` | opens a state after a stop or a crash, and rebuilds a damaged one | `sm/CURRENT`, `quarantine/` |
 //! | `repair` | scrubs the files of a running node, and tracks repairs | |
@@ -55,7 +55,11 @@ mod tests;
 
 pub use apply::decisions::Decisions;
 pub use inner::DIGEST_HISTORY_LEN;
-pub use journal::{JournalPage, JournalRecord, journal_covered_index};
+pub use journal::retention::WantedGap;
+pub use journal::salvage::{SalvagedEntry, SalvagedJournals};
+pub use journal::segment::Gap;
+pub use journal::segment::backfill::{BackfillWriter, FetchedRecords};
+pub use journal::{JournalPage, JournalRecord};
 pub use read::Reader;
 pub use read::audit::DiskCheck;
 pub use read::view::ReadView;
@@ -261,6 +265,22 @@ impl State {
     pub fn journal_bytes_for_peer(&self, from_index: u64, max_bytes: usize) -> Result<Vec<u8>, Fault> {
         self.inner.journal.flush()?;
         self.inner.journal.files().read_for_peer(from_index, max_bytes)
+    }
+
+    /// The entries that the journal lacks, in order.
+    pub fn journal_gaps(&self) -> Vec<Gap> {
+        let files = self.inner.journal.files();
+        files.open_gaps(&files.backfills())
+    }
+
+    /// The gaps that the journal is set to keep, the newest first.
+    pub fn wanted_journal_gaps(&self) -> Vec<WantedGap> {
+        self.inner.journal.files().wanted_gaps()
+    }
+
+    /// Begins to fill a gap of the journal from this index on.
+    pub fn begin_backfill(&self, first: u64) -> Result<BackfillWriter, Fault> {
+        BackfillWriter::create(self.inner.journal.files().clone(), first)
     }
 
     /// The data directory.

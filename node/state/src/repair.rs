@@ -39,6 +39,8 @@ pub enum ScrubTarget {
     Keys,
     /// The segment of the journal that begins at this index.
     Journal(u64),
+    /// The backfill file of the journal that begins at this index.
+    Backfill(u64),
     /// The small files that name the valid ones among the others: `CURRENT`, `MARK` and the list of runs.
     Marks,
 }

@@ -309,7 +309,7 @@ impl SledStore {
 
 impl KvStore for SledStore {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        let value = self.db.get(key).map_err(|e| sled_fault("read sled", &self.dir, e))?;
+        let value = self.db.get(key).map_err(|e| sled_read_fault("read sled", &self.dir, e))?;
         Ok(value.map(|value| value.to_vec()))
     }
 
@@ -326,7 +326,7 @@ impl KvStore for SledStore {
 
     fn scan(&self, from: &[u8], until: &[u8], visit: KvVisitor<'_>) -> Result<(), Fault> {
         for row in self.db.range(from..until) {
-            let (key, value) = row.map_err(|e| sled_fault("scan sled", &self.dir, e))?;
+            let (key, value) = row.map_err(|e| sled_read_fault("scan sled", &self.dir, e))?;
             visit(&key, &value)?;
         }
         Ok(())
@@ -335,6 +335,15 @@ impl KvStore for SledStore {
     fn sync(&self) -> Result<(), Fault> {
         self.db.flush().map_err(|e| sled_fault("flush sled", &self.dir, e))?;
         files::sync_tree(&self.dir)
+    }
+}
+
+fn sled_read_fault(step: &'static str, dir: &Path, error: sled::Error) -> Fault {
+    match error {
+        sled::Error::Io(e) if platform::is_unreadable(&e) => {
+            Fault::corrupt(dir.display(), files::UNREADABLE, REBUILD_HINT)
+        }
+        other => sled_fault(step, dir, other),
     }
 }
 

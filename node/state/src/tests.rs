@@ -1,5 +1,6 @@
 //! Tests of the state as a whole: a random log, a model ledger that decides the same, crashes, faults and corruption.
 
+mod backfill;
 mod books;
 mod copies;
 mod crash;

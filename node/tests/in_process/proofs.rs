@@ -6,7 +6,7 @@ use crate::support::{TIMEOUT, client_of, damage, form_cluster, peer_header, stat
 use client::proof::{Proof, Proved, WitnessPolicy};
 use client::{Caller, Client, Error, InstitutionKind};
 use ledger::codec;
-use node::state::LogId;
+use node::state::{LogId, files};
 use node::{Node, Settings};
 use prost::Message;
 use proto::v1 as pb;
@@ -95,7 +95,7 @@ async fn a_restarted_node_continues_what_it_has_signed_and_repairs_its_tree() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_joined_by_a_snapshot_proves_what_came_since() {
+async fn a_node_that_joined_by_a_snapshot_proves_the_whole_history() {
     let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
     let mut first = settings(NODE, dirs[0].path());
     first.raft.keep_entries = 5;
@@ -112,12 +112,55 @@ async fn a_node_that_joined_by_a_snapshot_proves_what_came_since() {
     let nodes = [cluster.node, joined];
     let witnesses = policy(&nodes).await;
     let client = client_of(&nodes[1]);
-    let proved = proved(&client, &witnesses, done.index, done.place).await;
-    assert_eq!(proved.quorum.signed, ["32", "41"]);
-    let missing = client.within(Duration::from_secs(2)).prove(3, 0).await;
-    let missing = missing.expect_err("only the other node has it");
-    assert!(missing.to_string().contains("not kept here"), "{missing}");
+    assert_eq!(proved(&client, &witnesses, done.index, done.place).await.quorum.signed, ["32", "41"]);
+    wait_for("it is backfilled", async || nodes[1].state().journal_gaps().is_empty().then_some(())).await;
+    assert_eq!(proved(&client, &witnesses, 3, 0).await.quorum.signed, ["32", "41"]);
+    assert_eq!(nodes[1].state().repair_count(), 0, "its tree was built again");
     stop(nodes.into()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_forged_record_of_another_node_is_not_backfilled() {
+    let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
+    let mut first = settings(NODE, dirs[0].path());
+    first.raft.keep_entries = 5;
+    let cluster = SingleNode::with(first).await;
+    cluster.register_areas(40).await;
+    let mut stub = ClusterClient::new(cluster.client.channel());
+    stub.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot");
+    let last = cluster.node.state().applied().index();
+    cluster.client.clone().within(TIMEOUT).prove(last, 0).await.expect("all entries are in the tree");
+    let forged = backdate_first_record(dirs[0].path());
+    let purged = async || (status_of(&cluster.client).await.log_entries < 20).then_some(());
+    wait_for("the log is purged", purged).await;
+
+    let joined = Node::start(settings(41_000_001, dirs[1].path())).await.expect("it starts");
+    let request = pb::AddLearnerRequest { member: Some(member(&joined)), wait: true };
+    stub.add_learner(request).await.expect("it joins");
+    wait_for("it has the snapshot", async || (joined.state().applied().index() >= last).then_some(())).await;
+    let only_forged_is_left = async || {
+        let gaps = joined.state().journal_gaps();
+        assert!(!gaps.is_empty(), "it has taken the forged record");
+        gaps.iter().all(|gap| gap.last == forged).then_some(())
+    };
+    wait_for("the other entries are backfilled", only_forged_is_left).await;
+    let trouble = status_of(&client_of(&joined)).await.trouble;
+    assert!(trouble.contains(&format!("its journal lacks entries 1 to {forged}")), "{trouble}");
+    stop(vec![cluster.node, joined]).await;
+}
+
+/// Changes the time of the journal's first record, with a matching checksum. Returns its index.
+fn backdate_first_record(dir: &Path) -> u64 {
+    const SEGMENT_HEAD_BYTES: usize = 36;
+    let (_, path) = files::list(&dir.join("journal")).expect("a folder").remove(0);
+    let mut record = std::fs::read(&path).expect("a segment").split_off(SEGMENT_HEAD_BYTES);
+    // The fields are the length, the checksum, the index and the time.
+    record.truncate(8 + u32::from_le_bytes(record[..4].try_into().expect("a length")) as usize);
+    record[16] ^= 1;
+    let checksum = files::crc_of(&[&record[..4], &record[8..]]);
+    record[4..8].copy_from_slice(&checksum);
+    files::overwrite(&path, SEGMENT_HEAD_BYTES as u64, &record).expect("written");
+    u64::from_le_bytes(record[8..16].try_into().expect("an index"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -99,7 +99,7 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Flips bytes in the files of a stopped node until it notices one. The node is cut off
+    /// Flips bytes in the files of a stopped node, or makes them unreadable, until it notices one. The node is cut off
     /// meanwhile, because its old files are restored afterwards. So it must promise nothing in
     /// between.
     pub(super) async fn file_flip(&mut self) -> FaultResult {
@@ -117,7 +117,16 @@ impl Nemesis {
             let kinds: Vec<PathBuf> = ["log", "journal", "sm"].iter().map(|kind| data.join(kind)).collect();
             let files = corruption::files(&kinds[self.rng.random_range(0..kinds.len())]);
             let (path, byte) = corruption::flip_byte(&files, &mut self.rng);
-            noticed = self.notices_flip(node_index, &format!("byte {byte} in {}", path.display())).await;
+            // Without a C compiler, there are only flipped bytes.
+            let runner = bad_sector::runner(self.scenario.cluster.path()).ok().filter(|_| self.rng.random());
+            let kind = if runner.is_some() { "unreadable" } else { "flipped" };
+            if let Some(runner) = runner {
+                bad_sector::make(&path, byte as u64);
+                self.scenario.cluster.nodes[node_index].runner = runner;
+            }
+            noticed =
+                self.notices_flip(node_index, &format!("{kind} byte {byte} in {}", path.display())).await;
+            self.scenario.cluster.nodes[node_index].runner.clear();
             if self.scenario.cluster.is_running(node_index) {
                 self.scenario.cluster.kill(node_index);
             }

@@ -52,7 +52,7 @@ pub enum Fault {
     StuckLog,
     /// Fill a node's disk.
     FullDisk,
-    /// Flip a byte in the files of a stopped node.
+    /// Flip a byte in the files of a stopped node, or make it unreadable.
     FileFlip,
     /// Kill all nodes, tear the last write of most logs, and damage each log at another entry.
     DamagedLogs,

@@ -4,7 +4,6 @@ use super::fault::Fault;
 use super::nemesis::{FULL_JOURNAL_NODE, FaultResult, KEEP_ENTRIES, Nemesis, SERVE_TIMEOUT};
 use super::proxy::{Link, LinkEnd, Rule};
 use crate::harness::wait_for;
-use client::Error;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use std::time::Duration;
@@ -268,18 +267,19 @@ impl Nemesis {
         self.proxy.clear_rules();
         self.wait_until_caught_up(victim).await;
 
-        // The node never received the entries in between, because it got a snapshot. Allow for a
+        // The node got a snapshot, and fetches the entries in between afterwards. Allow for a
         // few entries that arrived before it was cut off.
-        let mut watch = self.scenario.cluster.client_of(victim).watch(last_index + KEEP_ENTRIES);
-        let first_entry = tokio::time::timeout(SERVE_TIMEOUT, watch.next()).await;
-        match first_entry {
-            Ok(Err(Error::Compacted { .. })) => {}
-            other => {
-                panic!(
-                    "node {victim} was away since entry {last_index} and came back without a snapshot: {other:?}"
-                )
-            }
-        }
+        let client = self.scenario.cluster.client_of(victim);
+        let backfill = self.scenario.cluster.nodes[victim].data.join("backfill");
+        wait_for(
+            2 * SERVE_TIMEOUT,
+            format!("node {victim} to fill the gap after entry {last_index}"),
+            async || {
+                let entry = client.watch(last_index + KEEP_ENTRIES).next().await;
+                (entry.is_ok() && backfill.exists()).then_some(())
+            },
+        )
+        .await;
         Ok(())
     }
 }

@@ -325,7 +325,8 @@ impl SimulatedMachine for Machine {
     }
 
     fn has_bad_sector(&self, path: &Path, bytes: std::ops::Range<u64>) -> bool {
-        self.machine_disk().lock().may_have_bad_sectors && crate::bad_sector::is_among(path, bytes)
+        let is_suspect = self.disk.as_ref().is_some_and(|disk| disk.lock().may_have_bad_sectors);
+        is_suspect && crate::bad_sector::is_among(path, bytes)
     }
 
     fn sync(&self, path: &Path) -> io::Result<()> {

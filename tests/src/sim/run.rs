@@ -9,6 +9,7 @@
 //! The tasks in `observer` run beside all phases.
 
 mod autopilot;
+mod history;
 mod liveness;
 mod observer;
 mod recovery;
@@ -268,6 +269,7 @@ async fn simulate(
         task.await.unwrap_or_else(|error| panic!("a client: {error}"));
     }
     simulation.check_reads().await;
+    simulation.wait_for_backfill().await;
     let mut last_index = simulation.resolve_transactions().await;
 
     // 4. Check liveness.

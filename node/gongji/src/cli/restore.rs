@@ -86,7 +86,7 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
 
 /// Describes the surviving data, and what may be missing.
 fn describe_remains(remains: &RecoveryReport) -> String {
-    let RecoveryReport { node, cluster, last, time, committed, truncated } = remains;
+    let RecoveryReport { node, cluster, last, time, committed, truncated, history_gaps } = remains;
     let time = time.map(|time| tr!(", of {}", format_stamp(time))).unwrap_or_default();
     let index = last.index;
     let term = last.term;
@@ -107,6 +107,9 @@ fn describe_remains(remains: &RecoveryReport) -> String {
     }
     for node in truncated {
         lines.push(tr!("the log of node {node} ends in damage: it may have had later entries", node));
+    }
+    for gap in history_gaps {
+        lines.push(tr!("MISSING FROM THE HISTORY: no journal has entries {first} to {last}. The balances include them, but feeds, receipts and exports do not", gap.first, gap.last));
     }
     lines.push(tr!("MAY BE MISSING: everything that the other nodes decided and this one never received"));
     lines.join("\n  ")

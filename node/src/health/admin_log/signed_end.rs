@@ -89,7 +89,12 @@ impl SignedEnd {
 
     /// True if the trail in a data directory has the signed line at its place. Fails if it cannot be read.
     pub fn is_in(&self, data_dir: &Path) -> Result<bool, Fault> {
-        let bytes = files::read(&day_file(&data_dir.join(FOLDER), &self.day))?.unwrap_or_default();
+        let path = day_file(&data_dir.join(FOLDER), &self.day);
+        let bytes = match files::salvage(&path) {
+            Ok(salvaged) => salvaged.bytes,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(false),
+            Err(error) => return Err(Fault::io("read file", &path, error)),
+        };
         let mut lines = (1..).zip(bytes.split(|byte| *byte == b'\n'));
         Ok(lines.any(|(number, line)| number == self.line && sha256(line) == self.signed.head.root))
     }

@@ -2,16 +2,16 @@
 //!
 //! All entries of the newest log count, as they would under a new leader. Entries that are not known to be
 //! committed may have been acknowledged. A part or an entry that is damaged in one directory is taken from
-//! another.
+//! another. The new journal has every entry that one of the old journals has intact.
 
-use super::{Founder, NewCluster, PAGE_BYTES, Restore, bootstrap, clear};
+use super::{Founder, NewCluster, Restore, bootstrap, clear};
 use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
 use crate::raft::salvage::Salvage;
 use ledger::Stamp;
 use platform::fault::Fault;
 use state::salvage::SalvagedSnapshot;
-use state::{Entry, LogId, State, StateSettings, files, journal_covered_index};
+use state::{Entry, Gap, LogId, SalvagedEntry, SalvagedJournals, State, StateSettings};
 use std::path::{Path, PathBuf};
 
 const RECOVERY_HINT: &str =
@@ -32,13 +32,13 @@ pub struct RecoveryReport {
     pub committed: u64,
     /// The nodes whose logs end in damage. They may have had later entries.
     pub truncated: Vec<NodeId>,
+    /// The entries that no journal has. The state has their effects, but feeds, receipts and exports lack them.
+    pub history_gaps: Vec<Gap>,
 }
 
 struct Survivor {
     dir: DataDir,
     log: Salvage,
-    /// The last index in its journal. It is higher than the last one in the log if that has lost its end.
-    covered: u64,
 }
 
 /// Creates a new cluster from the data directories of stopped nodes, or only inspects them. Fails if
@@ -56,8 +56,7 @@ pub fn recover(
             return Err(Fault::wrong_directory(path, what, "give the directories of one cluster"));
         }
         let log = Salvage::read(&path.join("log"))?;
-        let covered = journal_covered_index(&path.join("journal")).unwrap_or(0);
-        survivors.push(Survivor { dir, log, covered });
+        survivors.push(Survivor { dir, log });
     }
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
     let recovered = recover_into(&survivors, founder, &data_dir, dry_run);
@@ -75,14 +74,15 @@ fn recover_into(
 ) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
     let no_directory = || Fault::config("no data directory is given", RECOVERY_HINT);
     let newest = survivors.iter().max_by_key(|survivor| survivor.log.last()).ok_or_else(no_directory)?;
-    let longest_journal =
-        survivors.iter().max_by_key(|survivor| survivor.covered).ok_or_else(no_directory)?;
     let old = &newest.dir.path;
     let new = &data_dir.path;
 
     // Find the newest snapshot and the last entry.
     let logs: Vec<&Salvage> = survivors.iter().map(|survivor| &survivor.log).collect();
     let dirs: Vec<&Path> = survivors.iter().map(|survivor| &*survivor.dir.path).collect();
+    let mut journals = SalvagedJournals::open(&dirs)?;
+    // A journal reaches further than a log that has lost its end.
+    let covered = journals.covered();
     let snapshot = SalvagedSnapshot::newest(&dirs)?;
     let snapshot_index = snapshot.as_ref().map_or(0, |snapshot| snapshot.applied.index());
     let snapshot_log_id = snapshot.as_ref().and_then(|snapshot| snapshot.applied.log);
@@ -98,16 +98,13 @@ fn recover_into(
         Fault::corrupt(old.display(), what, RECOVERY_HINT)
     };
     let entries = (snapshot_index + 1..=last.index).map(|index| (index, Salvage::entry_of(&logs, index)));
-    if let Some((index, _)) =
-        entries.clone().find(|(index, entry)| entry.is_none() && *index > longest_journal.covered)
-    {
+    if let Some((index, _)) = entries.clone().find(|(index, entry)| entry.is_none() && *index > covered) {
         return Err(lost(index));
     }
 
     let newest_batch = entries.rev().map_while(|(_, entry)| entry).find_map(|entry| entry.batch().ok()?);
-    last.index = last.index.max(longest_journal.covered);
-    let committed =
-        logs.iter().map(|log| log.committed()).chain([snapshot_index, longest_journal.covered]).max();
+    last.index = last.index.max(covered);
+    let committed = logs.iter().map(|log| log.committed()).chain([snapshot_index, covered]).max();
     let truncated = survivors
         .iter()
         .filter(|survivor| survivor.log.is_damaged() && survivor.log.required_index().is_none());
@@ -118,42 +115,31 @@ fn recover_into(
         time: newest_batch.and_then(|batch| batch.content().ok().map(|(stamp, _)| stamp)),
         committed: committed.unwrap_or(0).min(last.index),
         truncated: truncated.map(|survivor| survivor.dir.node).collect(),
+        history_gaps: journals.merge(snapshot_index, (!dry_run).then_some(new.as_path()))?,
     };
     if dry_run {
         return Ok((report, None));
     }
 
-    // Load the snapshot and the journal, and replay the remaining entries.
+    // Load the snapshot, and replay the remaining entries.
     if let Some(snapshot) = snapshot {
         snapshot.load(new)?;
     }
-    let history = longest_journal.dir.path.join("journal");
-    let without_history = |fault| match fault {
-        Fault::Corrupt { place, what, .. } => {
-            let history = history.display();
-            let hint = format!(
-                "mv {history} {history}.damaged; repeat the command: the new node has no history then"
-            );
-            Fault::Corrupt { place, what, hint }
-        }
-        fault => fault,
-    };
-    copy_files(&history, &new.join("journal"))?;
-    let state = State::open(new, StateSettings::offline()).map_err(without_history)?;
+    let state = State::open(new, StateSettings::offline())?;
     let mut reached = snapshot_index;
-    loop {
-        if let Some(entry) = Salvage::entry_of(&logs, reached + 1) {
+    while reached < last.index {
+        reached += 1;
+        if let Some(entry) = Salvage::entry_of(&logs, reached) {
             state.apply(Entry { log: entry.id, membership: None, batch: entry.batch()? })?;
-            reached += 1;
             continue;
         }
-        let further = apply_journal(&state, reached, last).map_err(without_history)?;
-        if further > reached {
-            reached = further;
-        } else if reached < last.index {
-            return Err(lost(reached + 1));
-        } else {
-            break;
+        match journals.read(reached)? {
+            SalvagedEntry::Record(record) => {
+                let log = LogId { index: reached, ..last };
+                state.apply(Entry { log, membership: None, batch: Some(record.batch) })?;
+            }
+            SalvagedEntry::BlankUntil(until) => reached = until,
+            SalvagedEntry::MissingUntil(_) => return Err(lost(reached)),
         }
     }
 
@@ -166,26 +152,4 @@ fn recover_into(
     Restore::write_earlier(&earlier, new)?;
     let founded = bootstrap(founder, data_dir, state, LogId { index: reached, ..last })?;
     Ok((report, Some(founded)))
-}
-
-/// Applies a page of entries that only the journal has. Returns the last index in the state.
-fn apply_journal(state: &State, reached: u64, last: LogId) -> Result<u64, Fault> {
-    let page = state.journal_read(reached + 1, PAGE_BYTES)?;
-    if page.missing.is_some() {
-        return Ok(reached);
-    }
-    for entry in page.entries {
-        let log = LogId { index: entry.index, ..last };
-        state.apply(Entry { log, membership: None, batch: Some(entry.batch) })?;
-    }
-    Ok(page.next - 1)
-}
-
-/// Copies the files of a folder into a new one, durably.
-fn copy_files(from: &Path, to: &Path) -> Result<(), Fault> {
-    files::make_dir(to)?;
-    for (name, path) in files::list(from)? {
-        std::fs::copy(&path, to.join(name)).map_err(|error| Fault::io("copy file", &path, error))?;
-    }
-    files::sync_tree(to)
 }

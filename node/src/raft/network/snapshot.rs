@@ -57,7 +57,13 @@ impl PeerNetwork {
 
         // `outgoing` stays open until the response, because the peer asks for parts until then.
         let (sender, chunks) = mpsc::channel(MAX_QUEUED_CHUNKS);
-        let sending = async { send_chunks(&outgoing, first, sender).await.map_err(|error| failed(&error)) };
+        let sending = async {
+            let sent = send_chunks(&outgoing, first, sender).await;
+            if sent.as_ref().is_err_and(platform::is_unreadable) {
+                self.pool.transfers.mark_suspect();
+            }
+            sent.map_err(|error| failed(&error))
+        };
         let call = client.install_snapshot(ReceiverStream::new(chunks));
         let call = async { call.await.map_err(|status| unreachable(&status)) };
         let keep_alive = async {

@@ -123,7 +123,9 @@ impl Transfers {
         let mut outgoing = OutgoingSnapshot::open(snapshot, SnapshotForm::Parts)?;
         let mut list = Vec::new();
         let read = outgoing.file.read_to_end(&mut list);
-        read.map_err(|e| Fault::io("read file", &outgoing.snapshot.path, e))?;
+        let path = &outgoing.snapshot.path;
+        let damaged = |what: &str| Fault::corrupt(path.display(), what, "the node replaces this snapshot");
+        read.map_err(|e| state::files::read_fault(path, e, damaged))?;
         self.record_snapshot(to, &Arc::new(outgoing));
         Ok(list)
     }

@@ -8,7 +8,7 @@
 //! record  key length u16 | key | 0, or 1 and value length u32 and value        0 = removed
 //! ```
 
-use crate::files::{crc_of, with_checksum};
+use crate::files::{crc_of, read_fault, with_checksum};
 use platform::fault::Fault;
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};
@@ -319,7 +319,7 @@ impl BlockReader {
         match self.file.read(&mut [0]) {
             Ok(0) => {}
             Ok(_) => return Err(self.damaged(self.offset, "bytes behind the end")),
-            Err(e) => return Err(Fault::io("read file", &self.path, e)),
+            Err(e) => return Err(read_fault(&self.path, e, |what| self.damaged(self.offset, what))),
         }
         self.is_finished = true;
         Ok(())
@@ -332,8 +332,9 @@ impl BlockReader {
     fn read_bytes(&mut self, count: usize) -> Result<Vec<u8>, Fault> {
         // The length may be wrong, so memory is allocated only for bytes that are there.
         let mut bytes = Vec::with_capacity(count.min(BLOCK_BYTES));
-        let read = self.file.by_ref().take(count as u64).read_to_end(&mut bytes);
-        if read.map_err(|e| Fault::io("read file", &self.path, e))? < count {
+        let read = platform::check_readable(&self.path, self.offset..self.offset + count as u64)
+            .and_then(|()| self.file.by_ref().take(count as u64).read_to_end(&mut bytes));
+        if read.map_err(|e| read_fault(&self.path, e, |what| self.damaged(self.offset, what)))? < count {
             return Err(self.damaged(self.offset, "it ends too early"));
         }
         if let Some(hasher) = &mut self.hasher {

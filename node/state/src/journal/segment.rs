@@ -1,5 +1,7 @@
 //! The segment files of the journal and MARK: their encoding, and how they are read. `journal.rs` shows the layout.
 
+pub(crate) mod backfill;
+mod file;
 mod open;
 pub(crate) mod repair;
 
@@ -7,14 +9,17 @@ pub(crate) use open::open_all;
 
 use crate::files::container::decompress_block;
 use crate::files::{self, crc_of, strip_checksum, with_checksum};
+use crate::repair::ScrubTarget;
+use backfill::{BackfillFile, Backfills};
+use file::SegmentFile;
 use ledger::codec;
 use parking_lot::{Mutex, RwLock};
 use platform::fault::Fault;
 use serde::{Deserialize, Serialize};
 use std::fmt::Display;
 use std::fs::File;
-use std::io::{BufReader, Read, Seek, SeekFrom};
-use std::ops::Range;
+use std::io::{BufReader, Read};
+use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -42,10 +47,12 @@ pub(crate) const MAX_RAW_BYTES: usize = 256 << 20;
 const SEEK_POINT_INTERVAL: u64 = 256 << 10;
 
 /// A range of log entries that this node's journal does not have, from and to inclusive.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Gap {
-    pub(crate) first: u64,
-    pub(crate) last: u64,
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Gap {
+    /// The first index.
+    pub first: u64,
+    /// The last index.
+    pub last: u64,
 }
 
 impl Gap {
@@ -163,7 +170,13 @@ fn record_crc(head: &[u8; RECORD_HEAD_BYTES], body: &[u8]) -> [u8; 4] {
 pub(crate) struct JournalFiles {
     pub(crate) dir: PathBuf,
     pub(crate) segments: RwLock<Vec<Arc<Segment>>>,
+    /// The entries that the segments lack. Backfill files may have some of them.
     pub(crate) gaps: RwLock<Vec<Gap>>,
+    pub(crate) backfills: RwLock<Backfills>,
+    /// The size at which a file is closed.
+    pub(crate) segment_bytes: u64,
+    /// The first index of the newest file that was pruned since the start.
+    pub(crate) pruned_from: AtomicU64,
     /// The size of the old segments that are kept. None keeps all.
     pub(crate) keep_bytes: Option<u64>,
     pub(crate) covered: AtomicU64,
@@ -174,6 +187,47 @@ impl JournalFiles {
     pub(crate) fn covered(&self) -> u64 {
         self.covered.load(Ordering::Acquire)
     }
+
+    /// The files that have the entries between two indexes, in order.
+    fn extents(&self, backfills: &Backfills, mut from: u64, until: u64) -> impl Iterator<Item = Extent> {
+        let segments = self.segments.read().clone();
+        std::iter::from_fn(move || {
+            while from <= until {
+                let first = from;
+                let next_backfill = backfills.first_after(first);
+                if let Some(BackfillFile { segment, last }) =
+                    next_backfill.filter(|file| file.segment.first <= first)
+                {
+                    from = last + 1;
+                    let target = ScrubTarget::Backfill(segment.first);
+                    return Some(Extent { segment: segment.clone(), first, last: until.min(*last), target });
+                }
+                let begun = segments.partition_point(|segment| segment.first <= first);
+                let later_files =
+                    segments.get(begun).into_iter().chain(next_backfill.map(|file| &file.segment));
+                from = later_files.map(|segment| segment.first).min().unwrap_or(until + 1);
+                if let Some(segment) = segments[..begun].last() {
+                    let target = ScrubTarget::Journal(segment.first);
+                    return Some(Extent {
+                        segment: segment.clone(),
+                        first,
+                        last: until.min(from - 1),
+                        target,
+                    });
+                }
+            }
+            None
+        })
+    }
+}
+
+/// A range of indexes, and the file that has their records.
+struct Extent {
+    segment: Arc<Segment>,
+    first: u64,
+    last: u64,
+    /// The name of the file for the scrubber.
+    target: ScrubTarget,
 }
 
 /// The fault for a damaged journal.
@@ -202,19 +256,21 @@ pub(crate) fn encode_head(first: u64, previous: SegmentEnd) -> Vec<u8> {
     )
 }
 
-struct SegmentHead {
+pub(super) struct SegmentHead {
     first: u64,
-    previous: SegmentEnd,
+    pub(super) previous: SegmentEnd,
 }
 
 /// Reads the head of a segment with this length. Returns none if it is damaged.
-fn read_head(path: &Path, length: u64) -> Result<Option<SegmentHead>, Fault> {
+pub(super) fn read_head(path: &Path, length: u64) -> Result<Option<SegmentHead>, Fault> {
     if length < FIRST_RECORD_OFFSET {
         return Ok(None);
     }
     let mut bytes = [0; SEGMENT_HEAD_BYTES];
-    let read = File::open(path).and_then(|mut file| file.read_exact(&mut bytes));
-    read.map_err(|e| Fault::io("read journal", path, e))?;
+    match File::open(path).and_then(|file| platform::read_exact_at(&file, path, &mut bytes, 0)) {
+        Err(e) if platform::is_unreadable(&e) => return Ok(None),
+        read => read.map_err(|e| Fault::io("read journal", path, e))?,
+    }
     let Some(body) = strip_checksum(&bytes).ok().filter(|body| body.starts_with(MAGIC)) else {
         return Ok(None);
     };
@@ -246,11 +302,11 @@ fn scan(path: &Path, from: u64, until: u64, visit: &mut dyn FnMut(u64)) -> Resul
                 scanned.damage = Some(what);
                 return Ok(scanned);
             }
-            NextRecord::Record { index, .. } if index <= scanned.last => {
+            NextRecord::Record(record) if record.index <= scanned.last => {
                 scanned.damage = Some("an index that does not ascend");
                 return Ok(scanned);
             }
-            NextRecord::Record { index, .. } => {
+            NextRecord::Record(StoredRecord { index, .. }) => {
                 add_seek_point(&mut scanned.seek_points, index, scanned.length);
                 visit(index);
                 scanned.last = index;
@@ -261,26 +317,62 @@ fn scan(path: &Path, from: u64, until: u64, visit: &mut dyn FnMut(u64)) -> Resul
 }
 
 /// Reads and verifies records, one after the other.
-struct RecordReader<R = BufReader<File>> {
+pub(super) struct RecordReader<R = BufReader<SegmentFile>> {
     file: R,
     path: PathBuf,
     /// The offset of the next record.
-    offset: u64,
+    pub(super) offset: u64,
     /// The offset at which reading ends.
     length: u64,
 }
 
-enum NextRecord {
-    Record { index: u64, stamp: u64, raw_length: usize, body: Vec<u8> },
+pub(super) enum NextRecord {
+    Record(StoredRecord),
     End,
     Damage(&'static str),
 }
 
+/// A record as it is stored. Its checksum matches.
+pub(super) struct StoredRecord {
+    pub(super) index: u64,
+    stamp: u64,
+    raw_length: usize,
+    head: [u8; RECORD_HEAD_BYTES],
+    body: Vec<u8>,
+}
+
+impl StoredRecord {
+    pub(super) fn append_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(&self.head);
+        bytes.extend_from_slice(&self.body);
+    }
+
+    /// None if its body does not decompress.
+    pub(super) fn decompress(self) -> Option<RawRecord> {
+        Some(RawRecord {
+            index: self.index,
+            stamp: self.stamp,
+            raw: decompress_block(self.body, self.raw_length)?,
+        })
+    }
+}
+
+/// The index in the head of a record, which is not verified. None if the bytes are too few.
+pub(super) fn claimed_index(bytes: &[u8]) -> Option<u64> {
+    Some(u64::from_le_bytes(bytes.get(INDEX_FIELD)?.try_into().ok()?))
+}
+
 impl RecordReader {
     fn open(path: &Path, offset: u64, length: u64) -> Result<RecordReader, Fault> {
-        let mut file = File::open(path).map_err(|e| Fault::io("open journal", path, e))?;
-        file.seek(SeekFrom::Start(offset)).map_err(|e| Fault::io("read journal", path, e))?;
+        let file = SegmentFile::open(path, offset).map_err(|e| Fault::io("open journal", path, e))?;
         Ok(RecordReader::new(BufReader::with_capacity(BUFFER_BYTES, file), path, offset, length))
+    }
+}
+
+impl<'a> RecordReader<&'a [u8]> {
+    /// Reads records from memory.
+    pub(super) fn of(bytes: &'a [u8]) -> RecordReader<&'a [u8]> {
+        RecordReader::new(bytes, Path::new(""), 0, bytes.len() as u64)
     }
 }
 
@@ -289,7 +381,14 @@ impl<R: Read> RecordReader<R> {
         RecordReader { file, path: path.to_path_buf(), offset, length }
     }
 
-    fn next(&mut self) -> Result<NextRecord, Fault> {
+    pub(super) fn next(&mut self) -> Result<NextRecord, Fault> {
+        match self.read_record() {
+            Err(e) if platform::is_unreadable(&e) => Ok(NextRecord::Damage(files::UNREADABLE)),
+            read => read.map_err(|e| Fault::io("read journal", &self.path, e)),
+        }
+    }
+
+    fn read_record(&mut self) -> std::io::Result<NextRecord> {
         let remaining = self.length - self.offset;
         if remaining == 0 {
             return Ok(NextRecord::End);
@@ -299,7 +398,7 @@ impl<R: Read> RecordReader<R> {
         }
 
         let mut head = [0; RECORD_HEAD_BYTES];
-        self.read_exact(&mut head)?;
+        self.file.read_exact(&mut head)?;
         let u32_at = |field: Range<usize>| {
             u32::from_le_bytes(head[field].try_into().expect("the field has four bytes"))
         };
@@ -319,59 +418,49 @@ impl<R: Read> RecordReader<R> {
         }
 
         let mut body = vec![0; body_length];
-        self.read_exact(&mut body)?;
+        self.file.read_exact(&mut body)?;
         if record_crc(&head, &body) != head[CRC_FIELD] {
             return Ok(NextRecord::Damage("a record's checksum does not match"));
         }
         self.offset += (RECORD_HEAD_BYTES + body_length) as u64;
-        Ok(NextRecord::Record { index: u64_at(INDEX_FIELD), stamp: u64_at(STAMP_FIELD), raw_length, body })
-    }
-
-    fn read_exact(&mut self, bytes: &mut [u8]) -> Result<(), Fault> {
-        self.file.read_exact(bytes).map_err(|e| Fault::io("read journal", &self.path, e))
+        let index = u64_at(INDEX_FIELD);
+        Ok(NextRecord::Record(StoredRecord { index, stamp: u64_at(STAMP_FIELD), raw_length, head, body }))
     }
 }
 
-/// Reads the entries with `from <= index <= until`, up to this many uncompressed bytes. `suspect` gets the first index of a
-/// damaged segment.
-pub(crate) fn read(
+/// Passes the records with these indexes to `visit`, until that returns false. `suspect` gets a damaged file.
+pub(super) fn visit_records(
     journal: &JournalFiles,
-    from: u64,
-    until: u64,
-    max_bytes: usize,
-    suspect: &dyn Fn(u64),
-) -> Result<Vec<RawRecord>, Fault> {
-    let mut found = Vec::new();
-    let mut bytes = 0;
-    let segments: Vec<Arc<Segment>> = journal.segments.read().clone();
-    let start = segments.partition_point(|segment| segment.first <= from).saturating_sub(1);
-    for segment in segments.iter().skip(start).take_while(|segment| segment.first <= until) {
+    backfills: &Backfills,
+    indexes: RangeInclusive<u64>,
+    suspect: &dyn Fn(ScrubTarget),
+    mut visit: impl FnMut(StoredRecord) -> Result<bool, Fault>,
+) -> Result<(), Fault> {
+    for Extent { segment, first, last, target } in
+        journal.extents(backfills, *indexes.start(), *indexes.end())
+    {
         let length = segment.length();
-        let mut records = RecordReader::open(&segment.path, seek_offset(segment, from)?, length)?;
+        let mut records =
+            RecordReader::open(&segment.path, seek_offset(&segment, first)?.min(length), length)?;
         loop {
             let offset = records.offset;
             match records.next()? {
                 NextRecord::End => break,
                 NextRecord::Damage(what) => {
-                    suspect(segment.first);
-                    return Err(damaged(journal, segment, offset, what));
+                    suspect(target);
+                    return Err(damaged(journal, &segment, offset, what));
                 }
-                NextRecord::Record { index, .. } if index < from => {}
-                NextRecord::Record { index, .. } if index > until => return Ok(found),
-                NextRecord::Record { index, stamp, raw_length, body } => {
-                    let raw = decompress_block(body, raw_length).ok_or_else(|| {
-                        damaged(journal, segment, offset, "a record that does not decompress")
-                    })?;
-                    bytes += raw.len();
-                    found.push(RawRecord { index, stamp, raw });
-                    if bytes >= max_bytes {
-                        return Ok(found);
+                NextRecord::Record(record) if record.index < first => {}
+                NextRecord::Record(record) if record.index > last => break,
+                NextRecord::Record(record) => {
+                    if !visit(record)? {
+                        return Ok(());
                     }
                 }
             }
         }
     }
-    Ok(found)
+    Ok(())
 }
 
 fn damaged(journal: &JournalFiles, segment: &Segment, offset: u64, what: &str) -> Fault {
@@ -405,7 +494,7 @@ pub(crate) fn segment_path(dir: &Path, first: u64) -> PathBuf {
 }
 
 /// The first index of the segment with this file name. None for any other file.
-fn first_index_of(name: &str) -> Option<u64> {
+pub(super) fn first_index_of(name: &str) -> Option<u64> {
     name.strip_suffix(".seg")?.parse().ok()
 }
 

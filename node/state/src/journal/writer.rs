@@ -19,11 +19,9 @@ const ZSTD_LEVEL: i32 = 1;
 /// Writes segments. Only the journal's thread uses it.
 pub(crate) struct SegmentWriter {
     files: Arc<JournalFiles>,
-    /// The size at which a segment is closed.
-    segment_bytes: u64,
     compressor: zstd::bulk::Compressor<'static>,
     active: Option<ActiveSegment>,
-    /// True after a gap. The next entry begins a new segment.
+    /// True after a gap, or if the end of the segment is unreadable. The next entry begins a new segment.
     needs_new_segment: bool,
     /// The last index that was written or is known to be missing.
     last_index: u64,
@@ -38,31 +36,29 @@ struct ActiveSegment {
 }
 
 impl SegmentWriter {
-    pub(crate) fn new(files: Arc<JournalFiles>, segment_bytes: u64) -> Result<SegmentWriter, Fault> {
+    pub(crate) fn new(files: Arc<JournalFiles>) -> Result<SegmentWriter, Fault> {
         let compressor =
             zstd::bulk::Compressor::new(ZSTD_LEVEL).map_err(|e| Fault::io("start zstd", &files.dir, e))?;
         let last = files.segments.read().last().cloned();
         let last_index = files.covered();
-        let mut writer = SegmentWriter {
-            files,
-            segment_bytes,
-            compressor,
-            active: None,
-            needs_new_segment: false,
-            last_index,
-        };
+        let mut writer =
+            SegmentWriter { files, compressor, active: None, needs_new_segment: false, last_index };
         if let Some(segment) = last {
             let io_fault = |e| Fault::io("open journal", &segment.path, e);
-            let mut file = File::options().write(true).open(&segment.path).map_err(io_fault)?;
+            let mut file = File::options().read(true).write(true).open(&segment.path).map_err(io_fault)?;
             let length = segment.length();
             file.seek(SeekFrom::Start(length)).map_err(io_fault)?;
+            let ends_in_gap = writer.files.gaps.read().last().is_some_and(|gap| gap.last == last_index);
+            // A write into an unreadable sector would fail.
+            let is_end_readable = platform::read_exact_at(&file, &segment.path, &mut [0], length - 1).is_ok();
+            writer.needs_new_segment = segment.first <= last_index && (ends_in_gap || !is_end_readable);
             writer.active = Some(ActiveSegment { segment: segment.clone(), file: buffered(file), length });
         }
         Ok(writer)
     }
 
     pub(crate) fn append(&mut self, record: &RawRecord) -> Result<(), Fault> {
-        let is_full = self.active.as_ref().is_none_or(|active| active.length >= self.segment_bytes);
+        let is_full = self.active.as_ref().is_none_or(|active| active.length >= self.files.segment_bytes);
         if is_full || self.needs_new_segment {
             self.rotate(record.index)?;
         }
@@ -100,8 +96,10 @@ impl SegmentWriter {
     /// Makes all entries durable, and records this in MARK. Prunes the segments that are no longer kept.
     pub(crate) fn sync(&mut self, covered: u64) -> Result<(), Fault> {
         self.sync_file()?;
-        let pruned = self.prunable();
         let segments = self.files.segments.read().clone();
+        let expired = self.files.newest_expired();
+        let closed = &segments[..segments.len().saturating_sub(1)];
+        let pruned = closed.partition_point(|segment| Some(segment.first) <= expired);
         let oldest = segments.get(pruned).map_or(0, |segment| segment.first);
         if pruned > 0 {
             let mut gaps = self.files.gaps.write();
@@ -117,7 +115,7 @@ impl SegmentWriter {
                 files::remove(&segment.path)?;
             }
         }
-        Ok(())
+        self.files.prune_backfills(expired)
     }
 
     /// Marks all entries after the covered ones, up to and including `last`, as a gap.
@@ -135,19 +133,6 @@ impl SegmentWriter {
         let Some(active) = &self.active else { return Ok(()) };
         platform::sync_data(active.file.get_ref(), &active.segment.path)
             .map_err(|e| Fault::io("sync journal", &active.segment.path, e))
-    }
-
-    /// The number of old segments that are no longer kept. The newest segment is never among them.
-    fn prunable(&self) -> usize {
-        let Some(keep_bytes) = self.files.keep_bytes else { return 0 };
-        let segments = self.files.segments.read();
-        let mut kept_bytes = 0;
-        let newest_first = segments.iter().rev().skip(1);
-        let within = newest_first.take_while(|segment| {
-            kept_bytes += segment.length();
-            kept_bytes <= keep_bytes
-        });
-        segments.len().saturating_sub(1 + within.count())
     }
 
     /// The end of the active segment, or zeros if there is none.

@@ -75,6 +75,9 @@ impl State {
         for segment in self.inner.journal.files().segments.read().iter() {
             targets.push((ScrubTarget::Journal(segment.first), segment.length()));
         }
+        for segment in self.inner.journal.files().backfills().segments() {
+            targets.push((ScrubTarget::Backfill(segment.first), segment.length()));
+        }
         targets
     }
 
@@ -212,6 +215,7 @@ impl StateScrub {
                 ScrubCursor::Keys { runs: store.keys.runs(), store, next: RunPosition::default() }
             }
             ScrubTarget::Journal(first) => ScrubCursor::Journal(SegmentScrub::new(*first)),
+            ScrubTarget::Backfill(first) => ScrubCursor::Journal(SegmentScrub::of_backfill(*first)),
             ScrubTarget::Marks => return self.repair_marks().map(|()| ScrubStep::Done),
             ScrubTarget::Snapshot(_) => match self.open_snapshot() {
                 Ok(cursor) => cursor,

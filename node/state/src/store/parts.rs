@@ -291,12 +291,12 @@ impl Parts {
 
     /// Reads, decompresses and verifies a part. A damaged one is repaired from a peer.
     pub(crate) fn read(&self, name: &[u8], location: PartLocation) -> Result<Vec<u8>, Fault> {
-        if let Some(bytes) = decompress_part(self.stored_bytes(location)?)
-            && Digest::of(name, &bytes) == location.digest
-        {
-            return Ok(bytes);
-        }
-        let stored = self.repair_from_peer(name, location, self.damaged(location))?;
+        let damage = match self.stored_bytes(location).map(decompress_part) {
+            Ok(Some(bytes)) if Digest::of(name, &bytes) == location.digest => return Ok(bytes),
+            Ok(_) => self.damaged(location),
+            Err(fault) => fault,
+        };
+        let stored = self.repair_from_peer(name, location, damage)?;
         decompress_part(stored).ok_or_else(|| self.damaged(location))
     }
 

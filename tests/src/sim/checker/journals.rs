@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 /// Gaps that a journal may have.
 pub struct AllowedGaps<'a> {
-    /// Returns true if the node received a snapshot at this index. A gap may end there.
+    /// Returns true if a node received a snapshot at this index. A gap may end there.
     pub received_snapshot: &'a dyn Fn(u64) -> bool,
     /// The last index that the journal may lack since damage was repaired, or 0.
     pub repaired_until: u64,
@@ -32,7 +32,9 @@ pub fn check(
         let page = match read(next) {
             Ok(page) => page,
             // The node reports the damage, which is all that it can do.
-            Err(Fault::Corrupt { place, .. }) if allowed.is_damaged && place.contains("journal") => {
+            Err(Fault::Corrupt { place, .. })
+                if allowed.is_damaged && (place.contains("journal") || place.contains("backfill")) =>
+            {
                 return Violations::new();
             }
             Err(fault) => return vec![format!("{name} cannot read its journal at {next}: {fault}")],

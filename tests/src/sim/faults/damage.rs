@@ -2,6 +2,7 @@
 //! are lost or reverted.
 
 use super::FaultInjector;
+use crate::bad_sector;
 use crate::log_damage::{EntryDamage, ScatteredDamage, tear_last_write};
 use crate::note;
 use crate::sim::config::SCRUB_INTERVAL;
@@ -94,7 +95,7 @@ impl FaultInjector {
         }
     }
 
-    /// Flips a bit in a file of one node. The node may go on running if it scrubs its files.
+    /// Flips a bit in a file of one node, or makes a bad sector there. The node may go on running if it scrubs its files.
     pub(super) async fn flip_bit(&self, rng: &mut SmallRng) {
         let Some(node) = self.pick_expendable(None, rng) else { return };
         if self.config.state.scrub_interval != SCRUB_INTERVAL || rng.random_ratio(1, 3) {
@@ -102,10 +103,21 @@ impl FaultInjector {
         }
 
         let folder = ["log", "journal", "snap", "sm"][rng.random_range(0..4)];
-        let files = self.nodes.files(node, folder);
+        let mut files = self.nodes.files(node, folder);
+        if folder == "journal" {
+            files.extend(self.nodes.files(node, "backfill"));
+        }
         let Some(path) = files.choose(rng) else { return };
         let Ok(bytes) = std::fs::read(path) else { return };
         let offset = rng.random_range(0..bytes.len());
+        // Bad sectors in logs are a fault of their own.
+        if folder != "log" && offset + bad_sector::MARKER.len() <= bytes.len() && rng.random() {
+            bad_sector::make(path, offset as u64);
+            if let Some((_, machine)) = self.nodes.node(node) {
+                machine.expect_bad_sectors();
+            }
+            return self.record_damage(node, path, offset, FaultEffect::BadSector);
+        }
         let byte = bytes[offset] ^ (1 << rng.random_range(0..8));
         let Ok(file) = std::fs::File::options().write(true).open(path) else { return };
         if file.write_all_at(&[byte], offset as u64).is_err() {

@@ -174,15 +174,15 @@ impl Simulation {
 
     fn check_journal(&self, id: NodeId, node: &Node, log: &Log, applied: u64) -> Violations {
         let incarnation = self.nodes().with_node(id, |sim_node| sim_node.incarnation).unwrap_or_default();
+        let all = self.nodes().all();
+        let repaired_until = |id: &NodeId| self.nodes().with_node(*id, |sim_node| sim_node.journal_gap_end);
         let allowed = journals::AllowedGaps {
-            received_snapshot: &|index| self.clients.net.sent_snapshot(id, index),
-            repaired_until: self
-                .nodes()
-                .with_node(id, |sim_node| sim_node.journal_gap_end)
-                .unwrap_or_default(),
+            // What remains of a gap after a backfill ends where the gap of another node does.
+            received_snapshot: &|index| all.iter().any(|id| self.clients.net.sent_snapshot(*id, index)),
+            repaired_until: all.iter().filter_map(repaired_until).max().unwrap_or_default(),
             is_damaged: self
                 .nodes()
-                .with_node(id, |sim_node| sim_node.has_flip_in("journal"))
+                .with_node(id, |sim_node| sim_node.has_flip_in("journal") || sim_node.has_flip_in("backfill"))
                 .unwrap_or_default(),
             streamed: self.streamed.lock().get(&(id, incarnation)).cloned().unwrap_or_default(),
         };

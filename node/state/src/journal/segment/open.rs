@@ -7,7 +7,6 @@ use super::{
 };
 use crate::files;
 use platform::fault::Fault;
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// The journal as it was found on disk.
@@ -130,9 +129,7 @@ fn segment_files(dir: &Path, mark: &Mark) -> Result<Vec<(u64, PathBuf)>, Fault> 
 }
 
 fn truncate(path: &Path, length: u64) -> Result<(), Fault> {
-    let result = File::options().write(true).open(path).and_then(|file| {
-        file.set_len(length)?;
-        platform::sync_all(&file, path)
-    });
+    let result = files::change_in_place(path, &[length], |file| file.set_len(length))
+        .and_then(|file| platform::sync_all(&file, path));
     result.map_err(|e| Fault::io("cut journal", path, e))
 }

@@ -4,15 +4,13 @@
 //! an intact record begins. The head of a segment follows from the previous segment, and MARK from all segments.
 
 use super::{
-    FIRST_RECORD_OFFSET, JournalFiles, Mark, NextRecord, RecordReader, Segment, SegmentEnd, add_gap, corrupt,
-    encode_head, first_index_of, read_head, scan, write_mark,
+    FIRST_RECORD_OFFSET, JournalFiles, Mark, NextRecord, RecordReader, Segment, SegmentEnd, StoredRecord,
+    add_gap, corrupt, encode_head, first_index_of, read_head, scan, write_mark,
 };
 use crate::files;
 use crate::repair::{RepairRequest, Repairs, ScrubStep};
 use platform::fault::Fault;
 use std::fs::File;
-use std::io::Cursor;
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -23,6 +21,8 @@ const SCRUB_STEP_BYTES: u64 = 256 << 10;
 pub(crate) struct SegmentScrub {
     /// The first index of the segment.
     first: u64,
+    /// True if it is a backfill file.
+    is_backfill: bool,
     /// The offset of the next record, or 0 until the head is verified.
     offset: u64,
     /// The lowest index that the next record can have.
@@ -33,7 +33,21 @@ pub(crate) struct SegmentScrub {
 
 impl SegmentScrub {
     pub(crate) fn new(first: u64) -> SegmentScrub {
-        SegmentScrub { first, offset: 0, min_index: first, damaged: None }
+        SegmentScrub { first, is_backfill: false, offset: 0, min_index: first, damaged: None }
+    }
+
+    pub(crate) fn of_backfill(first: u64) -> SegmentScrub {
+        SegmentScrub { is_backfill: true, ..SegmentScrub::new(first) }
+    }
+
+    /// The file, and the end of the one that it continues. None if it was pruned.
+    fn locate(&self, journal: &JournalFiles) -> Option<(Arc<Segment>, Option<SegmentEnd>)> {
+        if !self.is_backfill {
+            return journal.segment_with_previous(self.first);
+        }
+        let backfills = journal.backfills();
+        let file = backfills.first_after(self.first).filter(|file| file.segment.first == self.first)?;
+        Some((file.segment.clone(), None))
     }
 
     /// Verifies some more records.
@@ -42,12 +56,12 @@ impl SegmentScrub {
         if self.damaged.is_some() {
             return Ok(ScrubStep::Done);
         }
-        let Some((segment, previous)) = journal.segment_with_previous(self.first) else {
+        let Some((segment, previous)) = self.locate(journal) else {
             return Ok(ScrubStep::Done);
         };
         match self.read(journal, segment, previous, repairs) {
             // An old segment may have been pruned meanwhile.
-            Err(_) if journal.segment_with_previous(self.first).is_none() => Ok(ScrubStep::Done),
+            Err(_) if self.locate(journal).is_none() => Ok(ScrubStep::Done),
             result => result,
         }
     }
@@ -73,13 +87,13 @@ impl SegmentScrub {
             match records.next()? {
                 NextRecord::End if self.offset == from => return Ok(ScrubStep::Done),
                 NextRecord::End => break,
-                NextRecord::Record { index, .. } => {
+                NextRecord::Record(StoredRecord { index, .. }) => {
                     self.offset = records.offset;
                     self.min_index = index + 1;
                 }
                 NextRecord::Damage(what) => {
                     let damage = super::damaged(journal, &segment, self.offset, what);
-                    if let Some(last) = journal.gap_end(self.min_index) {
+                    if let Some(last) = journal.gap_end(self.min_index).filter(|_| !self.is_backfill) {
                         self.min_index = last + 1;
                     }
                     self.damaged = Some(segment);
@@ -98,14 +112,14 @@ impl SegmentScrub {
         let mut lowest = self.min_index;
         let length = segment.length();
         let usable_bytes = (length - offset).min(peer_bytes.len() as u64);
-        let mut records = RecordReader::new(Cursor::new(peer_bytes), &segment.path, 0, usable_bytes);
-        while let NextRecord::Record { index, .. } = records.next()? {
+        let mut records = RecordReader::of(&peer_bytes[..usable_bytes as usize]);
+        while let NextRecord::Record(StoredRecord { index, .. }) = records.next()? {
             if index < lowest {
                 break;
             }
             lowest = index + 1;
             let fits = match RecordReader::open(&segment.path, offset + records.offset, length)?.next()? {
-                NextRecord::Record { index, .. } => index >= lowest,
+                NextRecord::Record(StoredRecord { index, .. }) => index >= lowest,
                 NextRecord::End => true,
                 NextRecord::Damage(_) => false,
             };
@@ -137,29 +151,18 @@ impl JournalFiles {
 
     /// Returns about `max_bytes` of stored records from an index on. They end before a gap, and before damage.
     pub(crate) fn read_for_peer(&self, from: u64, max_bytes: usize) -> Result<Vec<u8>, Fault> {
-        let until = self.gaps.read().iter().find(|gap| gap.last >= from).map_or(u64::MAX, |gap| gap.first);
-        let segments = self.segments.read().clone();
-        let start = segments.partition_point(|segment| segment.first <= from).saturating_sub(1);
+        let backfills = self.backfills();
+        let next_gap = self.open_gaps(&backfills).into_iter().find(|gap| gap.last >= from);
+        let until = next_gap.map_or(self.covered(), |gap| gap.first - 1);
         let mut stored = Vec::new();
-        for segment in &segments[start..] {
-            let offset = super::seek_offset(segment, from)?;
-            let mut records = RecordReader::open(&segment.path, offset, segment.length())?;
-            loop {
-                let offset = records.offset;
-                match records.next()? {
-                    NextRecord::End => break,
-                    NextRecord::Record { index, .. } if index < from => {}
-                    NextRecord::Record { index, .. } if index < until && stored.len() < max_bytes => {
-                        let start = stored.len();
-                        stored.resize(start + (records.offset - offset) as usize, 0); // a record is far below 4 GiB
-                        let read = records.file.get_ref().read_exact_at(&mut stored[start..], offset);
-                        read.map_err(|e| Fault::io("read journal", &segment.path, e))?;
-                    }
-                    NextRecord::Record { .. } | NextRecord::Damage(_) => return Ok(stored),
-                }
-            }
+        let visited = super::visit_records(self, &backfills, from..=until, &|_| {}, |record| {
+            record.append_to(&mut stored);
+            Ok(stored.len() < max_bytes)
+        });
+        match visited {
+            Ok(()) | Err(Fault::Corrupt { .. }) => Ok(stored),
+            Err(fault) => Err(fault),
         }
-        Ok(stored)
     }
 }
 
@@ -169,9 +172,16 @@ pub(super) fn repair_head(path: &Path, first: u64, previous: Option<SegmentEnd>)
     Ok(corrupt(format!("{} at byte 0", path.display()), "its head is damaged", path))
 }
 
-/// Rebuilds MARK from the segments. An index without a record may be an entry without transactions, or part of a gap. Only
-/// MARK knew which, so all of them count as gaps.
+/// Rebuilds MARK from the segments.
 pub(super) fn rebuild_mark(dir: &Path) -> Result<Mark, Fault> {
+    let mark = derive_mark(dir)?;
+    write_mark(dir, &mark)?;
+    Ok(mark)
+}
+
+/// The MARK that follows from the segments. An index without a record may be an entry without transactions, or part of a
+/// gap. Only MARK knew which, so all of them count as gaps.
+pub(crate) fn derive_mark(dir: &Path) -> Result<Mark, Fault> {
     // The first entry of a cluster has no transactions.
     let mut mark = Mark { covered: 1, ..Mark::default() };
     for (name, path) in files::list(dir)? {
@@ -195,6 +205,5 @@ pub(super) fn rebuild_mark(dir: &Path) -> Result<Mark, Fault> {
     if mark.segment == 0 {
         mark.covered = 0;
     }
-    write_mark(dir, &mark)?;
     Ok(mark)
 }

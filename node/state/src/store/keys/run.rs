@@ -9,12 +9,11 @@
 //!
 //! Only the top index and the filter are read at a start.
 
-use crate::files::{crc_of, strip_checksum};
+use crate::files::{crc_of, read_fault, strip_checksum};
 use ledger::state::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, StoredKey};
 use platform::fault::Fault;
 use std::fs::File;
 use std::io::{BufWriter, Write};
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -49,6 +48,11 @@ const TOMBSTONE_BIT: u8 = 0x80;
 pub(super) fn corrupt(path: &Path, offset: u64, what: &str) -> Fault {
     let hint = "start the node again: it builds its indexes from the records";
     Fault::corrupt(format!("{} at byte {offset}", path.display()), what, hint)
+}
+
+fn read_at(file: &File, path: &Path, buffer: &mut [u8], offset: u64) -> Result<(), Fault> {
+    platform::read_exact_at(file, path, buffer, offset)
+        .map_err(|e| read_fault(path, e, |what| corrupt(path, offset, what)))
 }
 
 /// A Bloom filter over the hashed keys of a run. Without any bits, it lets every key pass.
@@ -133,7 +137,7 @@ impl Run {
         // The footer gives the offset and the size of the top index and the filter, which must end where it begins.
         let mut footer = [0; FOOTER_BYTES];
         let end = bytes - FOOTER_BYTES as u64;
-        file.read_exact_at(&mut footer, end).map_err(io_fault)?;
+        read_at(&file, path, &mut footer, end)?;
         let number_at = |field: usize| {
             u64::from_le_bytes(
                 footer[8 * field..8 * field + 8].try_into().expect("the field has eight bytes"),
@@ -152,7 +156,7 @@ impl Run {
         }
 
         let mut index = vec![0; (end - offset) as usize]; // within the file
-        file.read_exact_at(&mut index, offset).map_err(io_fault)?;
+        read_at(&file, path, &mut index, offset)?;
         let checksum = crc_of(&[MAGIC, &index, &footer[..FOOTER_BYTES - CRC_BYTES]]);
         if checksum != footer[FOOTER_BYTES - CRC_BYTES..] {
             return Err(corrupt(path, offset, "the checksum of its index does not match"));
@@ -192,7 +196,7 @@ impl Run {
             return Err(damaged());
         }
         let mut bytes = vec![0; length];
-        self.file.read_exact_at(&mut bytes, offset).map_err(|e| Fault::io("read file", &self.path, e))?;
+        read_at(&self.file, &self.path, &mut bytes, offset)?;
         let length = strip_checksum(&bytes).map_err(|_| damaged())?.len();
         bytes.truncate(length);
         Ok(bytes)

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::ErrorKind;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -122,10 +122,11 @@ impl FileSet {
         let cut_short = || self.damaged(number, offset, "the file ends too early", hint);
         let file = file.ok_or_else(cut_short)?;
         let mut bytes = vec![0; length as usize];
-        match file.read_exact_at(&mut bytes, offset) {
+        let path = self.path(number);
+        match platform::read_exact_at(file, &path, &mut bytes, offset) {
             Ok(()) => Ok(bytes),
             Err(e) if e.kind() == ErrorKind::UnexpectedEof => Err(cut_short()),
-            Err(e) => Err(Fault::io("read file", &self.path(number), e)),
+            Err(e) => Err(files::read_fault(&path, e, |what| self.damaged(number, offset, what, hint))),
         }
     }
 

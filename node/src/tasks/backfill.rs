@@ -1,0 +1,189 @@
+//! Fills the gaps of the journal with the records of other nodes, as far as this node is set to keep them.
+//!
+//! The newest gap comes first. The journal itself says what is missing, so the work goes on after a restart. A gap that no
+//! node can fill is tried again with a backoff, because a node that has it may come back.
+
+mod sources;
+
+use crate::shared::{Shared, until_stop};
+use platform::fault::Fault;
+use sources::Sources;
+use state::{Gap, WantedGap};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// The interval at which gaps are looked for, and the first backoff.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(300);
+/// The stored bytes that are asked for at once.
+const PAGE_BYTES: u64 = 256 << 10;
+/// The highest rate, in bytes a second. It leaves most of a link between provinces to the log.
+const MAX_RATE: f64 = 4e6;
+/// After a page, the task rests this many times as long as the page took. So it yields to a busy disk, link or processor.
+const REST_FACTOR: u32 = 2;
+/// Backfill leaves this much of the disk free, or a tenth of a smaller disk.
+const RESERVED_BYTES: u64 = 16 << 30;
+/// The entries of the first window of a journal with a limit.
+const FIRST_WINDOW_ENTRIES: u64 = 16;
+/// A window has at most this many times the entries of the one before.
+const MAX_WINDOW_GROWTH: u64 = 16;
+
+/// Runs until the node stops. A write that fails stops it.
+pub(crate) async fn run(shared: Arc<Shared>) {
+    let stop = until_stop(shared.stopping.clone());
+    let backfill = Backfill { shared: &shared, window: Window::FIRST };
+    tokio::select! {
+        biased;
+        () = stop => {}
+        fault = backfill.run() => {
+            shared.state.poison(fault);
+            until_stop(shared.stopping.clone()).await;
+        }
+    }
+}
+
+struct Backfill<'a> {
+    shared: &'a Arc<Shared>,
+    /// The last range that was filled.
+    window: Window,
+}
+
+/// The size of a range of entries. A journal with a limit fills a gap from its end, in windows whose size follows from
+/// the one before, because nobody knows the sizes of missing entries.
+#[derive(Clone, Copy)]
+struct Window {
+    entries: u64,
+    bytes: u64,
+}
+
+impl Window {
+    const FIRST: Window = Window { entries: FIRST_WINDOW_ENTRIES / MAX_WINDOW_GROWTH, bytes: 0 };
+
+    /// The end of a gap that is likely to fit into its room.
+    fn next(self, WantedGap { gap, room }: WantedGap) -> Gap {
+        let Some(room) = room else { return gap };
+        let fitting = room / (self.bytes / self.entries).max(1);
+        let entries = fitting.clamp(1, self.entries.saturating_mul(MAX_WINDOW_GROWTH));
+        Gap { first: gap.first.max((gap.last + 1).saturating_sub(entries)), ..gap }
+    }
+}
+
+impl Backfill<'_> {
+    async fn run(mut self) -> Fault {
+        let mut backoff = POLL_INTERVAL;
+        let mut next_attempt = Instant::now();
+        let mut unfilled = Vec::new();
+        loop {
+            sleep(POLL_INTERVAL).await;
+            let gaps = self.wanted_ranges();
+            if gaps != unfilled {
+                backoff = POLL_INTERVAL;
+            } else if gaps.is_empty() || Instant::now() < next_attempt {
+                continue;
+            }
+            if let Err(fault) = self.fill_gaps().await {
+                return fault;
+            }
+            unfilled = self.wanted_ranges();
+            next_attempt = Instant::now() + backoff;
+            backoff = MAX_BACKOFF.min(backoff * 2);
+        }
+    }
+
+    fn wanted_ranges(&self) -> Vec<Gap> {
+        self.shared.state.wanted_journal_gaps().iter().map(|wanted| wanted.gap).collect()
+    }
+
+    /// Fills the gaps until no node can help with any of them.
+    async fn fill_gaps(&mut self) -> Result<(), Fault> {
+        let mut sources = Sources::find(self.shared).await;
+        let mut before = u64::MAX;
+        while has_free_space(self.shared) {
+            let gaps = self.shared.state.wanted_journal_gaps();
+            let Some(wanted) = gaps.into_iter().find(|wanted| wanted.gap.last < before) else { break };
+            let range = self.window.next(wanted);
+            match sources.first_available(range).await? {
+                Some(first) if self.fill_file(&mut sources, Gap { first, ..range }).await? => {}
+                _ => before = wanted.gap.first,
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes one file with the first entries of a range. Returns false if no node has sent any.
+    async fn fill_file(&mut self, sources: &mut Sources<'_>, range: Gap) -> Result<bool, Fault> {
+        let state = self.shared.state.clone();
+        let mut writer = platform::blocking(move || state.begin_backfill(range.first)).await??;
+        let mut bytes = 0;
+        loop {
+            let started = Instant::now();
+            let rest = Gap { first: writer.next_index(), ..range };
+            let Some(records) = sources.fetch(rest, writer.room().clamp(1, PAGE_BYTES)).await? else { break };
+            let page_bytes = records.stored_bytes();
+            writer = platform::blocking(move || writer.append(&records).map(|()| writer)).await??;
+            bytes += page_bytes;
+            self.shared.backfilled_bytes.fetch_add(page_bytes, Ordering::Relaxed);
+            sleep(rest_after(page_bytes, started.elapsed())).await;
+            if writer.room() == 0 || writer.next_index() > range.last {
+                break;
+            }
+        }
+
+        let next = writer.next_index();
+        platform::blocking(move || writer.finish()).await??;
+        if next == range.first {
+            return Ok(false);
+        }
+        tracing::info!(first = range.first, last = next - 1, bytes, "the journal is backfilled");
+        self.window = Window { entries: next - range.first, bytes };
+        Ok(true)
+    }
+}
+
+/// The pause after a page of this size that took this long.
+fn rest_after(bytes: u64, took: Duration) -> Duration {
+    Duration::from_secs_f64(bytes as f64 / MAX_RATE).max(took * REST_FACTOR)
+}
+
+/// False if more history would endanger the node, which stops when its disk is full.
+fn has_free_space(shared: &Shared) -> bool {
+    let is_short = |disk: rustix::fs::StatVfs| {
+        disk.f_bavail < (RESERVED_BYTES / disk.f_frsize.max(1)).min(disk.f_blocks / 10)
+    };
+    platform::is_simulated() || !rustix::fs::statvfs(shared.state.dir()).is_ok_and(is_short)
+}
+
+impl Shared {
+    /// The newest gap that this node still wants to fill, for its status. A restored ledger is not expected to have the
+    /// entries before its backup.
+    pub(crate) fn describe_backfill(&self) -> Option<String> {
+        let Gap { first, last } = self.state.wanted_journal_gaps().first()?.gap;
+        self.notary.leaf_position(last)?;
+        Some(format!("its journal lacks entries {first} to {last}, and asks the other nodes for them"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_window_is_the_end_of_a_gap_that_fits_into_the_limit() {
+        let gap = Gap { first: 10, last: 10_000 };
+        let first = |window: Window, room| window.next(WantedGap { gap, room }).first;
+        assert_eq!(first(Window::FIRST, None), 10);
+        assert_eq!(first(Window::FIRST, Some(1 << 30)), 10_001 - FIRST_WINDOW_ENTRIES);
+        let measured = Window { entries: 1_000, bytes: 200_000 };
+        assert_eq!(first(measured, Some(20_000)), 9_901);
+        assert_eq!(first(measured, Some(1)), 10_000);
+        assert_eq!(first(measured, Some(1 << 30)), 10);
+    }
+
+    #[test]
+    fn the_pace_yields_to_a_busy_machine() {
+        assert_eq!(rest_after(4_000_000, Duration::from_millis(1)), Duration::from_secs(1));
+        assert_eq!(rest_after(4_000, Duration::from_secs(1)), Duration::from_secs(2));
+    }
+}

@@ -1,0 +1,135 @@
+//! The other nodes as sources of journal records: finds one that has them, and verifies what it sends.
+
+use crate::notary::{Anchor, PageProof, Verifier};
+use crate::raft::{Member, NodeId};
+use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
+use platform::fault::Fault;
+use state::{FetchedRecords, Gap};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// The timeout for the hashes that prove a page.
+const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
+/// More entries in a row are not taken to be without transactions, unless a later record shows it.
+const MAX_BLANK_ENTRIES: u64 = 1 << 10;
+
+/// The nodes that answer, in the order in which they are asked.
+pub(super) struct Sources<'a> {
+    shared: &'a Arc<Shared>,
+    nodes: VecDeque<(NodeId, Member)>,
+}
+
+impl Sources<'_> {
+    /// Finds the nodes that answer. The order is random, so that the load spreads, and the leader comes last.
+    pub(super) async fn find(shared: &Arc<Shared>) -> Sources<'_> {
+        let answered = shared.call_members(|shared, node, member| async move {
+            shared.fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Short).await.ok().map(|_| member)
+        });
+        let mut nodes: Vec<(NodeId, Member)> = answered.await.into_iter().collect();
+        let leader = shared.consensus.status().leader;
+        nodes.sort_by_cached_key(|(node, _)| (Some(*node) == leader, platform::random()));
+        Sources { shared, nodes: nodes.into() }
+    }
+
+    /// An index of a range from which on some node has entries. That is the first one, or else the beginning of what the
+    /// nodes have kept.
+    pub(super) async fn first_available(&mut self, range: Gap) -> Result<Option<u64>, Fault> {
+        if self.has(range.first, range).await? {
+            return Ok(Some(range.first));
+        }
+        if range.first == range.last || !self.has(range.last, range).await? {
+            return Ok(None);
+        }
+        let mut lacking = range.first;
+        let mut available = range.last;
+        while available - lacking > 1 {
+            let middle = lacking + (available - lacking) / 2;
+            if self.has(middle, range).await? { available = middle } else { lacking = middle }
+        }
+        Ok(Some(available))
+    }
+
+    async fn has(&mut self, first: u64, range: Gap) -> Result<bool, Fault> {
+        Ok(self.fetch(Gap { first, ..range }, 1).await?.is_some())
+    }
+
+    /// Fetches and verifies the first entries of a range. The node that has sent them is asked first the next time.
+    pub(super) async fn fetch(
+        &mut self,
+        mut range: Gap,
+        max_bytes: u64,
+    ) -> Result<Option<FetchedRecords>, Fault> {
+        // The entries before a restore are not in the tree, so no page reaches across it.
+        let tree_start = self.shared.notary.log_index(0);
+        if range.first < tree_start {
+            range.last = range.last.min(tree_start - 1);
+        }
+        let Some(verifier) = self.shared.notary.verifier(range.last).await else { return Ok(None) };
+
+        for _ in 0..self.nodes.len() {
+            let Some((node, member)) = self.nodes.pop_front() else { break };
+            let response =
+                self.shared.pool.fetch_journal_records(node, &member, range.first, max_bytes as u32);
+            // A node that fails is not waited for again in this round.
+            let Some(bytes) = response.await else { continue };
+            let records = platform::blocking(move || FetchedRecords::decode(bytes.into(), range)).await?;
+            let is_verified = match (&records, verifier) {
+                (None, _) => false,
+                (Some(records), Verifier::Checksums) => records.is_vouched,
+                (Some(records), Verifier::Tree(anchor)) => {
+                    self.leads_to_anchor(node, &member, range.first, records, anchor).await?
+                }
+            };
+            if is_verified {
+                self.nodes.push_front((node, member));
+                return Ok(records);
+            }
+            self.nodes.push_back((node, member));
+        }
+        Ok(None)
+    }
+
+    /// Asks a node to prove the records that it has sent from the index `first` on.
+    async fn leads_to_anchor(
+        &self,
+        node: NodeId,
+        member: &Member,
+        first: u64,
+        records: &FetchedRecords,
+        anchor: Anchor,
+    ) -> Result<bool, Fault> {
+        let entries = records.page.next - first;
+        if !records.is_vouched && entries > MAX_BLANK_ENTRIES {
+            return Ok(false);
+        }
+        let Some(proof) = self.fetch_proof(node, member, first, entries, anchor).await else {
+            return Ok(false);
+        };
+        let is_proved = self.shared.notary.accept_page(first, records.page.clone(), proof, anchor).await?;
+        if !is_proved && records.is_vouched {
+            tracing::error!(
+                node,
+                first,
+                "another node has sent entries that are not those of the signed history"
+            );
+        }
+        Ok(is_proved)
+    }
+
+    async fn fetch_proof(
+        &self,
+        node: NodeId,
+        member: &Member,
+        first: u64,
+        entries: u64,
+        anchor: Anchor,
+    ) -> Option<PageProof> {
+        let size = self.shared.notary.leaf_position(first)?;
+        let before = self.shared.fetch_tree_ends(node, member, size, 0);
+        let after = self.shared.fetch_tree_ends(node, member, anchor.size, size + entries);
+        let (before, after) = timeout(PROOF_TIMEOUT, futures::future::join(before, after)).await.ok()?;
+        Some(PageProof { ends: before?.levels, consistency: after?.consistency })
+    }
+}
