@@ -107,7 +107,7 @@ fn a_node_with_a_limit_gets_the_newest_entries_and_clients_find_the_others() {
         cluster.client(absent).watch(missed).next().await.expect("another node has it");
 
         cluster.kill_all();
-        let other = cluster.others(absent)[0];
+        let other = (absent + 1) % 3;
         assert!(recovery_report(cluster, &[absent]).contains("MISSING FROM THE HISTORY"));
         assert!(!recovery_report(cluster, &[other, absent]).contains("MISSING FROM THE HISTORY"));
     });

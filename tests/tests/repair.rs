@@ -324,7 +324,7 @@ fn a_node_starts_with_a_bad_sector_in_every_kind_of_file() {
             .await;
             sign_history(cluster, node_index).await;
         }
-        let stderr = cluster.server(node_index).stderr();
+        let stderr = std::fs::read_to_string(cluster.stderr_path(node_index)).expect("the log of all starts");
         assert!(
             stderr.contains("lost lines of the admin log") && !stderr.contains("cannot be written"),
             "{stderr}"
