@@ -230,7 +230,8 @@ impl Nemesis {
 
     /// Slows all disks down. Payments must go on, also after the leader is killed.
     pub(super) async fn slow_disks(&mut self) -> FaultResult {
-        let delay_ms = self.rng.random_range(300..=2_000);
+        // Two syncs must fit into the load's short timeout. Callers that time out connect anew, and would swamp the proxy.
+        let delay_ms = self.rng.random_range(300..=800);
         let inject = format!("inject=fsync,fdatasync:delay_exit={delay_ms}ms");
         let all = self.scenario.cluster.running();
         let phases = self.monitor.phases();

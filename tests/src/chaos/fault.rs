@@ -58,7 +58,7 @@ pub enum Fault {
     DamagedLogs,
     /// Delay every sync of a node.
     SlowSync,
-    /// Delay every sync of all nodes by up to two seconds, and kill the leader meanwhile.
+    /// Delay every sync of all nodes by up to 800 ms, and kill the leader meanwhile.
     SlowDisks,
     /// Let the leader's journal hang, and then all syncs of the next leader.
     HungDisk,
