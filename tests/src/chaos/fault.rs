@@ -52,13 +52,13 @@ pub enum Fault {
     StuckLog,
     /// Fill a node's disk.
     FullDisk,
-    /// Flip a byte in the files of a stopped node.
+    /// Flip a byte in the files of a stopped node, or make it unreadable.
     FileFlip,
     /// Kill all nodes, tear the last write of most logs, and damage each log at another entry.
     DamagedLogs,
     /// Delay every sync of a node.
     SlowSync,
-    /// Delay every sync of all nodes by up to two seconds, and kill the leader meanwhile.
+    /// Delay every sync of all nodes by up to 800 ms, and kill the leader meanwhile.
     SlowDisks,
     /// Let the leader's journal hang, and then all syncs of the next leader.
     HungDisk,
