@@ -142,7 +142,8 @@ impl Node {
         // The ports have a task of their own, because replaying the log blocks this one. It ends when `started` is dropped.
         let admin_log = Arc::new(AdminLog::open(&settings.data_dir));
         let (started, has_started) = oneshot::channel::<()>();
-        let connections = ports.accept(&settings, &admin_log);
+        let keyring = starting.pool.certificate().map(|certificate| certificate.keyring());
+        let connections = ports.accept(&settings, keyring, &admin_log);
         let serving =
             platform::spawn(connections.serve_start(starting.clone(), admin_log.clone(), has_started));
 

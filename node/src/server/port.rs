@@ -7,7 +7,7 @@ use crate::listener::{self, Connection, ConnectionLimits, TlsIdentity};
 use crate::service::serve;
 use crate::service::starting::StartingNode;
 use crate::shared::Addresses;
-use client::trust::Audience;
+use client::trust::{Audience, Keyring};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use platform::fault::Fault;
@@ -44,11 +44,17 @@ impl Ports {
         Ok(Ports { peers, clients, browsers, addresses: Addresses { peer, api, console } })
     }
 
-    /// Accepts the connections of those whose certificates the settings allow.
-    pub fn accept(self, settings: &Settings, admin_log: &Arc<AdminLog>) -> Connections {
+    /// Accepts the connections of those whose certificates the keyring allows. It must be the one that also has the
+    /// revocation lists from other nodes, which that of the settings lacks.
+    pub fn accept(
+        self,
+        settings: &Settings,
+        keyring: Option<&Keyring>,
+        admin_log: &Arc<AdminLog>,
+    ) -> Connections {
         let tls = |audience| match audience {
             Audience::Browsers if settings.console.drill.is_some() => None,
-            audience => Some(TlsIdentity::new(settings.node, settings.keyring.clone()?, audience)),
+            audience => Some(TlsIdentity::new(settings.node, keyring?.clone(), audience)),
         };
         let accept = |listener, audience_name, max_connections, audience| {
             listener::connections(listener, audience_name, max_connections, tls(audience), admin_log.clone())
