@@ -16,9 +16,20 @@ const QUICK: &str = "--replace-after=3s";
 /// With this time, the autopilot only finishes interrupted changes.
 const PATIENT: &str = "--replace-after=1h";
 const STEADY: &str = "--steady-for=1s";
-/// The faults that change the voters themselves, and rely on the result.
-const MEMBERSHIP_FAULTS: [Fault; 6] =
-    [Fault::LostDisk, Fault::OldCopy, Fault::Promoted, Fault::Demoted, Fault::Removed, Fault::Replaced];
+/// The faults whose victim may lose its vote. The others change the voters themselves, or go on with their victim as a voter.
+const REPLACING_FAULTS: [Fault; 11] = [
+    Fault::KillLeader,
+    Fault::KillFollower,
+    Fault::RollingRestart,
+    Fault::PauseLeader,
+    Fault::PauseFollower,
+    Fault::LeaderAlone,
+    Fault::OneWay,
+    Fault::Delay,
+    Fault::SlowLink,
+    Fault::BrokenFrame,
+    Fault::WireFlip,
+];
 
 impl Nemesis {
     /// Runs a fault while the autopilot is on and a learner stands by. Afterwards, the same nodes vote as before.
@@ -27,7 +38,7 @@ impl Nemesis {
             self.join_learner().await;
         }
         let all = self.scenario.cluster.id_list(&self.scenario.cluster.node_indexes());
-        if MEMBERSHIP_FAULTS.contains(&fault) {
+        if !REPLACING_FAULTS.contains(&fault) {
             self.scenario.cluster.set_autopilot(&["--may-vote", &all, PATIENT, STEADY]).await;
             return self.run_fault(fault).await;
         }
