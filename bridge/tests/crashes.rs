@@ -57,8 +57,16 @@ async fn run_family(
             rng.random_range(1..MAX_AMOUNT_FEN),
             Some(expiry),
         );
-        if everybody.ask(apply).await.is_ok() {
+        if let Ok(applied) = everybody.ask(apply).await {
             shared.applications.fetch_add(1, Relaxed);
+            // On a busy machine, a bridge that lags by the timeout would find every application lapsed, for ever.
+            if applied
+                .events
+                .iter()
+                .any(|event| matches!(event.kind, Some(v1::event::Kind::ApplicationLapsed(_))))
+            {
+                sleep(Duration::from_secs(TIMEOUT_SECONDS.into())).await;
+            }
         }
         sleep(Duration::from_millis(rng.random_range(0..400))).await;
         let fen = rng.random_range(2..MAX_AMOUNT_FEN);

@@ -69,8 +69,10 @@ impl Site {
             families.iter().map(|family| format!("('{}', {opening}, -{opening})", family.donor)).collect();
         let open = format!("INSERT INTO accounts (person, balance, spent) VALUES {}", rows.join(", "));
         book.database.connect().await.script(&open).await.expect("accounts");
-        for (certificate, is_admitted) in [(Some("bridge"), true), (Some("book"), false), (None, false)] {
-            assert_eq!(proxy::is_admitted(&book, certificate).await, is_admitted, "{certificate:?}");
+        // The book's first handshake can take longer than it waits for a request.
+        until("the book to admit the bridge", async || proxy::is_admitted(&book, Some("bridge")).await).await;
+        for certificate in [Some("book"), None] {
+            assert!(!proxy::is_admitted(&book, certificate).await, "{certificate:?}");
         }
 
         let everybody = nation.everybody.clone();
