@@ -1,6 +1,5 @@
 //! The errors with which the desk answers. Each has a reason for programs, and a text in both languages.
 
-use crate::item::ItemId;
 use crate::results::reason_text;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -9,6 +8,7 @@ use language::{in_chinese, in_english, tr};
 use program::mask::replace_secrets;
 use serde_json::{Value, json};
 use tonic::Code;
+use uuid::Uuid;
 
 /// The result of a request, or of a part of it.
 pub type Result<T> = std::result::Result<T, Error>;
@@ -68,7 +68,7 @@ impl Error {
     }
 
     /// Names the item that is in the way.
-    pub fn because_of(self, item: ItemId) -> Error {
+    pub fn because_of(self, item: Uuid) -> Error {
         self.with("item", item.to_string().into())
     }
 

@@ -24,6 +24,8 @@ export const HIDDEN_FIELDS = {
   'The page has asked by it, or is about it.': `Spendable.person Booking.person Case.case,person Fund.province,month
     ClearingLine.month Obligation.month`,
 
+  'Operators read the setting with `gongji cluster autopilot`. The pages show its warning.': 'StatusResponse.autopilot',
+
   // Persons and payments.
   'The sources, their frozen sums and their rows say the same.': 'Person.donors,holds Account.offers Relation.sequence Grant.relation,state',
   'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',

@@ -307,7 +307,7 @@ fn the_payment_order_alone_is_the_sheet_of_the_workbook() {
 #[test]
 fn a_recall_that_waits_is_in_the_sheets_of_both_sides() {
     let recall = "recall-clearing month=2026-10 payer=suzhou payee=zhengzhou amount=5000 file=YB-9";
-    let stage = stage(&[STORY, CLOSE, recall]);
+    let stage = stage(&[STORY, CLOSE, "activate-rules level=5", recall]);
     let dir = tempfile::tempdir().expect("a folder");
     for province in [32, 41] {
         assert!(build(&stage.state, province, dir.path()).agrees());

@@ -295,7 +295,8 @@ impl Cluster {
                 // An election came in between. The request may still be running, or be done.
                 Some(Reason::NoLeader | Reason::OutcomeUnknown) if started.elapsed() < CONVERGE_TIMEOUT => {}
                 // On a busy machine, a node may not have been reached in time.
-                None if status.code() == tonic::Code::Unavailable && started.elapsed() < CONVERGE_TIMEOUT => {}
+                None if status.code() == tonic::Code::Unavailable && started.elapsed() < CONVERGE_TIMEOUT => {
+                }
                 Some(Reason::AlreadyFormed) if is_retry => {
                     return Ok(self.overview(0).await.map(|overview| overview.cluster).unwrap_or_default());
                 }
