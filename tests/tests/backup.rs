@@ -42,7 +42,7 @@ struct Machines {
 impl Machines {
     fn new() -> Machines {
         let folder = tempfile::Builder::new().prefix("gongji-backup-").tempdir().expect("a folder");
-        fs::create_dir(folder.path().join("srv")).expect("a folder");
+        fs::create_dir_all(folder.path().join("srv/backup")).expect("a folder");
         let ids = [11, 32, 41, 44]
             .into_iter()
             .flat_map(|province| (1..=9).map(move |next| province * 1_000_000 + next));
@@ -101,14 +101,11 @@ impl Machines {
         let (first, commands) = commands.split_once('\n').expect("a line that names the machine");
         let machine = first.strip_prefix("# on ").expect("a line that names the machine");
         let mut output = Vec::new();
-        let mut before = String::new();
         for line in commands.lines() {
-            if line.starts_with("export ") {
-                before = format!("{line}; ");
-            } else if line.starts_with("gongji start") {
+            if line.starts_with("gongji start") {
                 self.start(machine, line).await;
             } else {
-                let done = program::finish(self.shell(machine, &format!("{before}{line}")), b"");
+                let done = program::finish(self.shell(machine, line), b"");
                 eprintln!("$ {line}\n{}{}", done.stdout, done.stderr);
                 output.push(done);
             }
@@ -120,6 +117,19 @@ impl Machines {
     async fn run_block_ok(&mut self, heading: &str, block: usize) {
         for output in self.run_block(heading, block).await {
             assert_eq!(output.code, Some(0), "{heading}: {}{}", output.stdout, output.stderr);
+        }
+    }
+
+    /// Runs each job of the page's crontab once. All must succeed.
+    fn run_cron_jobs(&self) {
+        let mut crontab = PAGE.lines().skip_while(|line| !line.starts_with("GONGJI_ADDR="));
+        let addresses = crontab.next().expect("a crontab");
+        let jobs: Vec<&str> = crontab.take_while(|line| *line != "```").collect();
+        assert!(jobs.len() >= 3, "the crontab lacks a job: {jobs:?}");
+        for job in jobs {
+            let (_schedule, command) = job.split_once("  ").expect("a schedule and a command");
+            let done = program::finish(self.shell(OFFICE, &format!("export {addresses}; {command}")), b"");
+            assert_eq!(done.code, Some(0), "{job}: {}{}", done.stdout, done.stderr);
         }
     }
 
@@ -233,14 +243,14 @@ fn the_backup_page_restores_every_acknowledged_payment() {
             ],
         );
         acknowledged.extend(machines.credit(voters[0], 5));
-        machines.run_block_ok("Every day", 0).await;
+        machines.run_cron_jobs();
         acknowledged.extend(machines.credit(voters[1], 5));
-        machines.run_block_ok("Every day", 0).await;
+        machines.run_cron_jobs();
         acknowledged.extend(machines.credit(voters[2], 1));
         fs::write(machines.path(OFFICE, "/srv/day.jsonl"), CREDITS.replace("PERSON", PERSON))
             .expect("a file");
         assert_eq!(machines.repeated(voters[2]), [false, false]);
-        machines.run_block_ok("Every day", 0).await;
+        machines.run_cron_jobs();
 
         // One node is left. The first commands only inspect it.
         machines.kill(&voters);
@@ -284,6 +294,6 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         assert!(applied.expect("a number") < lost, "an old node has joined: {status}");
         machines.assert_decided(voters[0], &acknowledged);
         // Backups continue in the same folder, and an earlier one can be chosen.
-        machines.run_block_ok("Every day", 0).await;
+        machines.run_cron_jobs();
     });
 }
