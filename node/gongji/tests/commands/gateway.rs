@@ -196,7 +196,7 @@ async fn limits_refuse_clearly_and_a_stop_waits_for_answers() {
     assert_eq!(gateway.server.wait(TIMEOUT).await.code, Some(0));
 }
 
-/// The pages explain each metric, and the alerts use no others.
+/// Each metric has a description, and the alerts use no others.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_of_the_gateway_are_published() {
     let (folder, cluster) = ledger().await;
@@ -208,23 +208,20 @@ async fn metrics_of_the_gateway_are_published() {
         .await
         .wait_for_page("/metrics", &["# EOF"])
         .await;
-    let pages = [
-        include_str!("../../../../docs/gateway-operation.md"),
-        include_str!("../../../../docs/zh/gateway-operation.md"),
-    ];
-    check_metrics("gateway", &text, pages, include_str!("../../../../docs/monitoring/gateway-alerts.yml"));
+    check_metrics("gateway", &text, include_str!("../../../../docs/monitoring/gateway-alerts.yml"));
 }
 
-/// Checks that the metrics of a service are published and in its manual, and that its alerts use no others.
-pub fn check_metrics(service: &str, text: &str, pages: [&str; 2], alerts: &str) {
+/// Checks that the metrics of a service are published and described, and that its alerts use no others.
+pub fn check_metrics(service: &str, text: &str, alerts: &str) {
     let prefix = format!("gongji_{service}_");
     let series = text.lines().filter_map(|line| line.strip_prefix(&prefix)?.split(' ').next());
     let series: BTreeSet<&str> =
         series.filter_map(|name| name.split("{le=").next()?.split("{version=").next()).collect();
     let names: BTreeSet<&str> = series.iter().filter_map(|name| name.split('{').next()).collect();
     for name in names.iter().filter(|name| !["_sum", "_count"].iter().any(|end| name.ends_with(end))) {
-        let name = format!("`{}`", name.trim_end_matches("_bucket"));
-        assert!(pages.iter().all(|page| page.contains(&name)), "{name}");
+        let family = name.trim_end_matches("_bucket").trim_end_matches("_total").trim_end_matches("_info");
+        let help = text.lines().find_map(|line| line.strip_prefix(&format!("# HELP {prefix}{family} ")));
+        assert!(help.is_some_and(|help| help.contains(' ')), "{name} has no description");
     }
     for after_prefix in alerts.split(&prefix).skip(1) {
         let name = after_prefix

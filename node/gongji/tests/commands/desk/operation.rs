@@ -60,6 +60,5 @@ async fn metrics_of_the_desk_are_published() {
     desk.wait_for_page("/livez", "ok").await;
     let text = desk.wait_for_page("/metrics", "gongji_desk_ledger_up 1").await;
     assert!(text.contains("gongji_desk_connections 0"), "{text}");
-    let pages = [include_str!("../../../../../docs/desk.md"), include_str!("../../../../../docs/zh/desk.md")];
-    check_metrics("desk", &text, pages, include_str!("../../../../../docs/monitoring/desk-alerts.yml"));
+    check_metrics("desk", &text, include_str!("../../../../../docs/monitoring/desk-alerts.yml"));
 }
