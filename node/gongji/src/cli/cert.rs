@@ -82,7 +82,7 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
         CertCommand::Ca { out, ledger } => ca(&out, &ledger)?,
         CertCommand::Request { name, out } => request(&name, &out.unwrap_or_else(Keyring::usual_folder))?,
         CertCommand::Sign { request, names, ca, days, hosts } => {
-            let authority = Authority::open(&ca).map_err(from_issue)?;
+            let authority = open_authority(&ca)?;
             let key = issue::read_request_key(&request).map_err(from_issue)?;
             let certificate =
                 authority.issue(&names, &hosts, &key, from_now(days * DAY)).map_err(from_issue)?;
@@ -116,6 +116,16 @@ fn ca(out: &Path, ledger: &str) -> Result<(), CliError> {
     ));
     show::line(tr!("{folder}/ca.key signs everything: keep it offline", folder));
     Ok(())
+}
+
+fn open_authority(folder: &Path) -> Result<Authority, CliError> {
+    Authority::open(folder).map_err(|error| {
+        let error = from_issue(error);
+        if folder.join("ca.key").exists() {
+            return error;
+        }
+        error.next(tr!("--ca DIR with the authority's folder, which has ca.key; gongji cert ca creates one"))
+    })
 }
 
 /// Says what a name allows, and which names allow less. Scripts read the standard output, so this is not there.
@@ -194,7 +204,7 @@ fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
 }
 
 fn revoke(name: &Name, serial: Option<&str>, ca: &Path) -> Result<(), CliError> {
-    let count = Authority::open(ca).map_err(from_issue)?.revoke(name, serial).map_err(from_issue)?;
+    let count = open_authority(ca)?.revoke(name, serial).map_err(from_issue)?;
     let folder = ca.display();
     if count == 0 {
         let message = tr!("{} has issued no certificate for {} that is still valid", folder, name);
