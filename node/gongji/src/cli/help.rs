@@ -1,15 +1,58 @@
-//! Adds examples to the help of each command. [`program::help`] translates the help and the usage errors.
+//! Groups the commands in the program's help, and adds examples to the help of each. [`program::help`] translates the help and the usage errors.
 
 use clap::builder::StyledStr;
 use clap::{Command, Parser};
-use language::chinese;
+use language::{chinese, is_chinese};
+use program::help::MAX_WIDTH;
+use textwrap::{Options, fill, termwidth};
 
 /// Examples of all commands, one a line.
 const EXAMPLES: &str = include_str!("examples.txt");
 
 /// Reads the arguments of the process. If they ask for help or are wrong, the process ends.
 pub fn parse<C: Parser>() -> C {
-    program::help::parse(with_all_examples(C::command()))
+    program::help::parse(with_all_examples(with_groups(C::command())))
+}
+
+/// The commands by who uses them: a heading, and the names of its commands.
+fn groups() -> [(String, &'static str); 6] {
+    [
+        (tr!("To try it out:"), "demo bench"),
+        (tr!("For hospitals, pharmacies and agencies:"), "send submit query reconcile"),
+        (tr!("For those who connect a province:"), "person load accounts feed gateway desk"),
+        (tr!("For finance staff and the national agency:"), "statement statistics scheme"),
+        (
+            tr!("For operators:"),
+            "start config cert cluster status console upgrade backup restore recover debug completion",
+        ),
+        (tr!("For auditors:"), "audit ledger trail receipt head verify witnesses"),
+    ]
+}
+
+/// Lists the commands in groups. clap has only one heading for all of them, so the list is a part of the template.
+fn with_groups(program: Command) -> Command {
+    let header = program.get_styles().get_header();
+    let literal = program.get_styles().get_literal();
+    let name_width = program.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
+    let indent = " ".repeat(name_width + 4);
+    // Chinese lines are broken when the page is printed.
+    let width = if is_chinese() { usize::MAX } else { termwidth().min(MAX_WIDTH) };
+    let wrapping = Options::new(width).subsequent_indent(&indent);
+
+    let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n\n");
+    for (heading, names) in groups() {
+        template += &format!("{header}{heading}{header:#}\n");
+        for name in names.split(' ') {
+            let about = program.find_subcommand(name).and_then(Command::get_about);
+            let about = about.map(ToString::to_string).unwrap_or_default();
+            let about = chinese(&about).unwrap_or(&about);
+            template += &fill(&format!("  {literal}{name:name_width$}{literal:#}  {about}"), &wrapping);
+            template += "\n";
+        }
+        template += "\n";
+    }
+    template += &format!("{header}Options:{header:#}\n");
+    program.help_template(template + "{options}{after-help}")
 }
 
 fn with_all_examples(program: Command) -> Command {
@@ -40,7 +83,7 @@ fn with_examples(parent: &str, mut command: Command) -> Command {
 mod tests {
     use super::*;
     use language::in_chinese;
-    use program::help::{MAX_WIDTH, localize, translate_page};
+    use program::help::{localize, translate_page};
 
     fn leaves(parent: &str, command: &Command) {
         let path = format!("{parent}{}", command.get_name());
@@ -60,6 +103,22 @@ mod tests {
         }
     }
 
+    #[test]
+    fn every_command_is_in_one_group() {
+        let program = crate::cli::command();
+        let visible = program.get_subcommands().filter(|command| !command.is_hide_set());
+        let mut commands: Vec<&str> = visible.map(Command::get_name).collect();
+        let mut grouped: Vec<&str> = groups().into_iter().flat_map(|(_, names)| names.split(' ')).collect();
+        commands.sort_unstable();
+        grouped.sort_unstable();
+        assert_eq!(grouped, commands);
+
+        let english = with_groups(program.clone()).render_help().to_string();
+        assert!(english.contains("\n\nFor auditors:\n  audit  "), "{english}");
+        let chinese = shown(["gongji", "--help"]);
+        assert!(chinese.contains("\n\n审计：\n  audit  ") && chinese.contains("\n选项：\n"), "{chinese}");
+    }
+
     /// True for a line with three English words in a row, outside of examples.
     fn is_english(line: &str) -> bool {
         let words = line
@@ -72,7 +131,8 @@ mod tests {
     /// The help or the error for a command line, in Chinese.
     fn shown<'a>(arguments: impl IntoIterator<Item = &'a str>) -> String {
         in_chinese(|| {
-            let matches = localize(with_all_examples(crate::cli::command())).try_get_matches_from(arguments);
+            let program = with_all_examples(with_groups(crate::cli::command()));
+            let matches = localize(program).try_get_matches_from(arguments);
             translate_page(
                 &matches.expect_err("it asks for help or is wrong").render().to_string(),
                 MAX_WIDTH,

@@ -26,6 +26,7 @@ pub mod query;
 pub mod reconcile;
 pub mod restore;
 mod runtime;
+pub mod send;
 mod service;
 pub mod start;
 pub mod statement;
@@ -128,6 +129,8 @@ enum Command {
     /// Creates a new cluster from surviving data directories, when the majority of the voters is
     /// lost for good
     Recover(restore::Recover),
+    /// Sends one transaction, such as a payment, with its fields as flags
+    Send(send::SendArgs),
     /// Submits transactions: one JSON object per line
     Submit(submit::SubmitArgs),
     /// Loads the persons, balances and bindings of a province's book, from csv or a workbook
@@ -192,6 +195,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Backup(command) => backup::run(command),
         Command::Restore(args) => Ok(restore::run(&args)?),
         Command::Recover(args) => Ok(restore::recover(&args)?),
+        Command::Send(args) => block_on(send::run(args)),
         Command::Submit(args) => block_on(submit::run(args)),
         Command::Load(command) => block_on(load::run(command)),
         Command::Person(command) => person::run(command),
@@ -205,6 +209,11 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Completion { shell } => completion::completion(shell, Cli::command()),
         Command::Man { folder } => Ok(completion::man(&folder, Cli::command())?),
     }
+}
+
+/// The program as it was called, for commands that the user is to copy.
+pub fn program_name() -> String {
+    std::env::args().next().filter(|name| !name.is_empty()).unwrap_or_else(|| "gongji".into())
 }
 
 /// The command line, for tests of its texts.

@@ -201,7 +201,7 @@ enum What {
         request_id: String,
         /// The caller of the request: national, province:32, agency:320500,
         /// institution:H41010000001, person:UUID
-        #[arg(long, value_parser = caller)]
+        #[arg(long, value_parser = scope::caller)]
         caller: v1::Caller,
     },
 }
@@ -230,26 +230,6 @@ enum Premium {
     Resident,
     /// 410 长期护理保险
     Care,
-}
-
-/// Reads a caller such as `institution:H41010000001`.
-fn caller(text: &str) -> Result<v1::Caller, String> {
-    use v1::caller::Who;
-    let (kind, id) = text.split_once(':').unwrap_or((text, ""));
-    let who = match (kind, id) {
-        ("national", "") => Who::National(v1::National {}),
-        ("node", "") => Who::Node(v1::Node {}),
-        ("province", id) if !id.is_empty() => Who::Province(id.into()),
-        ("agency", id) if !id.is_empty() => Who::Agency(id.into()),
-        ("institution", id) if !id.is_empty() => Who::Institution(id.into()),
-        ("person", id) if !id.is_empty() => Who::Person(id.into()),
-        _ => {
-            return Err(tr!(
-                "write national, province:32, agency:320500, institution:H41010000001, or person:UUID"
-            ));
-        }
-    };
-    Ok(v1::Caller { who: Some(who) })
 }
 
 /// Runs the command.
@@ -602,6 +582,7 @@ mod tests {
 
     #[test]
     fn levels_and_callers_are_read() {
+        use scope::caller;
         use v1::consistency::Level;
         assert_eq!("local".parse(), Ok(ConsistencyArg(Level::Local(v1::Local {}))));
         assert_eq!("at-least=1311".parse(), Ok(ConsistencyArg(Level::AtLeast(1311))));

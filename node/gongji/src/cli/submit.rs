@@ -9,7 +9,8 @@ mod keys;
 mod lines;
 mod results;
 
-pub use results::refusal;
+pub use examples::example;
+pub use results::{mark_as_forecast, refusal, result_to_json};
 
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
@@ -22,7 +23,7 @@ use keys::LineKeys;
 use lines::{InputLine, LineRequest, MissingIds};
 use prost::Message;
 use results::OutcomeCounts;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -62,7 +63,7 @@ Standard input has no such file. There, a line with an amount needs its own requ
 
 pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     if let Some(verb) = &args.example {
-        show::line(&examples::example(verb)?);
+        show::line(&example(verb)?);
         return Ok(Exit::Done);
     }
     let input = Input::open(&args.file)?;
@@ -334,11 +335,7 @@ impl FileSubmission<'_> {
                     let forecast = self.client.sending(&line_request.transaction).forecast(&prepared).await;
                     let result = forecast.map(|read| read.value);
                     let mut output = self.counts.count(line.number, prepared.request_id(), result);
-                    output.insert("forecast".into(), json!(true));
-                    // A forecast has no position in the log.
-                    for field in ["index", "place", "repeated"] {
-                        output.remove(field);
-                    }
+                    mark_as_forecast(&mut output);
                     output
                 }
                 Err(error) => self.counts.malformed(line.number, None, &error.field, &error.problem),

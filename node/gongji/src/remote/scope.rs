@@ -1,10 +1,11 @@
-//! The arguments for the province or the area for which a command works, and the current index of the ledger.
+//! The arguments for the province, the area or the caller for which a command works, and the current index of the ledger.
 
 use super::connect::Nodes;
 use crate::cli_error::CliError;
 use client::Client;
 use client::trust::{Name, Office};
 use load::Scope;
+use proto::v1;
 use provinces::{PROVINCES, Province};
 use std::collections::BTreeSet;
 
@@ -35,6 +36,26 @@ pub fn province(text: &str) -> Result<String, String> {
 pub fn area(text: &str) -> Result<String, String> {
     let parsed = node::wire::area_from_proto("", text);
     parsed.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("area such as 320500")))
+}
+
+/// Reads a caller such as `institution:H41010000001`.
+pub fn caller(text: &str) -> Result<v1::Caller, String> {
+    use v1::caller::Who;
+    let (kind, id) = text.split_once(':').unwrap_or((text, ""));
+    let who = match (kind, id) {
+        ("national", "") => Who::National(v1::National {}),
+        ("node", "") => Who::Node(v1::Node {}),
+        ("province", id) if !id.is_empty() => Who::Province(id.into()),
+        ("agency", id) if !id.is_empty() => Who::Agency(id.into()),
+        ("institution", id) if !id.is_empty() => Who::Institution(id.into()),
+        ("person", id) if !id.is_empty() => Who::Person(id.into()),
+        _ => {
+            return Err(tr!(
+                "write national, province:32, agency:320500, institution:H41010000001, or person:UUID"
+            ));
+        }
+    };
+    Ok(v1::Caller { who: Some(who) })
 }
 
 impl ScopeArgs {

@@ -231,7 +231,7 @@ fn date(text: &str) -> Result<String, String> {
 }
 
 /// The beginning of a day, or a moment that leaves the time to submit a line.
-fn date_or_soon(text: &str) -> Result<String, String> {
+pub fn date_or_soon(text: &str) -> Result<String, String> {
     match text {
         "soon" => Ok(soon(clock::now())),
         text => date(text).map(|date| start_of(&date)),

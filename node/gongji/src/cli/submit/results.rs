@@ -69,62 +69,28 @@ impl OutcomeCounts {
         request: RequestId,
         result: Result<Outcome, Error>,
     ) -> Map<String, Value> {
-        let fields = match result {
-            Ok(Outcome::Reversed { receipt, by }) => {
-                self.reversed += 1;
-                json!({
-                    "outcome": "OUTCOME_REVERSED", "index": receipt.index.to_string(), "place": receipt.place,
-                    "repeated": receipt.repeated, "reversed_by": by,
-                })
-            }
+        match &result {
+            Ok(Outcome::Reversed { .. }) => self.reversed += 1,
             Ok(Outcome::Done(receipt)) => {
                 self.done += 1;
                 self.repeated += usize::from(receipt.repeated);
-                let events: Vec<Value> = receipt.events.iter().map(json::without_defaults).collect();
-                json!({
-                    "outcome": "OUTCOME_DONE", "index": receipt.index.to_string(), "place": receipt.place,
-                    "repeated": receipt.repeated, "events": events,
-                })
             }
             Ok(Outcome::Refused(refused)) => {
                 self.refused += 1;
                 if self.refused <= MAX_EXPLAINED_REFUSALS {
                     eprintln!("{}", self.explain(number, refused.reason));
                 }
-                let text = refused.text();
-                let mut fields = json!({
-                    "outcome": "OUTCOME_REFUSED", "reason": text.name, "index": refused.index.to_string(),
-                    "place": refused.place, "repeated": refused.repeated, "text": text.en, "hint": text.hint_en,
-                });
-                if let Some(hint) = refused.hint.as_deref() {
-                    fields["possible"] = json::without_defaults(hint);
-                }
-                if let Some(first) = refused.first.as_deref() {
-                    fields["first"] = first_to_json(first);
-                }
-                fields
             }
-            Ok(Outcome::Unknown(_)) => {
-                self.unknown += 1;
-                json!({
-                    "outcome": "OUTCOME_UNKNOWN", "reason": Reason::OutcomeUnknown.as_str_name(),
-                    "problem": "it may or may not have been done: send it again with this request_id",
-                })
-            }
+            Ok(Outcome::Unknown(_)) => self.unknown += 1,
             Err(Error::Malformed { field, problem }) => {
-                return self.malformed(number, Some(request), &field, &problem);
+                return self.malformed(number, Some(request), field, problem);
             }
             Err(error) => {
                 self.not_sent += 1;
-                let reason = match &error {
-                    Error::Rejected { reason: Some(reason), .. } => *reason,
-                    _ => Reason::NoLeader,
-                };
-                self.denied |= matches!(reason, Reason::MethodNotYours | Reason::CallerNotYours);
-                json!({ "outcome": "NOT_SENT", "reason": reason.as_str_name(), "problem": error.to_string() })
+                self.denied |= matches!(why_not_sent(error), Reason::MethodNotYours | Reason::CallerNotYours);
             }
-        };
-        result_object(number, Some(request), fields)
+        }
+        result_object(number, Some(request), outcome_fields(&result))
     }
 
     /// Says why a line is refused.
@@ -151,10 +117,7 @@ impl OutcomeCounts {
         } else {
             self.malformed += 1;
         }
-        let fields = json!({
-            "outcome": "OUTCOME_MALFORMED", "reason": Reason::InvalidArgument.as_str_name(), "field": field,
-            "problem": error,
-        });
+        let fields = malformed_fields(field, error);
         let error = FIELD.translate(error);
         let problem = if field.is_empty() { error } else { tr!("{field}: {}", field, error) };
         eprintln!("{}", tr!("line {number}: {problem}", number, problem));
@@ -205,6 +168,74 @@ impl std::fmt::Display for OutcomeCounts {
             f.write_str(&tr!(", {not_sent} not sent", not_sent))?;
         }
         Ok(())
+    }
+}
+
+/// The result of a single transaction: its request id, and the fields of its outcome.
+pub fn result_to_json(request: RequestId, result: &Result<Outcome, Error>) -> Map<String, Value> {
+    let mut object = Map::from_iter([("request_id".into(), json!(request.to_string()))]);
+    object.extend(outcome_fields(result).as_object().cloned().unwrap_or_default());
+    object
+}
+
+/// Marks a result as that of a forecast, which has no position in the log.
+pub fn mark_as_forecast(result: &mut Map<String, Value>) {
+    result.insert("forecast".into(), json!(true));
+    for field in ["index", "place", "repeated"] {
+        result.remove(field);
+    }
+}
+
+fn outcome_fields(result: &Result<Outcome, Error>) -> Value {
+    match result {
+        Ok(Outcome::Reversed { receipt, by }) => json!({
+            "outcome": "OUTCOME_REVERSED", "index": receipt.index.to_string(), "place": receipt.place,
+            "repeated": receipt.repeated, "reversed_by": by,
+        }),
+        Ok(Outcome::Done(receipt)) => {
+            let events: Vec<Value> = receipt.events.iter().map(json::without_defaults).collect();
+            json!({
+                "outcome": "OUTCOME_DONE", "index": receipt.index.to_string(), "place": receipt.place,
+                "repeated": receipt.repeated, "events": events,
+            })
+        }
+        Ok(Outcome::Refused(refused)) => {
+            let text = refused.text();
+            let mut fields = json!({
+                "outcome": "OUTCOME_REFUSED", "reason": text.name, "index": refused.index.to_string(),
+                "place": refused.place, "repeated": refused.repeated, "text": text.en, "hint": text.hint_en,
+            });
+            if let Some(hint) = refused.hint.as_deref() {
+                fields["possible"] = json::without_defaults(hint);
+            }
+            if let Some(first) = refused.first.as_deref() {
+                fields["first"] = first_to_json(first);
+            }
+            fields
+        }
+        Ok(Outcome::Unknown(_)) => json!({
+            "outcome": "OUTCOME_UNKNOWN", "reason": Reason::OutcomeUnknown.as_str_name(),
+            "problem": "it may or may not have been done: send it again with this request_id",
+        }),
+        Err(Error::Malformed { field, problem }) => malformed_fields(field, problem),
+        Err(error) => {
+            let reason = why_not_sent(error);
+            json!({ "outcome": "NOT_SENT", "reason": reason.as_str_name(), "problem": error.to_string() })
+        }
+    }
+}
+
+fn malformed_fields(field: &str, problem: &str) -> Value {
+    json!({
+        "outcome": "OUTCOME_MALFORMED", "reason": Reason::InvalidArgument.as_str_name(), "field": field,
+        "problem": problem,
+    })
+}
+
+fn why_not_sent(error: &Error) -> Reason {
+    match error {
+        Error::Rejected { reason: Some(reason), .. } => *reason,
+        _ => Reason::NoLeader,
     }
 }
 
