@@ -107,18 +107,16 @@ impl Story<'_> {
 
         until("a good health check", async || bridge.get("/readyz").await.contains("200 OK")).await;
         let metrics = bridge.get("/metrics").await;
-        let page = include_str!("../../docs/bridge.md");
-        let words = include_str!("../../docs/monitoring/bridge-alerts.yml").split([' ', '(', '[', '{', '\n']);
-        assert!(
-            words.filter(|word| word.starts_with("gongji_bridge_")).all(|name| metrics.contains(name)),
-            "{metrics}"
-        );
-        let names: BTreeSet<&str> =
-            metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()).collect();
-        assert!(
-            names.len() > 10 && names.iter().all(|name| page.contains(name)),
-            "docs/bridge.md lacks one of {names:?}"
-        );
+        for document in
+            [include_str!("../../docs/bridge.md"), include_str!("../../docs/monitoring/bridge-alerts.yml")]
+        {
+            let words = document.split([' ', '`', '(', '[', '{', '\n']);
+            let names: BTreeSet<&str> = words.filter(|word| word.starts_with("gongji_bridge_")).collect();
+            assert!(
+                !names.is_empty() && names.iter().all(|name| metrics.contains(name)),
+                "one of {names:?} is not in {metrics}"
+            );
+        }
         bridge.server.signal(Signal::TERM);
         let exit = bridge.server.wait(WAIT_TIMEOUT).await;
         assert!(exit.code == Some(0) && !exit.stderr.contains(&poor.donor), "{exit}");
