@@ -12,6 +12,11 @@ fn in_china(time: SystemTime) -> OffsetDateTime {
     OffsetDateTime::from(time).to_offset(UtcOffset::from_hms(8, 0, 0).expect("a valid offset"))
 }
 
+fn date_time(time: SystemTime) -> String {
+    let time = in_china(time);
+    format!("{} {:02}:{:02}:{:02}", time.date(), time.hour(), time.minute(), time.second())
+}
+
 /// The clock of all parties. It runs ahead of the machine's, so that certificates are valid from the first day on.
 #[derive(Clone, Debug, Default)]
 pub struct Clock {
@@ -21,6 +26,11 @@ pub struct Clock {
 impl Clock {
     pub fn lead(&self) -> Duration {
         Duration::from_secs(self.lead_seconds.load(Ordering::Relaxed))
+    }
+
+    /// True once it has jumped. Until then, it is the machine's clock.
+    pub fn is_ahead(&self) -> bool {
+        !self.lead().is_zero()
     }
 
     pub fn now(&self) -> SystemTime {
@@ -33,8 +43,7 @@ impl Clock {
 
     /// The time as platforms write it: "2026-11-23 10:15:30".
     pub fn date_time(&self) -> String {
-        let now = in_china(self.now());
-        format!("{} {:02}:{:02}:{:02}", now.date(), now.hour(), now.minute(), now.second())
+        date_time(self.now())
     }
 
     /// Jumps to the morning of a later day.
@@ -66,4 +75,9 @@ pub fn month(day: Date) -> String {
 /// The beginning of a day, as transactions have it.
 pub fn midnight(day: Date) -> String {
     format!("{day}T00:00:00+08:00")
+}
+
+/// The beginning of a second, as transactions have it.
+pub fn timestamp(time: SystemTime) -> String {
+    format!("{}+08:00", date_time(time).replace(' ', "T"))
 }

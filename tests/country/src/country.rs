@@ -160,8 +160,7 @@ impl Country {
 
     /// A new message of an institution.
     pub fn message(&self, code: &str, infno: &'static str, input: Value) -> Message {
-        let time = self.clock.date_time().replace(['-', ' ', ':'], "");
-        Message { infno, code: code.to_owned(), msgid: format!("{code}{time}{}", self.next_serial()), input }
+        Message::new(&self.clock, code, &self.next_serial(), infno, input)
     }
 
     /// The province of an area.

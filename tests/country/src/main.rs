@@ -5,7 +5,9 @@
 //! * [`steps`] are the things that happen in the [`country`], and [`run`] draws them from a seed.
 //! * [`judge`] compares the parties' books. It never asks for the ledger's audit.
 //! * [`story`] keeps what has happened, for the report of a failure and for the coverage.
+//! * [`benchmark`] measures how long a settlement takes in the same deployment.
 
+mod benchmark;
 mod calendar;
 mod country;
 mod deployment;

@@ -80,8 +80,9 @@ impl Run {
     async fn all_months(&mut self) {
         let mut first = self.country.clock.today();
         founding::register(&mut self.country).await;
-        for province in &self.country.provinces {
-            self.processes.install(&self.country.ledger, province, &self.country.hospitals).await;
+        let Country { ledger, provinces, hospitals, .. } = &self.country;
+        for province in provinces {
+            self.processes.install(ledger, &ledger.addresses, province, hospitals).await;
         }
 
         let mut last_month = None;

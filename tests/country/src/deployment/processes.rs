@@ -86,22 +86,33 @@ impl Daemon {
 pub struct Processes {
     folder: PathBuf,
     clock: Clock,
-    cluster: Cluster,
+    pub cluster: Cluster,
     daemons: Vec<Daemon>,
     /// The commands with which the bridges take the accounts over, until they have run.
     take_overs: Vec<Invocation>,
 }
 
 impl Processes {
-    /// Forms the cluster.
+    /// Forms a cluster of three voters that reach one another directly.
     pub async fn start(folder: &Path, clock: &Clock) -> (Processes, Ledger) {
+        Processes::start_with(folder, clock, &NODES, async |_| {}).await
+    }
+
+    /// Forms a cluster of these voters. `connect` may put proxies in front of them, once they have their addresses.
+    pub async fn start_with(
+        folder: &Path,
+        clock: &Clock,
+        nodes: &[u64],
+        connect: impl AsyncFnOnce(&mut Cluster),
+    ) -> (Processes, Ledger) {
         let certificates = Certificates::create(folder);
+        let clock_flags = vec!["--clock-ahead".into(), folder.join("clock").display().to_string()];
         let settings = Settings {
             program: program::gongji().to_owned(),
             folder: folder.to_owned(),
-            nodes: NODES.to_vec(),
-            voters: NODES.len(),
-            flags: vec!["--clock-ahead".into(), folder.join("clock").display().to_string()],
+            nodes: nodes.to_vec(),
+            voters: nodes.len(),
+            flags: if clock.is_ahead() { clock_flags } else { Vec::new() },
             insecure: false,
             ready_timeout: READY_TIMEOUT,
         };
@@ -111,9 +122,10 @@ impl Processes {
         }
         set_node_clocks(folder, clock);
         cluster.start_all().await.expect("the nodes start");
+        connect(&mut cluster).await;
         cluster.form().await.expect("a cluster");
 
-        let addresses = (0..NODES.len()).map(|node| cluster.address(node)).collect();
+        let addresses = (0..nodes.len()).map(|node| cluster.address(node)).collect();
         let ledger = Ledger::new(certificates, addresses, clock.clone());
         let processes = Processes {
             folder: folder.to_owned(),
@@ -126,14 +138,21 @@ impl Processes {
     }
 
     /// Serves the platform and the book of a province, and sets up its gateways and its bridge for the next morning.
-    pub async fn install(&mut self, ledger: &Ledger, province: &Province, hospitals: &[Hospital]) {
+    /// They call the nodes at these addresses.
+    pub async fn install(
+        &mut self,
+        ledger: &Ledger,
+        addresses: &[String],
+        province: &Province,
+        hospitals: &[Hospital],
+    ) {
         let Some(systems) = &province.systems else { return };
         let folder = self.folder.join(format!("province-{}", province.code));
         fs::create_dir(&folder).expect("a folder");
 
         let certs = ledger.certificates.folder_of(&format!("gateway/{}", province.code));
         let config = gateway_settings(&folder, systems, province.code, hospitals).await;
-        let nodes = ledger.addresses.join(",");
+        let nodes = addresses.join(",");
         for number in 0..GATEWAYS_PER_PROVINCE {
             let invocation = Invocation::new(
                 program::gongji(),
@@ -152,9 +171,9 @@ impl Processes {
         let certs = ledger.certificates.folder_of(&format!("bridge/{}", province.code));
         let config = folder.join("bridge.toml");
         let settings = format!(
-            "province = {}\nmonitor.listen = '127.0.0.1:0'\n[ledger]\nnodes = {:?}\ncerts = {certs:?}\n[book]\n\
+            "province = {}\nmonitor.listen = '127.0.0.1:0'\n[ledger]\nnodes = {addresses:?}\ncerts = {certs:?}\n[book]\n\
              url = '{url}/gongji'\nca_file = 'book.crt'\ncert_file = 'bridge.crt'\nkey_file = 'bridge.key'\nstore = 'store'\n",
-            province.code, ledger.addresses,
+            province.code,
         );
         fs::write(&config, settings).expect("written");
         let bridge =
@@ -177,6 +196,11 @@ impl Processes {
         // This changes nothing, and is decided only once ledger time has jumped, too.
         let nothing = json!({"original": client::RequestId::at(self.clock.now()).to_string()});
         ledger.submit(&Role::Nation, "reverse", &nothing).await.expect("any request can be reversed");
+        self.open().await;
+    }
+
+    /// Lets new bridges take their accounts over, and starts all gateways and bridges.
+    pub async fn open(&mut self) {
         for take_over in std::mem::take(&mut self.take_overs) {
             take_over.run(&self.clock).await;
         }
@@ -211,6 +235,20 @@ impl Processes {
         self.cluster.address(new)
     }
 
+    /// The ids of the running processes, by the name of their kind.
+    pub fn ids(&self) -> [(&'static str, Vec<u32>); 3] {
+        let nodes = self.cluster.running().into_iter().map(|node| self.cluster.pid(node)).collect();
+        let daemons = |is_wanted: fn(&Kind) -> bool| {
+            let wanted = self.daemons.iter().filter(|daemon| is_wanted(&daemon.kind));
+            wanted.filter_map(|daemon| Some(daemon.running.as_ref()?.server.id())).collect()
+        };
+        [
+            ("nodes", nodes),
+            ("gateways", daemons(|kind| matches!(kind, Kind::Gateway(_)))),
+            ("bridges", daemons(|kind| matches!(kind, Kind::Bridge { .. }))),
+        ]
+    }
+
     async fn start_daemons(&mut self) {
         join_all(self.daemons.iter_mut().map(|daemon| daemon.start(&self.clock))).await;
     }
@@ -219,7 +257,7 @@ impl Processes {
     pub async fn kill_and_restart(&mut self, victim: Victim, rng: &mut StdRng) {
         match victim {
             Victim::Node => {
-                let node = rng.random_range(0..NODES.len());
+                let node = rng.random_range(0..self.cluster.nodes.len());
                 self.cluster.kill(node);
                 self.cluster.restart(node).await.expect("the node starts");
             }

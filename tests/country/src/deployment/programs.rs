@@ -40,10 +40,12 @@ impl Invocation {
 
     fn command(&self, clock: &Clock) -> Command {
         let mut command = testbed::server::command(&self.program);
-        command.args(&self.arguments).env("LD_PRELOAD", &*LIBFAKETIME);
-        command
-            .env("FAKETIME", format!("+{}", clock.lead().as_secs()))
-            .env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+        command.args(&self.arguments);
+        if clock.is_ahead() {
+            command.env("LD_PRELOAD", &*LIBFAKETIME);
+            command.env("FAKETIME", format!("+{}", clock.lead().as_secs()));
+            command.env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+        }
         command
     }
 

@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Instant;
 
 #[derive(Clone, Debug, Default)]
 pub struct Account {
@@ -13,6 +14,8 @@ pub struct Account {
     pub frozen: Fen,
     /// The sum of the province's own entries, in which the ledger has no part.
     pub own_entries: Fen,
+    /// The amount and the moment of each `spend`.
+    pub spends: Vec<(Fen, Instant)>,
     spent: Fen,
     version: String,
 }
@@ -74,6 +77,9 @@ impl Book {
             account.balance -= spent;
             account.spent += spent;
             account.frozen += frozen;
+            if spent > 0 {
+                account.spends.push((spent, Instant::now()));
+            }
             account.version = text(&call["version"]).to_owned();
             self.references.insert(text(&call["reference"]).to_owned());
             "OK"

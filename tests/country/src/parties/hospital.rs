@@ -60,6 +60,14 @@ pub struct Message {
     pub input: Value,
 }
 
+impl Message {
+    /// A message that an institution sends now. `serial` has the last four digits of its id.
+    pub fn new(clock: &Clock, code: &str, serial: &str, infno: &'static str, input: Value) -> Message {
+        let time = clock.date_time().replace(['-', ' ', ':'], "");
+        Message { infno, code: code.to_owned(), msgid: format!("{code}{time}{serial}"), input }
+    }
+}
+
 pub struct Hospital {
     pub area: &'static str,
     /// Its codes so far. The last one is in use.

@@ -58,7 +58,10 @@ pub struct Platform {
 /// Answers a message.
 pub async fn answer(platform: Arc<Mutex<Platform>>, message: Value) -> Option<Bytes> {
     let (conduct, latency) = platform.lock().script.remove(text(&message["msgid"])).unwrap_or_default();
-    tokio::time::sleep(latency).await;
+    // Even a sleep of no time waits for the timer's next tick.
+    if !latency.is_zero() {
+        tokio::time::sleep(latency).await;
+    }
     let mut platform = platform.lock();
     let output = match conduct {
         Conduct::Answers if message["infno"] == "9102" => {

@@ -3,6 +3,7 @@
 use super::book::Book;
 use super::hospital::Balancer;
 use super::platform::Platform;
+use crate::calendar::Clock;
 use crate::money::Fen;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -22,6 +23,15 @@ pub struct OwnSystems {
     pub book: Arc<Mutex<Book>>,
     pub platform: Arc<Mutex<Platform>>,
     pub gateways: Balancer,
+}
+
+impl OwnSystems {
+    /// An empty book and its platform, with no gateway yet.
+    pub fn new(clock: &Clock) -> OwnSystems {
+        let book = Arc::new(Mutex::new(Book::default()));
+        let platform = Arc::new(Mutex::new(Platform::new(clock.clone(), book.clone())));
+        OwnSystems { book, platform, gateways: Balancer::default() }
+    }
 }
 
 impl Province {

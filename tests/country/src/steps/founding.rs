@@ -7,21 +7,19 @@ use crate::country::Country;
 use crate::deployment::desk::{Desk, NATIONAL};
 use crate::deployment::ledger::{Ledger, Role};
 use crate::deployment::programs::Invocation;
-use crate::parties::book::Book;
-use crate::parties::hospital::{Balancer, Hospital};
+use crate::parties::hospital::Hospital;
 use crate::parties::people::Insurance;
-use crate::parties::platform::{INPATIENT, OUTPATIENT, PHARMACY, Platform};
+use crate::parties::platform::{INPATIENT, OUTPATIENT, PHARMACY};
 use crate::parties::province::{OwnSystems, Province};
 use gateway::signature::{Csb, Family, Tif, XCa};
-use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::{Value, json};
 use std::path::Path;
-use std::sync::Arc;
 use tests::program;
 
-const OUTSIDE: [(&str, [&str; 2]); 2] = [("32", ["320100", "320500"]), ("41", ["410100", "410300"])];
+/// The provinces that keep their accounts in their own books, and their areas.
+pub const OUTSIDE: [(&str, [&str; 2]); 2] = [("32", ["320100", "320500"]), ("41", ["410100", "410300"])];
 const INSIDE: (&str, [&str; 2]) = ("44", ["440100", "440300"]);
 /// The first code of each institution, and its area.
 const INSTITUTIONS: [(&str, &str); 4] = [
@@ -30,19 +28,14 @@ const INSTITUTIONS: [(&str, &str); 4] = [
     ("P41030000001", "410300"),
     ("H44010000001", "440100"),
 ];
-const SIGNATURES: [(&str, &dyn Family); 3] = [("tif", &Tif), ("csb", &Csb), ("x-ca", &XCa)];
+pub const SIGNATURES: [(&str, &dyn Family); 3] = [("tif", &Tif), ("csb", &Csb), ("x-ca", &XCa)];
 const REFUND_FLAGS: [Option<&str>; 4] = [None, Some(""), Some("0"), Some("1")];
 const MEMBERS: [Insurance; 4] =
     [Insurance::Employee, Insurance::Employee, Insurance::Resident, Insurance::Resident];
 
 pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> Country {
-    let own_systems = || {
-        let book = Arc::new(Mutex::new(Book::default()));
-        let platform = Arc::new(Mutex::new(Platform::new(clock.clone(), book.clone())));
-        OwnSystems { book, platform, gateways: Balancer::default() }
-    };
     let province = |(code, areas), systems| Province { code, areas, systems, booked: Default::default() };
-    let outside = OUTSIDE.into_iter().map(|named| province(named, Some(own_systems())));
+    let outside = OUTSIDE.into_iter().map(|named| province(named, Some(OwnSystems::new(&clock))));
     let provinces: Vec<Province> = outside.chain([province(INSIDE, None)]).collect();
 
     let refund_flag = *REFUND_FLAGS.choose(&mut rng).expect("a flag");

@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Measures the whole way of a settlement: scripts/whole-way.sh [RATE [SECONDS]], by default 500 a second for 60 seconds.
+# A hospital's message goes through a gateway to its answer, and through a bridge to the donor's book. Seven voters are 2 to
+# 30 ms apart. It prints p50 and p99 beside their floor, and fails unless all books agree (tests/country/src/benchmark/).
+# GONGJI_TEST_BIN and GONGJI_TEST_BRIDGE_BIN name programs that are built already.
+set -eu
+export GONGJI_TEST_RATE=${1:-500} GONGJI_TEST_SECONDS=${2:-60}
+root=$(realpath "$(dirname "$0")/..")
+if [ -z "${GONGJI_TEST_BIN:-}" ] || [ -z "${GONGJI_TEST_BRIDGE_BIN:-}" ]; then
+  (cd "$root" && cargo build --quiet --release --package gongji --package bridge)
+fi
+GONGJI_TEST_BIN=$(realpath -e "${GONGJI_TEST_BIN:-$root/target/release/gongji}")
+GONGJI_TEST_BRIDGE_BIN=$(realpath -e "${GONGJI_TEST_BRIDGE_BIN:-$root/target/release/gongji-bridge}")
+export GONGJI_TEST_BIN GONGJI_TEST_BRIDGE_BIN
+cd "$root"
+# The parties share the processors with the programs, so they are optimised, too. Below level 3, .cargo/rustc.sh undoes that.
+exec cargo test --quiet --config profile.test.package.whole_country.opt-level=3 --workspace --test whole_country \
+  benchmark::the_whole_way -- --ignored --nocapture

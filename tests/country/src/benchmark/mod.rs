@@ -1,0 +1,114 @@
+//! The whole way of a settlement as a benchmark: from a hospital's message through the gateway to its answer, and through
+//! the bridge to the donor's book. `scripts/whole-way.sh` runs it with optimised programs.
+//!
+//! * [`network`] puts seven voters at their distances, and [`population`] has the hospitals and the families.
+//! * [`load`] sends settlements at a fixed rate, while [`probes`] time the lines and the disk.
+//! * [`books`] compares the parties' books afterwards, and [`report`] prints the times beside their floor.
+
+mod books;
+mod load;
+mod network;
+mod plan;
+mod population;
+mod probes;
+mod report;
+
+use crate::calendar::Clock;
+use crate::deployment::processes::Processes;
+use network::Network;
+use plan::Plan;
+use population::Population;
+use probes::Probes;
+use report::{ProcessorTimes, Report};
+use std::time::Duration;
+use tests::harness::{self, number_from_env};
+
+/// The time limit of everything but the load. It only ends a run that hangs.
+const TIMEOUT: Duration = Duration::from_secs(1_200);
+
+#[test]
+#[ignore = "a benchmark, for optimised programs: scripts/whole-way.sh"]
+fn the_whole_way() {
+    let _lock = harness::lock_exclusive();
+    let plan = Plan {
+        rate: number_from_env("GONGJI_TEST_RATE", 500) as usize,
+        seconds: number_from_env("GONGJI_TEST_SECONDS", 60) as usize,
+        warm_up_seconds: 5,
+    };
+    let report = run(plan);
+    assert!(report.has_kept_leader, "the leader has changed, so the floor does not hold");
+    assert_eq!(report.bookings.len(), report.answers.len(), "every settlement must have aid");
+}
+
+/// Judges no time, because the machine may be busy.
+#[test]
+fn a_short_run_reaches_the_books() {
+    let _lock = harness::lock_shared();
+    let report = run(Plan { rate: 5, seconds: 2, warm_up_seconds: 1 });
+    assert_eq!(report.answers.len(), 10);
+    assert!(!report.bookings.is_empty(), "no settlement had aid");
+}
+
+/// Runs the benchmark, and prints its report. After a failure, the folder with the logs stays.
+fn run(plan: Plan) -> Report {
+    assert!(plan.rate > 0 && plan.seconds > 0, "the rate and the seconds must be at least 1");
+    let mut network = Network::new();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let limit = TIMEOUT + Duration::from_secs(plan.seconds as u64);
+    runtime.block_on(harness::within(limit, "the benchmark", measure(plan, &mut network)))
+}
+
+async fn measure(plan: Plan, network: &mut Network) -> Report {
+    // The system's folder for temporary files may be in memory, where a sync costs nothing.
+    let folder = tempfile::Builder::new().prefix("gongji-whole-way-").tempdir_in(env!("CARGO_TARGET_TMPDIR"));
+    let folder = folder.expect("a folder").keep();
+    eprintln!("starting the country in {}", folder.display());
+    let clock = Clock::default();
+    let (mut processes, ledger) =
+        Processes::start_with(&folder, &clock, &network::voters(), async |cluster| {
+            network.connect(cluster).await
+        })
+        .await;
+    network::place_leader(&processes.cluster).await;
+
+    let population = Population::new(plan, &clock);
+    population.register(&ledger, &clock).await;
+    for province in &population.provinces {
+        let own_node = ledger.addresses[network::node_of(province.code)].clone();
+        processes.install(&ledger, &[own_node], province, &population.hospitals).await;
+    }
+    processes.open().await;
+    eprintln!("{} families give their quotas", population.families.len());
+    population.enrol(&ledger).await;
+
+    let mut probes = Probes::new(network, &ledger, population.provinces[0].code, &folder).await;
+    let rest = tokio::time::sleep(Duration::from_secs(plan.warm_up_seconds as u64));
+    let ((), at_rest) = probes.during(rest).await;
+
+    eprintln!("measuring {} s after {} s of warm-up", plan.seconds, plan.warm_up_seconds);
+    let term = network::place_leader(&processes.cluster).await;
+    let first_day = clock.today();
+    let before = ProcessorTimes::read(&processes);
+    let (settlements, under_load) = probes.during(load::send(plan, &population, &clock)).await;
+    let cores = ProcessorTimes::read(&processes).cores_since(&before);
+    let has_kept_leader = network::leading_term(&processes.cluster).await == Some(term);
+
+    books::compare(&population, &ledger, &settlements, [first_day, clock.today()]).await;
+    let measured = &settlements[plan.warm_up_settlements()..];
+    let until_booked =
+        |settlement: &load::Settlement| Some(books::booked_at(&population, settlement)? - settlement.due);
+    let report = Report {
+        plan,
+        answers: measured.iter().map(|settlement| settlement.answered_at - settlement.due).collect(),
+        bookings: measured.iter().filter_map(until_booked).collect(),
+        aid: settlements.iter().map(|settlement| settlement.row.aid).sum(),
+        at_rest,
+        under_load,
+        cores,
+        has_kept_leader,
+    };
+    println!("{report}");
+    drop(processes);
+    std::fs::remove_dir_all(folder).expect("the folder is removed");
+    report
+}

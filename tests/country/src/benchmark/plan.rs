@@ -1,0 +1,44 @@
+//! The size of a run, and the numbers of hospitals and families that follow from it.
+
+/// The most settlements a second of one hospital. A node admits 200.
+const MAX_HOSPITAL_RATE: usize = 25;
+/// The id of a message has four digits for its number.
+const MAX_HOSPITAL_MESSAGES: usize = 10_000;
+/// The time between two settlements of a family. One is booked long before the next, so no account is contended.
+const FAMILY_PAUSE_SECONDS: usize = 4;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Plan {
+    /// The settlements of a second.
+    pub rate: usize,
+    pub seconds: usize,
+    /// The time before those seconds, in which connections are made. Its settlements are not measured.
+    pub warm_up_seconds: usize,
+}
+
+impl Plan {
+    pub fn warm_up_settlements(self) -> usize {
+        self.rate * self.warm_up_seconds
+    }
+
+    pub fn settlements(self) -> usize {
+        self.warm_up_settlements() + self.rate * self.seconds
+    }
+
+    /// An even number, so that both provinces have the same load.
+    pub fn hospitals(self) -> usize {
+        let for_rate = self.rate.div_ceil(MAX_HOSPITAL_RATE);
+        let for_ids = self.settlements().div_ceil(MAX_HOSPITAL_MESSAGES);
+        for_rate.max(for_ids).next_multiple_of(2)
+    }
+
+    /// The same number for each hospital.
+    pub fn families(self) -> usize {
+        (self.rate * FAMILY_PAUSE_SECONDS).next_multiple_of(self.hospitals())
+    }
+
+    /// The most settlements of one family.
+    pub fn rounds(self) -> usize {
+        self.settlements().div_ceil(self.families())
+    }
+}
