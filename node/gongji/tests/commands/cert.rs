@@ -49,6 +49,14 @@ async fn signing_says_what_a_name_allows_and_which_names_allow_less() {
 }
 
 #[tokio::test]
+async fn without_an_authority_the_error_names_its_flag() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let missing = dir.path().join("ca").display().to_string();
+    gongji(["cert", "sign", "auditor.csr", "auditor", "--ca", &missing]).await.failed(10, "try: --ca DIR");
+    gongji(["cert", "revoke", "auditor", "--ca", &missing]).await.failed(10, "try: --ca DIR");
+}
+
+#[tokio::test]
 async fn a_damaged_key_is_not_told_to_stay() {
     let dir = tempfile::tempdir().expect("a folder");
     let path = |name: &str| dir.path().join(name).display().to_string();
