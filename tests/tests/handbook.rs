@@ -82,6 +82,24 @@ fn the_examples_of_corrections_can_be_followed() {
 }
 
 #[test]
+fn the_page_on_sending_transactions_can_be_followed() {
+    run(async |seed| {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
+        let script = format!("{PRELUDE}{}", page_commands("submit"));
+        let folder = tempfile::tempdir().expect("a folder");
+        let mut command = server::command("timeout");
+        command.args(["100", "sh", "-eux", "-c", &script]).current_dir(root).env("TMPDIR", folder.path());
+        command.env("GONGJI", program::gongji()).env("DIR", folder.path().join("cluster"));
+        // The other tests of this file have the same seed, and may run at the same time.
+        command.env("PORT", port(seed.wrapping_add(100)).to_string()).env("GONGJI_LANG", "en");
+        let output = command.output().expect("sh runs");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success() && stdout.contains("unused quota: 280.00"), "{stdout}\n{stderr}");
+    });
+}
+
+#[test]
 fn the_chinese_drill_pays_with_aid_closes_a_month_and_restores_everything() {
     let folder = tempfile::tempdir().expect("a folder");
     let program = program::gongji();

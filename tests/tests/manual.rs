@@ -202,7 +202,13 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
         let afterwards = blocks("backup", "恢复之后", "sh");
         site.follow(41, &afterwards[0]).await;
         site.follow(OFFICE, &afterwards[1]).await;
-        let again = site.sh(OFFICE, "gongji submit --file aid.jsonl --addr 10.0.41.1:7701");
-        assert_eq!(again.matches(r#""repeated":true"#).count(), 3, "{again}");
+        let settle =
+            paying[1].lines().find(|line| line.starts_with("gongji send settle")).expect("the payment");
+        let father = &paid["beneficiary"];
+        let request_id = &paid["request_id"];
+        let again =
+            format!("father={father}; {settle} --request-id {request_id} --addr 10.0.41.1:7701 -o json");
+        let again = site.sh(OFFICE, &again);
+        assert!(again.contains(r#""repeated":true"#), "{again}");
     });
 }
