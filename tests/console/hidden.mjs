@@ -2,7 +2,7 @@
 // the pages read. `Leg.area,amount` stands for two fields. The fields inside a hidden field or path need no entry.
 
 export const HIDDEN_PATHS = {
-  'They serve programs that send transactions or follow the log.': '/v1/request-id /v1/receipts/{request_id} /v1/watch /v1/feed',
+  'They serve programs that send transactions or follow the log.': '/v1/request-id /v1/receipts/{request_id} /v1/watch /v1/feed /v1/events',
   'A proof is saved as a file, and checked from that file.': '/v1/proofs/{index}/{place} /v1/head',
   'The page of a person has these records from its lists.':
     '/v1/persons/{person}/balances /v1/applications/{application} /v1/areas/{area}/bookings/{reference}',
@@ -35,6 +35,7 @@ export const HIDDEN_FIELDS = {
   'They serve the programs of institutions. The payment shows them only as recorded.': 'Payment.request_id,booked_as',
   'They are shown once the hold has become a payment.': 'Hold.own_first,skipped,own_skipped,reason_text HeldLeg.relation,donor',
   'A hospital may not learn which relative it was.': 'Skipped.relation',
+  'It is the text for the app. A page has its own word for the reason.': 'Application.reason_text',
   'A page takes the explanation in its own language, and no advice.': 'ReasonText.en,hint_zh,hint_en',
   'The callers that pages name are agencies, and one without a code is the nation.': 'CallerAnswer.national,institution,person,auditor,node',
   'The counter needs the state, the amount and the deadline. `gongji query case` has the steps.':

@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs';
 
 /** @typedef {{paths: {[path: string]: any}, components: {schemas: {[name: string]: any}}}} Api */
 
-/** @returns {Api} */
-export const readApi = () => JSON.parse(readFileSync(new URL('../../docs/openapi.json', import.meta.url), 'utf8'));
+/** @returns {Api} The description, with the paths at which the pages ask for the same messages. */
+export const readApi = () =>
+  JSON.parse(readFileSync(new URL('../../docs/openapi.json', import.meta.url), 'utf8').replaceAll('"/v2/', '"/v1/'));
 
 /** @type {(schema: any) => string|undefined} The name of the message or enumeration of a field, or of its items. */
 const typeOf = schema => (schema?.items || schema)?.$ref?.split('/').pop();

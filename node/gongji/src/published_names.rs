@@ -96,6 +96,9 @@ fn paths_and_fields_of_http_are_published() {
             names.push(format!("{call} is {}", text(&operation["operationId"])));
         }
     }
+    // A node serves each of these paths below `/v1`, too.
+    let first_version: Vec<String> = names.iter().map(|name| name.replacen(" /v2/", " /v1/", 1)).collect();
+    names.extend(first_version);
     let schemas = &document["components"]["schemas"];
     for schema in keys(schemas) {
         names.extend(keys(&schemas[&schema]["properties"]).iter().map(|field| format!("{schema}.{field}")));

@@ -201,6 +201,9 @@ impl Service<http::Request<Body>> for LimitedRoutes {
             if let Some(node) = self.node {
                 identity = identity.within_method(path, node);
             }
+            if let Err(refused) = identity.require_person(path, request.headers()) {
+                return Box::pin(std::future::ready(Ok(refused.into_http())));
+            }
             request.extensions_mut().insert(identity);
         }
 

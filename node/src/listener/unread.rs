@@ -24,7 +24,9 @@ pub(super) const SMALL_BYTES: usize = 32 << 10;
 
 /// True for the paths at which clients send transactions, with gRPC or with JSON.
 pub(super) fn is_submission(path: &str) -> bool {
-    path.starts_with("/gongji.v1.Ledger/Submit") || path.starts_with("/v1/transactions")
+    ["/gongji.v1.Ledger/Submit", "/v1/transactions", "/v2/transactions"]
+        .iter()
+        .any(|start| path.starts_with(start))
 }
 
 /// The budgets that pay for unread responses, in bytes.

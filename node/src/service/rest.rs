@@ -5,19 +5,23 @@
 //! JSON. The call takes the same way as one from a gRPC client, with the same checks and limits.
 //!
 //! ```text
-//! GET /v1/months/2026-10/obligations?payer_province=32
+//! GET /v2/months/2026-10/obligations?payer_province=32
 //!     Query.ListObligations { month: "2026-10", payer_province: "32" }
 //! ```
 //!
-//! `docs/openapi.json` describes all routes. The tests make it from the same options. Requests that do not
-//! ask for everything get responses that never grow: see `compatibility`.
+//! Each route exists below `/v1`, as the options have it, and below `/v2`. They differ only in the form of their
+//! responses: see `compatibility`. `docs/openapi.json` describes `/v2`. The tests make it from the same options.
 
+mod applications;
 mod call;
 mod compatibility;
+mod feed_page;
 #[cfg(test)]
 mod limits;
 #[cfg(test)]
 mod openapi;
+#[cfg(test)]
+mod operations;
 mod response;
 mod stream;
 
@@ -26,8 +30,8 @@ use crate::trust::identity::Identity;
 use axum::Router;
 use axum::extract::{RawPathParams, Request};
 use axum::response::Response;
-use axum::routing::{get, post};
-use compatibility::ResponseForm;
+use axum::routing::{MethodRouter, get, post};
+use compatibility::{ResponseForm, in_all_versions};
 use futures::future::BoxFuture;
 use percent_encoding::percent_decode_str;
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, MethodDescriptor, ReflectMessage, Value};
@@ -38,8 +42,8 @@ use std::convert::Infallible;
 use std::net::IpAddr;
 use std::task::{Context, Poll};
 use tonic::body::Body;
+use tonic::codegen::http::StatusCode;
 use tonic::codegen::http::uri::Authority;
-use tonic::codegen::http::{HeaderMap, StatusCode};
 use tonic::codegen::{Service, http};
 use tonic::{Code, Status};
 use uuid::Uuid;
@@ -47,6 +51,12 @@ use wire::json::{self, JsonCodec, Malformed};
 
 /// The header that may carry the request id, in place of the body.
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
+/// The header with which a client resumes server-sent events.
+const LAST_EVENT_ID: &str = "last-event-id";
+/// The path that makes request ids.
+const REQUEST_ID_PATH: &str = "/v1/request-id";
+/// The path of the feed in pages, for clients that cannot read a response without an end.
+const FEED_PAGE_PATH: &str = "/v1/events";
 /// The text for a transaction without a request id.
 const MISSING_REQUEST_ID: &str = "is missing: GET /v1/request-id makes one. Store it before you send the transaction, and send the \
                      same one whenever you try again. Then nothing is paid twice";
@@ -56,28 +66,42 @@ const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 
 /// Creates the routes for reading. Their requests must come through a port, which authenticates the client.
 pub(crate) fn routes(services: &LimitedRoutes) -> Router {
-    let unknown = async |headers: HeaderMap| {
+    let unknown = async |request: Request| {
         let detail = "there is nothing at this path: /openapi.json has all of them";
-        response::error_response(ResponseForm::of(&headers), &Status::not_found(detail))
+        response::error_response(ResponseForm::of(&request), &Status::not_found(detail))
     };
     let description = async || ([("content-type", "application/json")], OPENAPI);
-    let new_id = async |headers: HeaderMap| {
+    let new_id = async |request: Request| {
         let id = json!({"request_id": Uuid::now_v7().to_string()});
-        response::json_response(ResponseForm::of(&headers), StatusCode::OK, &id)
+        response::json_response(ResponseForm::of(&request), StatusCode::OK, &id)
     };
-    let router = Router::new()
-        .route("/v1/{*path}", get(unknown))
-        .route("/v1/request-id", get(new_id))
-        .route("/openapi.json", get(description));
+    let for_feed = services.clone();
+    let feed_page = async move |request: Request| {
+        let form = ResponseForm::of(&request);
+        let page = handle_feed_page(for_feed, request).await;
+        page.map_or_else(
+            |status| response::error_response(form, &status),
+            |page| response::respond(form, &page),
+        )
+    };
+    let router = Router::new().route("/openapi.json", get(description));
+    let router = with_route(router, "/v1/{*path}", get(unknown));
+    let router = with_route(router, REQUEST_ID_PATH, get(new_id));
+    let router = with_route(router, FEED_PAGE_PATH, get(feed_page));
     paths("get").into_iter().fold(router, |router, (path, method)| {
         let services = services.clone();
         let handler = async move |parameters: RawPathParams, request: Request| {
-            let form = ResponseForm::of(request.headers());
+            let form = ResponseForm::of(&request);
             let response = handle_get(form, services, &method, &parameters, request).await;
             response.unwrap_or_else(|status| response::error_response(form, &status))
         };
-        router.route(&path, get(handler))
+        with_route(router, &path, get(handler))
     })
+}
+
+/// Adds a route below each version's prefix.
+fn with_route(router: Router, path: &str, handler: MethodRouter) -> Router {
+    in_all_versions(path).iter().fold(router, |router, path| router.route(path, handler.clone()))
 }
 
 /// Everything that clients may ask: gRPC, the routes for reading, and those for transactions.
@@ -92,14 +116,14 @@ impl ClientRoutes {
         let json = paths("post").into_iter().fold(routes(&services), |router, (path, method)| {
             let services = services.clone();
             let handler = async move |request: Request| {
-                let form = ResponseForm::of(request.headers());
+                let form = ResponseForm::of(&request);
                 let response = handle_post(services, &method, request).await;
                 response.map_or_else(
                     |status| response::error_response(form, &status),
                     |message| response::respond(form, &message),
                 )
             };
-            router.route(&path, post(handler))
+            with_route(router, &path, post(handler))
         });
         let json = json.fallback(unknown_path).method_not_allowed_fallback(unknown_method);
         ClientRoutes { grpc: services, json }
@@ -108,7 +132,7 @@ impl ClientRoutes {
 
 async fn unknown_path(request: Request) -> Response {
     let detail = format!("{} {} does not exist: see /openapi.json", request.method(), request.uri().path());
-    response::error_response(ResponseForm::of(request.headers()), &Status::not_found(detail))
+    response::error_response(ResponseForm::of(&request), &Status::not_found(detail))
 }
 
 async fn unknown_method(parameters: RawPathParams, request: Request) -> Response {
@@ -117,7 +141,7 @@ async fn unknown_method(parameters: RawPathParams, request: Request) -> Response
         return unknown_path(request).await;
     }
     let detail = format!("{} {} is not allowed: see /openapi.json", request.method(), request.uri().path());
-    response::method_not_allowed(ResponseForm::of(request.headers()), &detail)
+    response::method_not_allowed(ResponseForm::of(&request), &detail)
 }
 
 impl Service<http::Request<Body>> for ClientRoutes {
@@ -135,10 +159,10 @@ impl Service<http::Request<Body>> for ClientRoutes {
             return self.grpc.call(request);
         }
         let ClientRoutes { grpc, mut json } = self.clone();
+        let form = ResponseForm::of(&request);
         Box::pin(async move {
             // Some clients lose an answer that comes before they have sent their whole body.
             let (head, body) = request.into_parts();
-            let form = ResponseForm::of(&head.headers);
             let body = match grpc.read_body(Origin::of(&head.extensions), body).await {
                 Ok(body) => body,
                 Err(status) => return Ok(response::error_response(form, &status).map(Body::new)),
@@ -199,7 +223,7 @@ async fn handle_get(
     read_query(&mut message, request.uri())?;
 
     let is_subscription = matches!(method.name(), "Watch" | "Feed");
-    let last = request.headers().get("last-event-id").filter(|_| is_subscription);
+    let last = request.headers().get(LAST_EVENT_ID).filter(|_| is_subscription);
     let last = last.map(|last| stream::LastEvent::parse(last, method.name() == "Feed")).transpose()?;
     if let Some(last) = last {
         message.set_field_by_name("from_index", Value::U64(last.from_index));
@@ -216,9 +240,25 @@ async fn handle_get(
     }
     match method.name() {
         "Watch" => stream::watch(form, messages).await,
-        "Feed" => stream::feed(messages, last).await,
+        "Feed" => stream::feed(form, messages, last).await,
         _ => stream::rows(form, messages).await,
     }
+}
+
+/// The method behind [`FEED_PAGE_PATH`].
+fn feed_method() -> MethodDescriptor {
+    let service = json::POOL.get_service_by_name("gongji.v1.Ledger");
+    let method = service.and_then(|service| service.methods().find(|method| method.name() == "Feed"));
+    method.expect("the API has a feed")
+}
+
+/// Opens the feed, and closes it after one page.
+async fn handle_feed_page(services: LimitedRoutes, request: Request) -> Result<DynamicMessage, Status> {
+    let method = feed_method();
+    let mut message = DynamicMessage::new(method.input());
+    read_query(&mut message, request.uri())?;
+    let messages = call::call(services, &method, &message, request.into_parts().0).await?;
+    feed_page::read(messages).await
 }
 
 /// Calls a method with the transactions in the body of a request. A single transaction is the whole body.

@@ -17,7 +17,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
-use tonic::codegen::http::{Extensions, HeaderValue};
+use tonic::codegen::http::{Extensions, HeaderMap, HeaderValue};
 use tonic::metadata::MetadataMap;
 
 /// A node's id is its province's code times this number, plus its incarnation.
@@ -119,6 +119,32 @@ const PUBLIC_METHODS: &[&str] = &[
     "/grpc.reflection.v1.ServerReflection/",
     "/grpc.reflection.v1alpha.ServerReflection/",
 ];
+
+/// The queries for the records of persons. They find nothing for the app unless it names a person.
+const PERSONAL_QUERIES: &[&str] = &[
+    "FindPayment",
+    "GetApplication",
+    "GetBalances",
+    "GetBooking",
+    "GetCase",
+    "GetHold",
+    "GetOffer",
+    "GetPayment",
+    "GetPerson",
+    "GetRefund",
+    "GetRelation",
+    "GetSpendable",
+    "ListApplications",
+    "ListBookings",
+    "ListGrants",
+    "ListPayments",
+    "ListRelations",
+];
+
+/// True for the name of a query for the records of persons.
+pub(crate) fn is_personal_query(method: &str) -> bool {
+    PERSONAL_QUERIES.contains(&method)
+}
 
 /// True if a pattern names this method, or its whole service.
 fn matches_method(pattern: &str, path: &str) -> bool {
@@ -269,6 +295,17 @@ impl Identity {
             return Ok(());
         }
         Err(status::status(Reason::MethodNotYours, &format!("{self} may not call {path} here")))
+    }
+
+    /// Refuses a query of the app that does not say for whom it asks. Every record would seem to be missing.
+    pub(crate) fn require_person(&self, path: &str, headers: &HeaderMap) -> Result<(), Status> {
+        let is_needed =
+            self.is_app() && path.strip_prefix("/gongji.v1.Query/").is_some_and(is_personal_query);
+        if is_needed && !headers.contains_key(proto::PERSON) {
+            let problem = "is missing: the app sends this header with the id of the person for whom it asks";
+            return Err(status::bad_field(proto::PERSON, problem));
+        }
+        Ok(())
     }
 
     /// The identity within a call. Only the names count that may call the method. Otherwise, one name could open

@@ -50,7 +50,7 @@ impl Http {
         read(self.request("GET", path, &[], "").await).await
     }
 
-    async fn post(&mut self, path: &str, headers: &[(&str, &str)], body: &Value) -> (u16, Value) {
+    pub async fn post(&mut self, path: &str, headers: &[(&str, &str)], body: &Value) -> (u16, Value) {
         read(self.request("POST", path, headers, body.to_string()).await).await
     }
 }

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// About ten seconds.
 const REQUESTS: usize = 10_000;
 /// The media type of the answers that are described.
-const DESCRIBED: &str = "application/vnd.gongji+json";
+const DESCRIBED: &str = "application/json";
 /// Numbers that `gongji.v1` allows for an answer without a decision.
 const BUSY: [u16; 2] = [503, 504];
 
@@ -210,7 +210,7 @@ async fn fuzz_http() {
         }
         let address = format!("{address}?{}", query.trim_start_matches('&'));
         let request = format!("{method} {address} {body}");
-        let response = http.request(&method.to_uppercase(), &address, &[("accept", DESCRIBED)], body).await;
+        let response = http.request(&method.to_uppercase(), &address, &[], body).await;
         let code = response.status().as_u16();
         tried.insert(path);
         if response.headers()["content-type"] == "text/event-stream" {

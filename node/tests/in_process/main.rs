@@ -1,6 +1,7 @@
 //! Nodes in this process over real files and real sockets, called through the SDK.
 
 mod accounts;
+mod app;
 mod batch_results;
 mod console;
 mod corrections;

@@ -14,26 +14,26 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.openapitools.client.ApiClient;
-import org.openapitools.client.api.DefaultApi;
+import org.openapitools.client.api.PersonsApi;
+import org.openapitools.client.api.TransactionsApi;
 import org.openapitools.client.model.*;
 
 public class Pay {
     public static void main(String[] arguments) throws Exception {
-        ApiClient client = new ApiClient().setHttpClientBuilder(HttpClient.newBuilder().sslContext(certificates()));
+        ApiClient client = new ApiClient().setHttpClientBuilder(HttpClient.newBuilder().sslContext(certificates("certs", "client")));
         client.updateBaseUri(arguments[0]);
-        client.setResponseInterceptor(answer -> same(answer.headers().firstValue("content-type").get(), "application/vnd.gongji+json"));
-        DefaultApi api = new DefaultApi(client);
+        TransactionsApi api = new TransactionsApi(client);
 
         Settle settle = new Settle().beneficiary(arguments[1]).institution("H41010000001").amount("98.60");
         Transaction payment = new Transaction().caller(new Caller().institution("H41010000001")).settle(settle);
         String key = api.newRequestId().getRequestId();
         for (boolean repeated : new boolean[] {false, true}) {
-            Result result = api.submit(payment, key).getResult();
+            Result result = api.submit(payment, key, null, null, null).getResult();
             same(result.getOutcome(), "OUTCOME_DONE");
             same(result.getRepeated(), repeated);
             same(result.getEvents().get(0).getSettled().getOwn(), "98.60");
         }
-        same(api.getBalances(arguments[1], null, null, null).getBalances().getTotal(), "1.40");
+        same(new PersonsApi(client).getBalances(arguments[1], null, null, null, null, null).getBalances().getTotal(), "1.40");
     }
 
     static void same(Object found, Object wanted) {
@@ -42,13 +42,13 @@ public class Pay {
         }
     }
 
-    static SSLContext certificates() throws Exception {
+    static SSLContext certificates(String folder, String name) throws Exception {
         CertificateFactory reader = CertificateFactory.getInstance("X.509");
         KeyStore store = KeyStore.getInstance("JKS");
         store.load(null);
-        store.setCertificateEntry("ca", reader.generateCertificate(new FileInputStream("certs/ca.crt")));
-        byte[] key = Base64.getMimeDecoder().decode(Files.readString(Path.of("certs/client.key")).replaceAll("-----.*-----", ""));
-        Certificate[] chain = reader.generateCertificates(new FileInputStream("certs/client.crt")).toArray(new Certificate[0]);
+        store.setCertificateEntry("ca", reader.generateCertificate(new FileInputStream(folder + "/ca.crt")));
+        byte[] key = Base64.getMimeDecoder().decode(Files.readString(Path.of(folder, name + ".key")).replaceAll("-----.*-----", ""));
+        Certificate[] chain = reader.generateCertificates(new FileInputStream(folder + "/" + name + ".crt")).toArray(new Certificate[0]);
         store.setKeyEntry("own", KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(key)), new char[0], chain);
         KeyManagerFactory own = KeyManagerFactory.getInstance("SunX509");
         own.init(store, new char[0]);

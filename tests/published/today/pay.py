@@ -6,7 +6,8 @@ from importlib import import_module
 
 made, models = import_module("made"), import_module("made.models")
 submit, new_id, balances = (
-    import_module(f"made.api.default.{name}") for name in ("submit", "new_request_id", "get_balances")
+    import_module(f"made.api.{name}")
+    for name in ("transactions.submit", "transactions.new_request_id", "persons.get_balances")
 )
 address, person = sys.argv[1:]
 trust = ssl.create_default_context(cafile="certs/ca.crt")

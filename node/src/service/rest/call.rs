@@ -14,6 +14,10 @@ const GRPC_TIMEOUT: &str = "15S";
 /// The header of a gRPC message: one byte for compression, and four for the length.
 const FRAME_HEADER_BYTES: usize = 5;
 
+/// The headers that become metadata of the call.
+pub(super) const METADATA: [&str; 5] =
+    [proto::PERSON, proto::FILTER, proto::STAFF, proto::APPROVER, proto::ON_BEHALF_OF];
+
 /// The messages of a response.
 pub(super) struct ResponseMessages {
     body: Body,
@@ -43,7 +47,7 @@ pub(super) async fn call(
     if !method.is_server_streaming() {
         headers.insert("grpc-timeout", http::HeaderValue::from_static(GRPC_TIMEOUT));
     }
-    for name in [proto::PERSON, proto::FILTER, proto::STAFF, proto::APPROVER, proto::ON_BEHALF_OF] {
+    for name in METADATA {
         if let Some(value) = http_request.headers.get(name) {
             headers.insert(name, value.clone());
         }

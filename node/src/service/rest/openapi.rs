@@ -1,8 +1,8 @@
 //! Writes `docs/openapi.json` from the routes and the descriptors of the API, and checks that it is current.
 
-use super::compatibility::{self, ResponseForm};
+use super::compatibility::{self, in_current_version};
 use super::limits::Limits;
-use super::{IDEMPOTENCY_KEY, paths};
+use super::{FEED_PAGE_PATH, REQUEST_ID_PATH, applications, feed_method, operations, paths};
 use prost_reflect::{
     EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, MethodDescriptor,
 };
@@ -12,10 +12,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::{env, fs};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/openapi.json");
-const DESCRIPTION: &str = "Submits transactions to the ledger and reads it, with JSON. docs/http.md shows the first steps. \
+const DESCRIPTION: &str = "Submits transactions to the ledger and reads it, with JSON. docs/http.md shows the first steps, and docs/app.md those of the app. \
     Every connection needs a client certificate. Status 200 means that the answer is final, also if it is a refusal. \
     After any other status, or without an answer, send the same transaction again with the same request id: it is \
     never done twice. Later versions add fields and enum values to answers: ignore what you do not know.";
+const FEED_PAGE: &str = "The next events of `Feed`, as one answer. It comes at once, also without events. Ask again with its \
+    `next` as `from_index`: at once if that is not above `committed`, and otherwise after a pause.";
+const PENDING: &str = "The transaction has made an application (event `application_made`), and no quota is set. The \
+    donor's province funds or declines it: see GetApplication. In a forecast, this says nothing about the donor's balance.";
 
 /// The comment of an element in a proto file, on one line.
 fn comment(file: &FileDescriptor, path: &[i32]) -> String {
@@ -102,9 +106,12 @@ impl Schemas {
         let mut properties = Map::new();
         for field in message.fields() {
             properties.insert(field.name().into(), self.field(&field, side));
-            if field.kind().as_enum().is_some_and(|enumeration| enumeration.name() == "Reason")
-                && !field.is_list()
-            {
+            let has_texts = |enumeration: &EnumDescriptor| match enumeration.name() {
+                "Reason" => true,
+                "DeclineReason" => side == Side::Answer,
+                _ => false,
+            };
+            if field.kind().as_enum().is_some_and(has_texts) && !field.is_list() {
                 properties.insert("reason_text".into(), json!({"$ref": "#/components/schemas/ReasonText"}));
             }
         }
@@ -153,7 +160,9 @@ impl Schemas {
         });
         let description = comment(&enumeration.parent_file(), enumeration.path());
         let more = if side == Side::Answer { " Later versions may add values." } else { "" };
-        let about = about.collect::<Vec<_>>().join("\n");
+        let pending =
+            (enumeration.name() == "Outcome").then(|| format!("{}: {PENDING}", applications::PENDING));
+        let about = about.chain(pending).collect::<Vec<_>>().join("\n");
         let mut schema = json!({"type": "string", "description": format!("{description}{more}\n\n{about}")});
         if side == Side::Request {
             schema["enum"] = variants().map(|variant| Value::from(variant.name())).collect();
@@ -168,11 +177,9 @@ fn extend(schema: &mut Value, more: Option<Value>) {
     more.for_each(|(name, value)| schema[name] = value.clone());
 }
 
-/// The content of an answer in both forms. Generated clients ask for the first one.
-fn both_forms(schema: &Value) -> Value {
-    let forms = [ResponseForm::Open, ResponseForm::Closed]
-        .map(|form| (form.media_type().to_owned(), json!({"schema": schema})));
-    Map::from_iter(forms).into()
+/// The content of a request or an answer.
+fn json_content(schema: &Value) -> Value {
+    json!({"application/json": {"schema": schema}})
 }
 
 /// The parameters in the query: all plain fields that are not in the path, also those of inner messages.
@@ -228,28 +235,27 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     let mut found = Vec::new();
     if !is_post {
         parameters(schemas, &method.input(), "", path, &mut found);
-    } else if method.name() == "Submit" {
-        let mut schema = json!({"type": "string"});
-        extend(&mut schema, Some(schemas.limits.of_parameter("request_id").into()));
-        found.push(json!({
-            "name": "Idempotency-Key", "in": "header", "required": false, "schema": schema,
-            "description": "The request id, if the body has none.",
-        }));
-        assert_eq!(IDEMPOTENCY_KEY, "idempotency-key");
     }
-    let content = |kind: &str, schema: Value| json!({kind: {"schema": schema}});
+    let is_feed_page = path == FEED_PAGE_PATH;
+    let is_second = path.contains("/areas/{area}/days") || path.contains("/areas/{area}/accounts");
+    let mut id = format!("{}{}", method.name(), if is_second { "OfArea" } else { "" });
+    let mut description = comment(&method.parent_service().parent_file(), method.path());
+    if is_feed_page {
+        id = "ListEvents".into();
+        description = FEED_PAGE.into();
+    }
+    found.extend(operations::headers(&id, method, &schemas.limits));
     // Tools differ in whether this schema is that of the stream or of an event, so it has no type.
-    let events = |text: &str| content("text/event-stream", json!({"description": text}));
-    let answer = match method.name() {
+    let events = |text: &str| json!({"text/event-stream": {"schema": {"description": text}}});
+    let answer = match id.as_str() {
         "Watch" => events("Each event has an Entry as data, and its log index as id."),
         "Feed" => events("Each event has a FeedEvent as data, and its id as id."),
-        _ => both_forms(&schemas.value(&Kind::Message(method.output()), Side::Answer)),
+        _ => json_content(&schemas.value(&Kind::Message(method.output()), Side::Answer)),
     };
-    let is_second = path.contains("/areas/{area}/days") || path.contains("/areas/{area}/accounts");
-    let id = format!("{}{}", method.name(), if is_second { "OfArea" } else { "" });
     let mut operation = json!({
         "operationId": id,
-        "description": comment(&method.parent_service().parent_file(), method.path()),
+        "tags": [operations::tag(&id)],
+        "description": description,
         "parameters": found,
         "responses": {
             "200": {"description": "The answer.", "content": answer},
@@ -258,7 +264,7 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     });
     if is_post {
         let body = single.map_or_else(|| Kind::Message(method.input()), |field| field.kind());
-        let content = content("application/json", schemas.value(&body, Side::Request));
+        let content = json_content(&schemas.value(&body, Side::Request));
         operation["requestBody"] = json!({"required": true, "content": content});
     }
     operation
@@ -275,8 +281,11 @@ struct Route {
 fn routes(file: &str) -> Vec<Route> {
     let gets = paths("get").into_iter().map(|(path, method)| Route { path, method, is_post: false });
     let posts = paths("post").into_iter().map(|(path, method)| Route { path, method, is_post: true });
-    let mut routes: Vec<Route> = gets.chain(posts).collect();
-    routes.sort_by_key(|Route { path, .. }| file.find(&format!("\"{path}\": {{")).unwrap_or(usize::MAX));
+    let feed_page = Route { path: FEED_PAGE_PATH.into(), method: feed_method(), is_post: false };
+    let mut routes: Vec<Route> = gets.chain(posts).chain([feed_page]).collect();
+    routes.sort_by_key(|Route { path, .. }| {
+        file.find(&format!("\"{}\": {{", in_current_version(path))).unwrap_or(usize::MAX)
+    });
     routes
 }
 
@@ -297,16 +306,17 @@ fn document(routes: &[Route]) -> Value {
     for Route { path, method, is_post } in routes {
         let operation = operation(&mut schemas, path, method, *is_post);
         let verb = if *is_post { "post" } else { "get" };
-        paths.insert(path.clone(), json!({verb: operation}));
+        paths.insert(in_current_version(path), json!({verb: operation}));
     }
     let text = json!({"type": "string"});
     let id = json!({"type": "object", "properties": {"request_id": text}, "required": ["request_id"], "additionalProperties": true});
     let responses = json!({
-        "200": {"description": "The request id.", "content": both_forms(&id)},
+        "200": {"description": "The request id.", "content": json_content(&id)},
         "default": {"$ref": "#/components/responses/Error"},
     });
-    paths.insert("/v1/request-id".into(), json!({"get": {
-        "operationId": "NewRequestId", "description": "Makes a new request id.", "parameters": [], "responses": responses,
+    paths.insert(in_current_version(REQUEST_ID_PATH), json!({"get": {
+        "operationId": "NewRequestId", "tags": [operations::tag("NewRequestId")], "description": "Makes a new request id.",
+        "parameters": [], "responses": responses,
     }}));
     // A response is no part of the schemas of others, so this needs them all.
     for name in ["gongji.v1.Entry", "gongji.v1.FeedEvent"] {
@@ -345,12 +355,13 @@ fn document(routes: &[Route]) -> Value {
         "openapi": "3.1.0",
         "info": {"title": "gongji", "version": env!("CARGO_PKG_VERSION"), "description": DESCRIPTION, "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"}},
         "security": [{"certificate": []}],
+        "tags": operations::tags(),
         "paths": paths,
         "components": {
             "securitySchemes": {"certificate": {"type": "mutualTLS"}},
             "responses": {"Error": {
                 "description": "There is no final answer. Send a transaction again with the same request id, unless the error names a mistake in it.",
-                "content": both_forms(&json!({
+                "content": json_content(&json!({
                     "type": "object", "required": ["error"], "additionalProperties": true,
                     "properties": {
                         "error": {"$ref": "#/components/schemas/Error"},
@@ -378,4 +389,10 @@ fn the_description_of_the_routes_is_current() {
         "docs/openapi.json is old: {differs:?}\nUPDATE_GOLDENFILES=1 cargo test --workspace --lib openapi writes it"
     );
     assert!(found.contains(Reason::BalanceExceeded.as_str_name()), "no schemas");
+    for header in super::call::METADATA.into_iter().chain([super::IDEMPOTENCY_KEY, super::LAST_EVENT_ID]) {
+        assert!(
+            found.to_lowercase().contains(&format!("\"name\": \"{header}\"")),
+            "no operation has {header}"
+        );
+    }
 }

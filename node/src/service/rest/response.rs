@@ -30,7 +30,7 @@ pub(super) fn respond(form: ResponseForm, message: &DynamicMessage) -> Response 
     let mut body = json::write(message, false);
     add_reason_texts(&mut body);
     let Some(reason) = provisional_reason(&body) else {
-        form.restrict(message.descriptor().name(), &mut body);
+        form.adapt(message.descriptor().name(), &mut body);
         return json_response(form, StatusCode::OK, &body);
     };
     let (mut code, mut error) = error_to_json(&status::status(reason, ""));
@@ -43,7 +43,7 @@ pub(super) fn respond(form: ResponseForm, message: &DynamicMessage) -> Response 
     body["error"] = error;
     let results = body["results"].as_array().into_iter().flatten();
     let retry_after = results.filter_map(|result| result["retry_after_ms"].as_u64()).max();
-    form.restrict("ErrorAnswer", &mut body);
+    form.adapt("ErrorAnswer", &mut body);
     with_retry_after(json_response(form, code, &body), retry_after.map(Duration::from_millis))
 }
 
@@ -51,7 +51,7 @@ pub(super) fn respond(form: ResponseForm, message: &DynamicMessage) -> Response 
 pub(super) fn error_response(form: ResponseForm, status: &Status) -> Response {
     let (code, error) = error_to_json(status);
     let mut body = json!({"error": error});
-    form.restrict("ErrorAnswer", &mut body);
+    form.adapt("ErrorAnswer", &mut body);
     with_retry_after(json_response(form, code, &body), status::pause_of(status))
 }
 

@@ -61,10 +61,15 @@ pub(super) async fn watch(form: ResponseForm, messages: ResponseMessages) -> Res
 }
 
 /// Sends each event of a feed as a server-sent event with its own id. The index of the last whole entry
-/// follows as an id alone. The first release had no feed, so it always has the open form.
-pub(super) async fn feed(messages: ResponseMessages, last: Option<LastEvent>) -> Result<Response, Status> {
+/// follows as an id alone. The first release had no feed, so it never has the closed form.
+pub(super) async fn feed(
+    form: ResponseForm,
+    messages: ResponseMessages,
+    last: Option<LastEvent>,
+) -> Result<Response, Status> {
+    let form = if form == ResponseForm::Closed { ResponseForm::Open } else { form };
     let last_seen = last.and_then(|last| last.within);
-    server_sent_events(ResponseForm::Open, messages, move |message| feed_events(message, last_seen)).await
+    server_sent_events(form, messages, move |message| feed_events(form, message, last_seen)).await
 }
 
 /// Sends a text for each message, and an error as the last event.
@@ -86,7 +91,7 @@ async fn server_sent_events(
                 // The next call ends the response.
                 Err(status) => {
                     let mut text = json!({"error": error_to_json(&status).1});
-                    form.restrict("ErrorAnswer", &mut text);
+                    form.adapt("ErrorAnswer", &mut text);
                     Some((format!("event: error\ndata: {text}\n\n"), (Some(Ok(None)), messages)))
                 }
             }
@@ -101,9 +106,10 @@ fn parse_u64(value: &Value) -> u64 {
 }
 
 /// Writes the events of a `FeedResponse` that follow the last one that the client has seen.
-fn feed_events(message: &DynamicMessage, last_seen: Option<EventId>) -> String {
+fn feed_events(form: ResponseForm, message: &DynamicMessage, last_seen: Option<EventId>) -> String {
     let mut message = json::write(message, false);
     add_reason_texts(&mut message);
+    form.adapt("FeedResponse", &mut message);
     let mut text = String::new();
     for event in message["events"].as_array().into_iter().flatten() {
         let id = event["id"].as_str().unwrap_or_default();
@@ -128,7 +134,7 @@ fn watch_event(form: ResponseForm, message: &DynamicMessage) -> String {
     }
     add_reason_texts(&mut message);
     let entry = &mut message["entry"];
-    form.restrict("Entry", entry);
+    form.adapt("Entry", entry);
     format!("id: {}\ndata: {entry}\n\n", parse_u64(&entry["index"]))
 }
 
@@ -146,7 +152,7 @@ pub(super) async fn rows(form: ResponseForm, mut messages: ResponseMessages) -> 
             Ok(message) => (json::write(&message, false), message.descriptor()),
             Err(status) => return Some((Err(io::Error::other(status)), None)),
         };
-        form.restrict(kind.name(), &mut message);
+        form.adapt(kind.name(), &mut message);
         let mut text = String::new();
         for row in message["rows"].take().as_array().into_iter().flatten() {
             text += &format!("{separator}{row}");

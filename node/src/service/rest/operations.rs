@@ -1,0 +1,126 @@
+//! The tags and the headers of the operations in `docs/openapi.json`.
+
+use super::limits::Limits;
+use crate::trust::identity::is_personal_query;
+use prost_reflect::MethodDescriptor;
+use serde_json::{Value, json};
+
+/// A group of operations. Generators make a class or a module of it, so an operation has only one.
+struct Tag {
+    name: &'static str,
+    description: &'static str,
+    /// Their ids, with spaces between them.
+    operations: &'static str,
+}
+
+const TAGS: &[Tag] = &[
+    Tag {
+        name: "Transactions",
+        description: "Everything that changes the ledger. The app sends `enrol_and_propose`, `set_quota` and \
+            `release_relation`. An institution sends `settle`, `refund` and `reverse`.",
+        operations: "NewRequestId Submit SubmitBatch Forecast GetReceipt",
+    },
+    Tag {
+        name: "Persons",
+        description: "The records of a person: relatives, quotas, applications and history.",
+        operations: "GetPerson GetBalances GetSpendable ListRelations GetRelation ListApplications GetApplication \
+            ListGrants ListPayments ListBookings GetOffer GetCase",
+    },
+    Tag {
+        name: "Payments",
+        description: "Payments, holds and refunds, and the reconciliation of a day.",
+        operations: "GetPayment FindPayment GetHold GetRefund Reconcile ReconcileOfArea",
+    },
+    Tag {
+        name: "Events",
+        description: "What the ledger decides, in its order.",
+        operations: "ListEvents Feed Watch",
+    },
+    Tag {
+        name: "Accounts",
+        description: "The accounts of an area or a province, for a comparison with its own book.",
+        operations: "ListAccounts ListAccountsOfArea ListBookAccounts GetBooking",
+    },
+    Tag {
+        name: "Clearing",
+        description: "What areas and provinces owe one another for a month.",
+        operations: "GetPeriod ListObligations ListMovements ListClearing ListProvinceClearing ListPositions GetFund \
+            GetStatistics",
+    },
+    Tag {
+        name: "Registers",
+        description: "The settings of the scheme.",
+        operations: "GetPolicy GetProvince GetArea GetInstitution GetTariff GetCalendar",
+    },
+    Tag {
+        name: "Audit",
+        description: "Proofs and senders of decisions.",
+        operations: "Prove GetHead GetDecision ListDecisions",
+    },
+    Tag {
+        name: "Cluster",
+        description: "The nodes and their activity.",
+        operations: "ServerInfo Status GetActivity",
+    },
+];
+
+/// The list of all tags.
+pub(super) fn tags() -> Value {
+    TAGS.iter().map(|tag| json!({"name": tag.name, "description": tag.description})).collect()
+}
+
+/// The tag of an operation.
+pub(super) fn tag(id: &str) -> &'static str {
+    let found = TAGS.iter().find(|tag| tag.operations.split(' ').any(|operation| operation == id));
+    found.unwrap_or_else(|| panic!("add {id} to a tag in {}", file!())).name
+}
+
+/// The headers that the node reads for an operation. Each is for some clients only, so none is required.
+pub(super) fn headers(id: &str, method: &MethodDescriptor, limits: &Limits) -> Vec<Value> {
+    let mut headers = Vec::new();
+    let mut add = |name: &str, mut schema: Value, description: &str| {
+        schema["type"] = "string".into();
+        headers.push(json!({"name": name, "in": "header", "required": false, "description": description, "schema": schema}));
+    };
+    if matches!(id, "Submit" | "Forecast") {
+        add(
+            "Idempotency-Key",
+            limits.of_parameter("request_id").into(),
+            "The request id, if the body has none.",
+        );
+    }
+    if matches!(id, "Submit" | "SubmitBatch") {
+        let login = json!({"pattern": "^[A-Za-z0-9._-]{1,32}$"});
+        add(proto::STAFF, login.clone(), "For agencies: the login of the clerk for whom the program sends.");
+        add(proto::APPROVER, login, "For agencies and their staff: the login of the clerk who has approved.");
+    }
+    let person = match id {
+        "Feed" | "ListEvents" => {
+            Some("For the app: the person whose events it wants. Without it, it gets those of all persons.")
+        }
+        "Watch" | "Prove" | "GetActivity" => Some("For the app: the person for whom it asks."),
+        _ if is_personal_query(method.name()) => Some("Required of the app: the person for whom it asks."),
+        _ => None,
+    };
+    if let Some(description) = person {
+        add(proto::PERSON, limits.of_parameter("person").into(), description);
+    }
+    if id == "Watch" {
+        let party = json!({"pattern": format!("^{}$", proto::BY_PARTY)});
+        add(proto::FILTER, party, "`party` adds the decisions of other callers that concern the client.");
+    }
+    if matches!(id, "Watch" | "Feed") {
+        let pattern = if id == "Feed" { "^[0-9]{1,18}(-[0-9]{1,9}-[0-9]{1,9})?$" } else { "^[0-9]{1,18}$" };
+        add(
+            "Last-Event-ID",
+            json!({"pattern": pattern}),
+            "The last id that the client has received. It replaces `from_index`.",
+        );
+    }
+    add(
+        proto::ON_BEHALF_OF,
+        json!({}),
+        "For a desk: the clerk or reader whose rights apply, such as `staff/320500/li.na`.",
+    );
+    headers
+}

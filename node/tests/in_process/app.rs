@@ -1,0 +1,111 @@
+//! The app's calls over HTTP, with its own certificate, for a donor whose account is kept outside.
+
+use crate::family::{DAUGHTER, FATHER, bind, yuan};
+use crate::feed::Fixture;
+use crate::http::{Http, read};
+use crate::nation::connect;
+use client::{Caller, DeclineReason};
+use rustls::version::TLS13;
+use serde_json::{Value, json};
+
+const HERS: (&str, &str) = ("gongji-person", DAUGHTER);
+const ALL_FIELDS: (&str, &str) = ("accept", "application/vnd.gongji+json");
+
+/// Returns a ledger in which the daughter has bound her father, the app's connection, and their relation.
+async fn bound() -> (Fixture, Http, String) {
+    let scene = Fixture::new().await;
+    bind(&scene.cluster, yuan("100.00")).await;
+    scene.keep_outside().await;
+    let folder = scene.nation.certificate("app", &["platform"]);
+    let stream = connect(&scene.nation, scene.cluster.node.api_address(), &TLS13, Some(&folder)).await;
+    let mut app = Http::over(stream.expect("a connection")).await;
+    let list = hers(&mut app, &format!("/v2/persons/{DAUGHTER}/relations?side=SIDE_DONOR")).await;
+    let relation = list["relations"][0]["relation"].as_str().expect("a relation").to_owned();
+    (scene, app, relation)
+}
+
+async fn hers(app: &mut Http, path: &str) -> Value {
+    let (code, answer) = read(app.request("GET", path, &[HERS], "").await).await;
+    assert_eq!(code, 200, "{path}: {answer}");
+    answer
+}
+
+fn set_quota(scene: &Fixture, relation: &str) -> Value {
+    let id = scene.cluster.id().to_string();
+    json!({"request_id": id, "caller": {"person": DAUGHTER}, "set_quota": {"relation": relation, "amount": "400.00"}})
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_app_is_told_to_name_its_person() {
+    let (scene, mut app, relation) = bound().await;
+    let paths = [
+        format!("/v1/persons/{DAUGHTER}/balances"),
+        format!("/v2/persons/{DAUGHTER}/balances"),
+        format!("/v2/persons/{DAUGHTER}/relations?side=SIDE_DONOR"),
+        format!("/v2/relations/{relation}"),
+        // The error does not tell whether a record exists.
+        "/v2/relations/1-7".to_owned(),
+    ];
+    for path in paths {
+        let (code, answer) = app.get(&path).await;
+        let field = &answer["error"]["details"][1]["fieldViolations"][0]["field"];
+        assert_eq!((code, field), (400, &json!("gongji-person")), "{path}: {answer}");
+    }
+    let his = format!("/v2/persons/{FATHER}/balances");
+    assert_eq!(read(app.request("GET", &his, &[HERS], "").await).await.0, 404);
+    assert_eq!(app.get("/v2/policy").await.0, 200);
+    assert_eq!(app.get("/v2/events").await.0, 200);
+    scene.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_application_is_pending_and_earlier_clients_get_what_they_got() {
+    let (scene, mut app, relation) = bound().await;
+    let transaction = set_quota(&scene, &relation);
+    for call in ["transactions:forecast", "transactions"] {
+        let current = app.post(&format!("/v2/{call}"), &[], &transaction).await.1["result"].take();
+        assert_eq!(current["outcome"], "OUTCOME_PENDING", "{call}");
+        assert_eq!(current["events"][0]["application_made"]["amount"], "400.00");
+        let open = app.post(&format!("/v1/{call}"), &[ALL_FIELDS], &transaction).await.1["result"].take();
+        assert_eq!(open["outcome"], "OUTCOME_DONE");
+        assert_eq!(open["events"][0]["application_made"]["amount"], "400.00");
+        let closed = app.post(&format!("/v1/{call}"), &[], &transaction).await.1["result"].take();
+        assert_eq!((&closed["outcome"], &closed["events"]), (&json!("OUTCOME_DONE"), &json!([{}])));
+    }
+    let batch = app.post("/v2/transactions:batch", &[], &json!({"transactions": [transaction]})).await.1;
+    let result = &batch["results"][0];
+    assert_eq!(result["outcome"], "OUTCOME_PENDING");
+
+    let application = result["events"][0]["application_made"]["application"].as_str().expect("an id");
+    let jiangsu = scene.cluster.acting_as(Caller::province("32"));
+    scene.cluster.done(jiangsu.decline_application(application, DeclineReason::AccountBlocked)).await;
+    let current = hers(&mut app, &format!("/v2/applications/{application}")).await;
+    assert_eq!(current["application"]["reason_text"]["zh"], "个人账户已止付");
+    let earlier = hers(&mut app, &format!("/v1/applications/{application}")).await;
+    assert_eq!(earlier["application"].get("reason_text"), None);
+    scene.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_pages_of_the_feed_have_each_event_once() {
+    let (scene, mut app, relation) = bound().await;
+    let mut next = hers(&mut app, "/v2/events").await["next"].take();
+    for _ in 0..3 {
+        let result =
+            app.post("/v2/transactions", &[], &set_quota(&scene, &relation)).await.1["result"].take();
+        let index = result["index"].as_str().and_then(|index| index.parse::<u64>().ok()).expect("an index");
+        let mut made = Vec::new();
+        while let Some(from) =
+            next.as_str().filter(|from| from.parse::<u64>().is_ok_and(|from| from <= index))
+        {
+            let mut page = hers(&mut app, &format!("/v2/events?from_index={from}")).await;
+            let events = page["events"].as_array().expect("a list");
+            made.extend(events.iter().map(|event| event["event"].clone()));
+            next = page["next"].take();
+        }
+        assert_eq!(Value::from(made), result["events"]);
+    }
+    let (code, answer) = app.get("/v2/events?from_index=1000000000").await;
+    assert_eq!((code, &answer["error"]["reason"]), (400, &json!("REASON_INDEX_IN_FUTURE")));
+    scene.cluster.node.shutdown().await;
+}
