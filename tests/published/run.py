@@ -5,7 +5,8 @@ Each folder has those for a version. They are never changed, so a failure means 
 uses a node with the settings of that version. GONGJI_TEST_BIN names the program; without it, cargo builds it. The exit
 code is 77 if a program was skipped, because its tools cannot be installed here.
 
-The programs in `today` use clients that are generated from the node's own /openapi.json instead.
+The programs in `today` use clients that are generated from the node's own /openapi.json instead. Those for the app
+go through docs/app.md, with the nodes of that page.
 """
 
 from __future__ import annotations
@@ -14,6 +15,9 @@ import contextlib
 import gzip
 import json
 import os
+import random
+import shutil
+import socket
 import ssl
 import subprocess
 import sys
@@ -38,6 +42,13 @@ PACKAGES = [
     "schemathesis==4.32.5",
     "hypothesis==6.179.0",
     "urllib3==2.7.0",
+]
+NODE_PACKAGES = [
+    "openapi-typescript@7.13.0",
+    "openapi-fetch@0.17.0",
+    "typescript@5.9.3",
+    "undici@6.29.2",
+    "@types/node@20",
 ]
 JARS = [f"/usr/share/java/{name}.jar" for name in ("gson", "jsr305", "geronimo-annotation-1.3-spec")]
 
@@ -152,7 +163,9 @@ def generated_python(version: Path, folder: Path) -> None:
 
 
 def attrs(version: Path, folder: Path) -> Path:
-    """Generates a client with openapi-python-client."""
+    """Generates a client with openapi-python-client, once."""
+    if (folder / "attrs/made").exists():
+        return folder / "attrs"
     run(
         python().with_name("openapi-python-client"),
         "generate",
@@ -225,26 +238,64 @@ def paying_python(version: Path, folder: Path) -> None:
     run(python(), version / "pay.py", address(), patient(folder), cwd=folder, PYTHONPATH=str(made))
 
 
-def paying_java(version: Path, folder: Path) -> None:
-    """A payment with a client that openapi-generator has generated."""
+def java_programs(version: Path, folder: Path) -> str:
+    """Compiles the programs with a client that openapi-generator has generated, once. Returns their class path."""
     java()
+    python()
+    # The client needs Jackson. Debian lacks its module for times, and the generator's own jar has it.
+    path = ":".join([str(folder), *JARS, *map(str, TOOLS.glob("lib/*/*/openapi_generator_cli/*.jar"))])
+    if (folder / "App.class").exists():
+        return path
     only = "models,apis,supportingFiles,modelTests=false,modelDocs=false,apiTests=false,apiDocs=false"
     options = ["--library", "native", "--additional-properties", "openApiNullable=false", "--global-property", only]
     sources = generator(version, folder, "java", *options) / "src/main/java"
-    # The client needs Jackson. Debian lacks its module for times, and the generator's own jar has it.
-    path = ":".join([str(folder), *JARS, *map(str, TOOLS.glob("lib/*/*/openapi_generator_cli/*.jar"))])
     options = ["-proc:none", "-nowarn", "-encoding", "UTF-8", "-cp", path, "-sourcepath", str(sources)]
-    run("javac", *options, "-d", folder, version / "Pay.java", cwd=folder)
-    run("java", "-cp", path, "Pay", address(), patient(folder), cwd=folder)
+    run("javac", *options, "-d", folder, version / "Pay.java", version / "App.java", cwd=folder)
+    return path
+
+
+def paying_java(version: Path, folder: Path) -> None:
+    """A payment with a client that openapi-generator has generated."""
+    run("java", "-cp", java_programs(version, folder), "Pay", address(), patient(folder), cwd=folder)
+
+
+def app_python(version: Path, folder: Path) -> None:
+    """The app's screens, with a client that openapi-python-client has generated."""
+    run(python(), version / "app.py", os.environ["APP_ADDR"], cwd=folder, PYTHONPATH=str(attrs(version, folder)))
+
+
+def app_typescript(version: Path, folder: Path) -> None:
+    """The same with openapi-typescript. The compiler checks each call against the generated types."""
+    modules = TOOLS / "node_modules"
+    needs = [str(modules / package.rsplit("@", 1)[0]) for package in NODE_PACKAGES]
+    install(needs, "npm", "install", "--prefix", TOOLS, "--no-audit", "--no-fund", *NODE_PACKAGES)
+    (folder / "node_modules").symlink_to(modules)
+    shutil.copy(version / "app.mts", folder)
+    run(modules / ".bin/openapi-typescript", "--output", "made.d.mts", document(version, folder), cwd=folder)
+    options = ["--strict", "--skipLibCheck", "--module", "nodenext", "--target", "es2022"]
+    run(modules / ".bin/tsc", *options, "app.mts", cwd=folder)
+    run("node", "app.mjs", os.environ["APP_ADDR"], cwd=folder)
+
+
+def app_java(version: Path, folder: Path) -> None:
+    """The same with a client that openapi-generator has generated."""
+    run("java", "-cp", java_programs(version, folder), "App", os.environ["APP_ADDR"], cwd=folder)
 
 
 def schemathesis(version: Path, folder: Path) -> None:
     """Requests that schemathesis makes up from the description, with all its checks."""
+    description = json.loads(document(version, folder).read_text("utf-8"))
+    # Only a desk may send this header. With any other certificate, each request would end at that check.
+    for methods in description["paths"].values():
+        for operation in methods.values():
+            operation["parameters"] = [one for one in operation["parameters"] if one["name"] != "gongji-on-behalf-of"]
+    (folder / "tested.json").write_text(json.dumps(description))
     command: list[str | Path] = [python().with_name("schemathesis"), "--config-file", version / "schemathesis.toml"]
-    run(*command, "run", "--url", address(), document(version, folder), cwd=folder)
+    run(*command, "run", "--url", address(), "tested.json", cwd=folder)
 
 
-TODAYS: list[Callable[[Path, Path], None]] = [paying_python, paying_java, schemathesis]
+APPS: list[Callable[[Path, Path], None]] = [app_python, app_typescript, app_java]
+TODAYS: list[Callable[[Path, Path], None]] = [paying_python, paying_java, *APPS, schemathesis]
 PROGRAMS: list[Callable[[Path, Path], None]] = [
     commands,
     sdk,
@@ -276,6 +327,36 @@ def ledger(version: Path, folder: Path) -> Iterator[None]:
         # The next ledger would take this one's certificates.
         os.environ.clear()
         os.environ.update(before)
+
+
+def free_ports(count: int) -> int:
+    """The first of some consecutive free ports, below those that the system chooses."""
+    while True:
+        first = random.randrange(20_000, 32_000)
+        with contextlib.suppress(OSError), contextlib.ExitStack() as listeners:
+            for port in range(first, first + count):
+                listeners.enter_context(socket.create_server(("127.0.0.1", port)))
+            return first
+
+
+@contextlib.contextmanager
+def app_ledger(folder: Path) -> Iterator[None]:
+    """The nodes of docs/app.md, and the app's certificate. `ledger` takes the variables back."""
+    port = free_ports(30)
+    os.environ.update(
+        PATH=f"{ROOT}/scripts:{os.environ['PATH']}",
+        GONGJI=str(folder / "bin/gongji"),
+        DIR=str(folder / "cluster"),
+        PORT=str(port),
+        APP_ADDR=f"https://localhost:{port + 1}",
+    )
+    try:
+        run("cluster.sh", "start", "--roles", cwd=folder)
+        run("other-parties.sh", "open", cwd=folder)
+        run("cluster.sh", "cert", "app", "platform", cwd=folder)
+        yield
+    finally:
+        run("cluster.sh", "clean", cwd=folder)
 
 
 def passes(program: Callable[[Path, Path], None], version: Path, folder: Path) -> bool | None:
@@ -317,7 +398,8 @@ def main() -> int:
             (folder / "bin").mkdir()
             (folder / "bin/gongji").symlink_to(program)
             os.environ.update(PATH=f"{folder}/bin:{os.environ['PATH']}", GONGJI_LANG="en")
-            with ledger(releases[-1] if version == TODAY else version, folder):
+            for_apps = app_ledger(folder) if set(checks) & set(APPS) else contextlib.nullcontext()
+            with ledger(releases[-1] if version == TODAY else version, folder), for_apps:
                 results += [passes(check, version, folder) for check in checks]
     return 1 if False in results else 77 if None in results else 0
 

@@ -1,5 +1,5 @@
 //! Runs the commands of documents word for word: of the Chinese handbook, `docs/zh/`, page by page, and of
-//! the page for programs without an SDK, `docs/http.md`.
+//! the pages for programs without an SDK, `docs/http.md` and `docs/app.md`.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -52,8 +52,44 @@ fn the_ledger_can_be_used_with_curl_alone() {
         let stderr = String::from_utf8_lossy(&output.stderr);
         let is_bad = stdout.contains("OUTCOME_REFUSED") || stdout.contains("\"error\"");
         assert!(output.status.success() && !is_bad, "{stdout}\n{stderr}");
-        assert!(stdout.matches("OUTCOME_DONE").count() > 10, "{stdout}");
+        assert_eq!(stdout.matches("OUTCOME_DONE").count(), 6, "{stdout}");
     });
+}
+
+/// Runs a page of the app. Its comments are the output of its commands.
+fn follow_the_app(page: &'static str, seed_offset: u64) {
+    if !tests::harness::has_program("curl") || !tests::harness::has_program("jq") {
+        return;
+    }
+    run(async |seed| {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
+        let commands = page_commands(page);
+        let folder = tempfile::tempdir().expect("a folder");
+        let mut command = server::command("timeout");
+        command.args(["300", "sh", "-eux", "-c", &format!("{PRELUDE}{commands}")]).current_dir(root);
+        command
+            .env("TMPDIR", folder.path())
+            .env("GONGJI", program::gongji())
+            .env("DIR", folder.path().join("cluster"));
+        command.env("PORT", port(seed.wrapping_add(seed_offset)).to_string());
+        let output = command.output().expect("sh runs");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        let shown: Vec<&str> = commands.lines().filter_map(|line| line.strip_prefix("# ")).collect();
+        let printed: Vec<&str> = stdout.lines().collect();
+        assert!(shown.len() > 10, "the page shows no output");
+        assert!(output.status.success() && printed.ends_with(&shown), "{stdout}\n{stderr}");
+    });
+}
+
+#[test]
+fn the_page_of_the_app_can_be_followed() {
+    follow_the_app("app", 100);
+}
+
+#[test]
+fn the_chinese_page_of_the_app_can_be_followed() {
+    follow_the_app("zh/app", 300);
 }
 
 #[test]
