@@ -7,10 +7,12 @@ use crate::error::{GatewayError, into_receipt};
 use crate::fields::Fields;
 use crate::ledger::fen;
 use crate::person::PersonKey;
-use client::v1::Relation;
+use client::v1::{ApplicationState, Relation};
 use client::{Caller, Client, Error, Insurance, Kinship, Outcome, Reason, Side, Yuan};
 use std::collections::HashSet;
+use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
+use tokio::time::sleep;
 
 /// The beginning of all identity numbers. Real ones are refused.
 const TEST_PREFIX: &str = "TEST-";
@@ -22,6 +24,9 @@ const DONOR_AREA: &str = "320500";
 const OWN_BALANCE_FEN: u64 = 200 * 100;
 const DONOR_BALANCE_FEN: u64 = 5_000 * 100;
 const QUOTA_FEN: u64 = 500 * 100;
+/// The longest wait for a province that keeps the relative's account outside the ledger.
+const FUNDING_TIMEOUT: Duration = Duration::from_secs(20);
+const FUNDING_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The last characters of names, by the last digit of the number.
 const NAMES: [&str; 10] = ["癸", "甲", "乙", "丙", "丁", "戊", "己", "庚", "辛", "壬"];
 
@@ -149,7 +154,11 @@ async fn enrol_with_relative(
     let donor_agency = client.acting_as(Caller::agency(DONOR_AREA));
     let as_donor = client.acting_as(Caller::person(&donor));
     ignore_refusal(donor_agency.enrol_person(&donor, Insurance::Employee, DONOR_AREA).send().await)?;
-    credit(client, &donor_agency, &donor, DONOR_BALANCE_FEN).await?;
+    match credit(client, &donor_agency, &donor, DONOR_BALANCE_FEN).await {
+        // The money is in the book of the relative's province, as in `gongji demo`.
+        Err(refusal) if refusal.is(Reason::AccountOutside) => {}
+        credited => credited?,
+    }
     ignore_refusal(as_donor.activate_wallet(&donor).send().await)?;
     let relation = match existing_relation {
         Some(relation) => relation.relation,
@@ -160,7 +169,27 @@ async fn enrol_with_relative(
         }
     };
     ignore_refusal(as_patient.accept_relation(&relation).send().await)?;
-    into_receipt(as_donor.set_quota(relation, amount(QUOTA_FEN)).send().await).map(drop)
+    let receipt = into_receipt(as_donor.set_quota(relation, amount(QUOTA_FEN)).send().await)?;
+    match receipt.application() {
+        Some(application) => wait_for_funding(client, application).await,
+        None => Ok(()),
+    }
+}
+
+/// Waits until the relative's province has funded an application for quota.
+async fn wait_for_funding(client: &Client, application: &str) -> Result<(), GatewayError> {
+    let deadline = Instant::now() + FUNDING_TIMEOUT;
+    loop {
+        match client.application(application).await?.value.state() {
+            ApplicationState::Funded => return Ok(()),
+            ApplicationState::Open if Instant::now() < deadline => sleep(FUNDING_POLL_INTERVAL).await,
+            _ => {
+                return Err(GatewayError::refused(
+                    "测试人员亲属的参保省份未落实共济申请，请检查该省的桥接程序",
+                ));
+            }
+        }
+    }
 }
 
 fn amount(fen: u64) -> Yuan {
