@@ -1,38 +1,21 @@
 // Starts `gongji demo`, and opens its console in Chromium.
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, execSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { after, before, test } from 'node:test';
+import { test } from 'node:test';
 import { command, everyPage, open, root } from './browser.mjs';
+import { startDemo } from './demo.mjs';
 
-const HOSPITAL = 'H41010000001';
+const HOSPITAL = 'H32050000001';
 /** The time in which the page shows that the leader is gone, and the factor for machines with much else to do. */
 const SHOWN_MS = 3000,
   BUSY = 3;
 
-const options = { cwd: root, env: { ...process.env } };
-let demo, site;
-before(async () => {
-  demo = spawn(...command('demo'), { ...options, stdio: ['ignore', 'pipe', 'inherit'] });
-  for await (const line of createInterface({ input: demo.stdout })) {
-    console.log(line);
-    site = site || (/http:\/\/127[.\d]+:\d+/.exec(line) || [])[0];
-    const [, name, value] = /export (\w+)=(.*)/.exec(line) || [];
-    if (name) options.env[name] = value;
-    if (name === 'GONGJI_CERTS') break;
-  }
-  assert.ok(site, 'the demo ends before it shows its console');
-});
-after(async () => {
-  if (demo.exitCode !== null) return;
-  demo.kill('SIGINT');
-  await once(demo, 'exit');
-});
+const demo = startDemo('--gateway'),
+  options = { cwd: root, env: demo.env };
 
 /** A UUIDv7 of this moment. */
 function requestId() {
@@ -47,7 +30,7 @@ function submit(...transactions) {
   return JSON.parse(results.trim().split('\n').pop()).events[0];
 }
 
-/** A daughter in Suzhou lets her father in Zhengzhou use her account, and he pays. Returns the id of the payment. */
+/** A daughter in Zhengzhou, whose account the ledger keeps, helps her father in Suzhou. Returns the id of the payment. */
 function pay(amount) {
   const daughter = randomUUID(),
     father = randomUUID(),
@@ -56,9 +39,9 @@ function pay(amount) {
     suzhou = { caller: { agency: '320500' } },
     zhengzhou = { caller: { agency: '410100' } };
   const { relation_proposed: proposed } = submit(
-    { ...suzhou, enrol_person: { person: daughter, insurance: 'INSURANCE_EMPLOYEE', area: '320500' } },
-    { ...zhengzhou, enrol_person: { person: father, insurance: 'INSURANCE_RESIDENT', area: '410100' } },
-    { ...suzhou, credit_account: { person: daughter, amount, period: month } },
+    { ...zhengzhou, enrol_person: { person: daughter, insurance: 'INSURANCE_EMPLOYEE', area: '410100' } },
+    { ...suzhou, enrol_person: { person: father, insurance: 'INSURANCE_RESIDENT', area: '320500' } },
+    { ...zhengzhou, credit_account: { person: daughter, amount, period: month } },
     { ...hers, propose_relation: { donor: daughter, beneficiary: father, kinship: 'KINSHIP_PARENT' } },
   );
   const { settled } = submit(
@@ -69,17 +52,17 @@ function pay(amount) {
 }
 
 test('a payment appears in the flow, on its page and in the month', async () => {
-  const { page, wrong, visit, text, title, close } = await open(site);
+  const { page, wrong, visit, text, title, close } = await open(demo.console);
   // All other payments between the two provinces are far smaller.
   const { payment, month } = pay('1000000.00');
   await visit('flow');
-  await page.locator('.ranks li', { hasText: /江苏.*河南.*1,0\d\d,\d{3}\.\d\d/ }).waitFor();
+  await page.locator('.ranks li', { hasText: /河南.*江苏.*1,0\d\d,\d{3}\.\d\d/ }).waitFor();
   await visit(`payment/${payment}`);
-  assert.match(await title(), /^1,000,000\.00 元，全部由苏州的子女支付$/);
+  assert.match(await title(), /^1,000,000\.00 元，全部由郑州的子女支付$/);
   await visit('payment');
   await page.locator('tbody tr').first().click();
   await page.locator('.payment .split').waitFor();
-  await visit(`months/${month}/32/41`);
+  await visit(`months/${month}/41/32`);
   assert.match(await text('.side .figure >> nth=0'), /^1,\d{3},\d{3}\.\d\d$/);
   assert.deepEqual(wrong, []);
   await close();
@@ -89,7 +72,7 @@ test('the receipt of a payment is checked in the browser', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'gongji-demo-')),
     file = join(folder, 'payment.tlog-proof');
   execFileSync(...command('receipt', pay('88.00').payment, '--out', file), options);
-  const { page, wrong, visit, close } = await open(site, { locale: 'zh-CN' });
+  const { page, wrong, visit, close } = await open(demo.console, { locale: 'zh-CN' });
   await visit('proof');
   await page.getByText('选择文件，查验签名').click();
   await page.setInputFiles('input', file);
@@ -100,18 +83,23 @@ test('the receipt of a payment is checked in the browser', async () => {
   rmSync(folder, { recursive: true });
 });
 
+test("a test person of the sandbox pays with money that Jiangsu's book has frozen", () => {
+  const answer = JSON.parse(execSync(/curl -s .*/.exec(demo.said)[0], { encoding: 'utf8' }));
+  assert.ok(answer.infcode === 0 && answer.output.setlinfo.acct_mulaid_pay > 0, JSON.stringify(answer));
+});
+
 test('the status of the cluster is compressed for browsers that accept it', async () => {
   for (const [accepted, sent] of [['gzip', 'gzip'], ['identity', null]]) {
-    const response = await fetch(`${site}/v1/cluster`, { headers: { 'accept-encoding': accepted } });
+    const response = await fetch(`${demo.console}/v1/cluster`, { headers: { 'accept-encoding': accepted } });
     assert.equal(response.headers.get('content-encoding'), sent);
     assert.equal((await response.json()).nodes.length, 5);
   }
 });
 
-for (const lang of ['zh', 'en']) test(`every page works in ${lang}`, () => everyPage(site, lang));
+for (const lang of ['zh', 'en']) test(`every page works in ${lang}`, () => everyPage(demo.console, lang));
 
 test('when the leader is killed, its tile changes and the sentence says what to do', async () => {
-  const { page, wrong, visit, title, close } = await open(site);
+  const { page, wrong, visit, title, close } = await open(demo.console);
   await visit('nation');
   const leader = await page.locator('.map > .tile[data-role="leader"] b').innerText();
   const well = await title();

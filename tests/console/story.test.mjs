@@ -1,46 +1,25 @@
 // Starts `gongji demo`, and lives the family's story on its page, in both languages, on a phone and on a screen.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
-import { after, before, test } from 'node:test';
-import { command, open, root } from './browser.mjs';
+import { execSync } from 'node:child_process';
+import { test } from 'node:test';
+import { open } from './browser.mjs';
+import { startDemo } from './demo.mjs';
 
-/** The folder for pictures, if somebody wants to look. */
+/** The folder for pictures, if somebody wants to look. `story-zh-1280-5-survived.png` and its twin are those of `docs/story/`. */
 const PICTURES = process.env.PICTURES;
+/** The longest wait for the bridge or for a node, in milliseconds. */
+const PATIENCE = { timeout: 90_000 };
 
-/** @type {import('node:child_process').ChildProcess} */
-let demo;
-let site = '';
-before(async () => {
-  const [program, args] = /** @type {[string, string[]]} */ (command('demo'));
-  demo = spawn(program, args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] });
-  let isNext = false;
-  for await (const line of createInterface({ input: /** @type {import('node:stream').Readable} */ (demo.stdout) })) {
-    console.log(line);
-    const [found] = /http:\/\/127[.\d]+:\d+/.exec(line) || [];
-    if (isNext && found) {
-      site = found;
-      break;
-    }
-    isNext = line.includes('yourself') || line.includes('亲自');
-  }
-  assert.ok(site, 'the demo ends before it shows its page');
-});
-after(async () => {
-  if (demo.exitCode !== null) return;
-  demo.kill('SIGINT');
-  await once(demo, 'exit');
-});
+const demo = startDemo();
 
 const WORDS = {
   zh: {
-    odd: /金额填写有误/, much: /余额不足/, card: /不是就诊人本人/, paid: '650.00 元由共济支付，父亲无需付现金',
+    odd: /金额填写有误/, much: /驳回/, paid: '650.00 元由共济支付，父亲无需付现金', spend: '支出',
     survived: /主节点故障，[\d.]+ 秒后结算成功/, partly: '共济支付 1,300.00 元，现金支付 200.00 元', cash: '1,500.00 元全部由现金支付',
     receipt: '下载凭证', check: '查验凭证', choose: '选择文件', holds: '凭证属实', foreign: /[a-z]{3}/i,
   },
   en: {
-    odd: /not an amount/, much: /balance|available/, card: /another person/, paid: 'Her quota pays 650.00 yuan. He needs no cash',
+    odd: /not an amount/, much: /declines/, paid: 'Her quota pays 650.00 yuan. He needs no cash', spend: 'spend',
     survived: /The payment took [\d.]+ seconds/,
     receipt: 'Save receipt', check: 'Check it', choose: 'Choose', holds: 'The receipt is true', foreign: /[\u4e00-\u9fff]/,
   },
@@ -55,7 +34,7 @@ const HEIGHTS = /** @type {Record<number, number>} */ ({ 390: 680, 1280: 780 });
  */
 async function begin(lang, width) {
   const viewport = { width, height: HEIGHTS[width] };
-  const opened = await open(site, { lang, viewport, locale: lang === 'zh' ? 'zh-CN' : 'en-GB' }), { page, text } = opened;
+  const opened = await open(demo.page, { lang, viewport, locale: lang === 'zh' ? 'zh-CN' : 'en-GB' }), { page, text } = opened;
   const idle = () => page.locator('main[data-busy="false"]').waitFor();
   /** @param {string} key */
   const find = key => page.locator(`[data-key="${key}"]`);
@@ -72,22 +51,32 @@ async function begin(lang, width) {
   const turn = async place => {
     if (await find(place).isVisible()) await press(place);
   };
-  /** Her account, his quota, and what the hospital has got. */
-  const money = async () => (await page.locator('.station b').allInnerTexts()).join(' ');
+  /** Waits until her book has these figures: free, frozen and spent. @param {string} figures */
+  const money = figures => page.waitForFunction((/** @type {string} */ wanted) =>
+    [...document.querySelectorAll('.station b')].map(figure => figure.textContent).join(' ') === wanted, figures, PATIENCE);
   /** Waits until so many nodes have this figure. @param {number} count @param {string} figure */
-  const copies = (count, figure) => page.locator('.copies strong', { hasText: figure }).nth(count - 1).waitFor({ timeout: 90_000 });
+  const copies = (count, figure) => page.locator('.copies strong', { hasText: figure }).nth(count - 1).waitFor(PATIENCE);
+  /** Waits until the newest row of a record has these cells. @param {string} record @param {...string} cells */
+  const newest = (record, ...cells) => page.locator(`.${record} tbody tr:first-child`, { hasText: cells.join('') })
+    .waitFor({ state: 'attached', ...PATIENCE });
+  /** The key of the headline. */
+  const said = () => page.locator('.headline').getAttribute('data-said');
+  /** An amount of the page, in fen. @param {string} selector It ends with the amount. */
+  const fen = async selector => Number(/[\d,.]+$/.exec(await page.locator(selector).textContent())?.[0].replace(/\D/g, ''));
   /** @param {string} name */
   const picture = async name => {
-    if (PICTURES) await page.screenshot({ path: `${PICTURES}/story-${lang}-${width}-${name}.png`, animations: 'disabled' });
+    if (PICTURES) await page.screenshot({ path: `${PICTURES}/story-${lang}-${width}-${name}.png`, animations: 'disabled', fullPage: true });
   };
-  await page.goto(`${site}/`);
+  await page.goto(`${demo.page}/`);
   await idle();
-  return { ...opened, idle, find, press, turn, money, copies, picture };
+  return { ...opened, idle, find, press, turn, money, copies, newest, said, fen, picture };
 }
 
+test('the terminal has one link', () => assert.equal(demo.said.match(/http:/g)?.length, 1));
+
 for (const [lang, width] of /** @type {['zh' | 'en', number][]} */ ([['zh', 1280], ['en', 390], ['zh', 390], ['en', 1280]])) {
-  test(`she binds alone, he pays once, and the leader dies: ${lang}, ${width} pixels`, async () => {
-    const { page, wrong, text, close, idle, find, press, turn, money, copies, picture } = await begin(lang, width);
+  test(`her book freezes, he pays while the leader dies, and two clerks clear: ${lang}, ${width} pixels`, async () => {
+    const { page, wrong, text, close, idle, find, press, turn, money, copies, newest, said, fen, picture } = await begin(lang, width);
     const words = WORDS[lang];
     await copies(5, '0.00');
     await picture('1-start');
@@ -101,43 +90,55 @@ for (const [lang, width] of /** @type {['zh' | 'en', number][]} */ ([['zh', 1280
     }
     await find('amount').fill('２，０００元');
     await press('give');
-    assert.deepEqual([await money(), await text('.moved')], ['3,000.00 2,000.00 0.00', '2,000.00 →']);
+    await money('3,000.00 2,000.00 0.00');
+    assert.equal(await text('.moved'), '2,000.00 →');
     await copies(5, '2,000.00');
     await picture('2-given');
     await page.reload();
     await idle();
+    const owed = await fen('.month .fact b');
     await press('charge');
-    assert.deepEqual([await text('h1'), await money(), await text('.moved')], [words.paid, '3,000.00 1,350.00 650.00', '650.00 →']);
+    await money('3,000.00 1,350.00 650.00');
+    assert.deepEqual([await text('h1'), await text('.moved')], [words.paid, '650.00 →']);
+    await newest('book', words.spend, '650.00', '1,350.00');
+    await newest('month', '650.00');
     await copies(5, '1,350.00');
     await picture('3-paid');
 
-    // The same bill does not pay, also after another one was refused.
-    await find('credential').selectOption('daughter');
-    await press('charge');
-    assert.match(await text('h1'), words.card);
-    await find('credential').selectOption('father');
     await press('same');
-    assert.equal(await page.locator('.headline').getAttribute('data-said'), 'twice');
-    assert.deepEqual([await money(), await page.locator('.paid li').count()], ['3,000.00 1,350.00 650.00', 1]);
-    await picture('4-same');
+    assert.deepEqual([await said(), await page.locator('.paid li').count(), await fen('.month .fact b')], ['twice', 1, owed + 65_000]);
 
     // A killed node stays away for 15 seconds, so two of the four stories do without one.
     if (PICTURES || (lang === 'zh') === (width === 1280)) {
-      const died = page.locator('.copies [data-state="down"]').waitFor({ timeout: 90_000 });
-      // The demo takes no wish until it has seen the last node come back.
+      const died = page.locator('.copies [data-state="down"]').waitFor(PATIENCE);
+      // The demo takes no wish until it has seen the last node come back. On a busy machine, the gateway may give up first.
       do await press('stop');
-      while (await page.locator('.headline[data-said="wait"]').count());
+      while (['wait', 'late', 'notDone'].includes(await said()));
       await died;
       assert.match(await text('h1'), words.survived);
-      assert.equal(await money(), '3,000.00 1,300.00 700.00');
+      await money('3,000.00 1,300.00 700.00');
       await copies(4, '1,300.00');
       await picture('5-survived');
       await copies(5, '1,300.00');
     }
 
+    // Each story pays a fen of the closed month, which leaves some for the others.
+    await turn('desk');
+    const unpaid = await fen('.desk .fact b');
+    await find('transfer').fill('999999');
+    await press('submit');
+    assert.equal(await said(), 'tooMuch');
+    await find('transfer').fill('0.01');
+    await press('submit');
+    await press('own');
+    assert.deepEqual([await said(), await fen('.desk .fact b')], ['ownItem', unpaid]);
+    await picture('6-waiting');
+    await press('approve');
+    assert.deepEqual([await said(), await fen('.desk .fact b')], ['cleared', unpaid - 1]);
+    await picture('7-cleared');
+
     // The receipt is a file, and the console finds it true.
-    await turn('his');
-    await picture('6-payments');
+    await turn('till');
     const [saved] = await Promise.all([page.waitForEvent('download'), page.getByText(words.receipt).last().click()]);
     const [checker] = await Promise.all([page.context().waitForEvent('page'), page.getByText(words.check).last().click()]);
     await checker.getByRole('link', { name: words.choose }).click();
@@ -154,22 +155,52 @@ test('cash is called cash, and money goes back the way it came', async () => {
   await press('bind');
   await find('amount').fill('1300');
   await press('give');
-  await find('share').fill('1500');
+  await find('fee').fill('3000');
   await press('charge');
-  assert.deepEqual([await text('h1'), await money()], [WORDS.zh.partly, '3,700.00 0.00 1,300.00']);
+  assert.equal(await text('h1'), WORDS.zh.partly);
   await press('charge');
-  assert.deepEqual([await text('h1'), await money()], [WORDS.zh.cash, '3,700.00 0.00 1,300.00']);
-  // A bill that was refunded could be paid anew, so the one before it is sent again.
-  const refund = async () => press(String(await page.locator('.paid button').first().getAttribute('data-key')));
-  await refund();
-  await press('same');
-  assert.equal(await page.locator('.paid li').count(), 2);
-  await refund();
-  assert.deepEqual([await money(), await text('.moved'), await find('same').count()], ['3,700.00 1,300.00 0.00', '← 1,300.00', 0]);
+  assert.equal(await text('h1'), WORDS.zh.cash);
+  await money('3,700.00 0.00 1,300.00');
+  await press(String(await page.locator('.paid button').first().getAttribute('data-key')));
+  await money('3,700.00 1,300.00 0.00');
+  assert.deepEqual([await text('.moved'), await find('same').count()], ['← 1,300.00', 0]);
+  await find('amount').fill('200');
+  await press('give');
+  await money('3,500.00 1,500.00 0.00');
+  // The refunded money is retained.
   await press('end');
-  assert.deepEqual([await money(), await text('.moved')], ['5,000.00 0.00 0.00', '← 1,300.00']);
+  await money('3,700.00 1,300.00 0.00');
   await find('other').click();
   assert.equal(await text('h1'), 'The relation has ended');
+  assert.deepEqual(wrong, []);
+  await close();
+});
+
+test("the terminal's line pays again and again, and each payment is in the book and in the month's clearing", async () => {
+  const { wrong, close, newest, fen, picture } = await begin('en', 1280);
+  const line = String(/^ *(.* send settle .* --amount) 20$/m.exec(demo.said)?.[1]), owed = await fen('.month .fact b');
+  for (const [typed, amount, frozen] of [['20', '20.00', '1,980.00'], ['20', '20.00', '1,960.00'], ['7.5', '7.50', '1,952.50']]) {
+    const answer = execSync(`${line} ${typed}`, { cwd: '/', env: { PATH: process.env.PATH }, encoding: 'utf8' });
+    console.log(answer);
+    await newest('book', 'Terminal', 'spend', amount, frozen);
+    await newest('month', String(/\b\d+-\d+\b/.exec(answer.replace(/[\da-f-]{36}/g, ''))), amount);
+  }
+  assert.equal(await fen('.month .fact b'), owed + 4_750);
+  await picture('8-own');
+  assert.deepEqual(wrong, []);
+  await close();
+});
+
+test("an item of the story is approved on the desk's own pages, and the line is paid", async () => {
+  const { page, wrong, close, press } = await begin('zh', 1280);
+  await press('submit');
+  const [desk] = await Promise.all([page.context().waitForEvent('page'), page.getByText('打开赵磊的经办台').click()]);
+  await desk.locator('main tbody a').first().click();
+  await desk.getByRole('button', { name: '复核通过' }).click();
+  await desk.locator('main h1', { hasText: '已办理' }).waitFor(PATIENCE);
+  if (PICTURES) await desk.screenshot({ path: `${PICTURES}/desk.png` });
+  await page.bringToFront();
+  await page.locator('.desk', { hasText: '未付 0.00' }).waitFor(PATIENCE);
   assert.deepEqual(wrong, []);
   await close();
 });

@@ -168,7 +168,7 @@ fn help(command: &Command, found: &mut BTreeSet<String>) {
     command.get_subcommands().for_each(|command| help(command, found));
 }
 
-/// The help of `gongji-bridge`, which is not linked into this program: the doc comments of its arguments.
+/// The help of `gongji-bridge`: the doc comments of its arguments.
 fn bridge_help() -> impl Iterator<Item = String> {
     let source = include_str!("../../../bridge/src/arguments.rs");
     source.lines().filter_map(|line| line.trim_start().strip_prefix("/// ")).map(str::to_owned)

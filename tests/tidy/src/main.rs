@@ -140,6 +140,15 @@ fn crates_know_only_what_lies_below_them() {
     assert!(!knows("node/Cargo.toml", "clap"), "the library must not know the command line");
 }
 
+#[test]
+fn the_first_build_has_no_drivers_for_databases() {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["tree", "--locked", "--edges", "no-dev", "--prefix", "none"]).current_dir(root());
+    let tree = String::from_utf8(cargo.output().expect("cargo runs").stdout).expect("text");
+    let has = |name: &str| tree.lines().any(|line| line.starts_with(name));
+    assert!(has("bridge ") && !has("tokio-postgres") && !has("mysql"), "{tree}");
+}
+
 /// The source folders of all crates.
 fn source_folders() -> Vec<String> {
     let manifest = read(&root().join("Cargo.toml"));

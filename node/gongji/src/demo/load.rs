@@ -1,10 +1,12 @@
 //! Many people pay at once, and the leader is killed in the middle. Later, some of them go on paying.
 
-use super::narrator::{Narrator, Progress};
+use super::narrator::progress_bar;
+use super::roles::SUZHOU;
 use crate::cli_error::{CliError, Exit, from_testbed};
 use client::v1::Transaction;
 use client::{Client, Outcome, Prepared, Reason, Submitter};
 use country::{Family, Traffic, TrafficProfile, credit, set_quota};
+use indicatif::ProgressBar;
 use node::platform::clock::time_of_day;
 use provinces::node_label;
 use std::sync::Arc;
@@ -31,8 +33,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 const PAYMENT_INTERVAL: Duration = Duration::from_millis(30);
 /// After so many payments, a donor's account and quota get the money for as many.
 const PAYMENTS_PER_CREDIT: u64 = 10;
-/// The rules that may refuse a transaction of the load, because the money is spent.
-pub const ALLOWED_REFUSALS: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded];
+/// The rules that may refuse a transaction of the load, because the money is spent, or Jiangsu's bridge is behind.
+const ALLOWED_REFUSALS: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded, Reason::ApplicationsFull];
 
 /// Runs the load, kills the leader, restarts it, and retries every request whose outcome is unknown.
 /// Returns the index of the killed node.
@@ -42,7 +44,6 @@ pub async fn run(
     profile: &TrafficProfile,
     seed: u64,
     history: &History,
-    narrator: &Narrator,
 ) -> Result<usize, CliError> {
     let client = cluster.client(0);
     let submitter = client.within(CALL_TIMEOUT).submitter();
@@ -52,50 +53,45 @@ pub async fn run(
         let traffic = Traffic::new(families.clone(), profile.clone(), seed + number);
         callers.spawn(run_caller(submitter.clone(), traffic, history.clone(), stop.clone()));
     }
-    let mut progress = Progress::new(BEFORE_KILL + TYPICAL_ELECTION + WHILE_DOWN + AFTER_RESTART);
+    let progress = progress_bar(BEFORE_KILL + TYPICAL_ELECTION + WHILE_DOWN + AFTER_RESTART);
     let load_started = Instant::now();
-    run_for(&mut progress, load_started, BEFORE_KILL, history).await;
+    run_for(&progress, load_started, BEFORE_KILL, history).await;
 
     let killed = leader(cluster).await.map_err(from_testbed)?;
     let label = |cluster: &Cluster, node_index: usize| node_label(cluster.nodes[node_index].id);
     cluster.kill(killed);
     let died = Instant::now();
-    progress.line(&tr!("{} leads and is killed (SIGKILL)", label(cluster, killed)));
     let new_leader = leader(cluster).await.map_err(from_testbed)?;
-    progress.line(&tr!("{} leads after {} ms", label(cluster, new_leader), died.elapsed().as_millis()));
-    run_for(&mut progress, load_started, WHILE_DOWN, history).await;
+    let election = tr!(
+        "{} is killed (SIGKILL), and {} leads after {} ms",
+        label(cluster, killed),
+        label(cluster, new_leader),
+        died.elapsed().as_millis()
+    );
+    progress.suspend(|| println!("  {election}"));
+    run_for(&progress, load_started, WHILE_DOWN, history).await;
 
-    let started = Instant::now();
     let node = cluster.nodes[killed].id;
     cluster
         .restart(killed)
         .await
         .map_err(|exit| testbed::Error::NotStarted { node, exit })
         .map_err(from_testbed)?;
-    progress.line(&tr!(
-        "{} is started again on its directory ({} ms) and catches up",
-        label(cluster, killed),
-        started.elapsed().as_millis()
-    ));
-    run_for(&mut progress, load_started, AFTER_RESTART, history).await;
+    run_for(&progress, load_started, AFTER_RESTART, history).await;
     stop.store(true, Ordering::Relaxed);
     while let Some(result) = callers.join_next().await {
         result.map_err(|error| CliError::new(Exit::Bug, tr!("a caller ended early: {error}", error)))?;
     }
-    progress.finish();
-    let unknown = history.unknown();
-    history.resolve(&client, &unknown).await.map_err(from_testbed)?;
-    narrator.line(tr!(
-        "{} requests in {:.1} s, {} of them unknown at first because the leader died",
-        history.sent(),
-        load_started.elapsed().as_secs_f64(),
-        unknown.len()
-    ));
+    progress.finish_and_clear();
+    history.resolve(&client, &history.unknown()).await.map_err(from_testbed)?;
     Ok(killed)
 }
 
-/// Lets people pay, one after another, for as long as the demo stays up.
-pub async fn keep_paying(client: Client, families: &Arc<[Family]>, profile: &TrafficProfile, seed: u64) {
+/// Lets people pay, one after another, for as long as the demo stays up. The donors of Jiangsu rest, so that visitors
+/// find their own payments in its book and in its clearing.
+pub async fn keep_paying(client: Client, families: &[Family], profile: &TrafficProfile, seed: u64) {
+    let families: Arc<[Family]> =
+        families.iter().filter(|family| family.donor_area != SUZHOU).cloned().collect();
     let submitter = client.submitter();
     let mut traffic = Traffic::new(families.clone(), profile.clone(), seed + CALLERS);
     for family in families.iter().cycle() {
@@ -135,10 +131,11 @@ async fn run_caller(submitter: Submitter, mut traffic: Traffic, history: History
 }
 
 /// Lets the load run for a while, and shows how far it is.
-async fn run_for(progress: &mut Progress, load_started: Instant, duration: Duration, history: &History) {
+async fn run_for(progress: &ProgressBar, load_started: Instant, duration: Duration, history: &History) {
     let deadline = Instant::now() + duration;
     while Instant::now() < deadline {
         tokio::time::sleep(PROGRESS_INTERVAL).await;
-        progress.update(load_started.elapsed(), tr!("{} requests answered", history.answered()));
+        progress.set_position(load_started.elapsed().as_millis() as u64);
+        progress.set_message(tr!("{} requests answered", history.answered()));
     }
 }

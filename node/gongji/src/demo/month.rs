@@ -1,21 +1,32 @@
 //! The demo's ledger begins in the last month, because only a month that is over can be closed.
 
-use super::narrator::Narrator;
+use super::roles::{JIANGSU, SUZHOU, ZHENGZHOU};
 use crate::cli_error::{CliError, from_fault, from_testbed};
 use client::Caller;
 use client::v1::transaction::Call;
-use client::v1::{ClosePeriod, SetPolicy};
-use country::{Family, Traffic, TrafficProfile, month_of};
+use client::v1::{SetAccountKeeping, SetPolicy};
+use country::{Family, Plan, Request, hospital, month_of, settle};
 use ledger::Policy;
 use node::platform::clock::time_of_day;
 use node::platform::fault::Fault;
+use provinces::Province;
+use rand::rngs::SmallRng;
+use rand::{RngExt, SeedableRng};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use testbed::cluster::Cluster;
 use testbed::history::History;
-use testbed::setup::submit;
+use testbed::setup::{create_families, register, submit};
 
+/// The number of families all over the country.
+const FAMILIES: usize = 360;
+/// The number of further families in Suzhou and Zhengzhou, so that the two owe each other money with any number of provinces.
+const FAMILIES_OF_THE_STORY: usize = 40;
+/// The first balance of each donor's account, the first quota of each relation, and the largest bill, in fen.
+const CREDIT_FEN: u64 = 1_000 * 100;
+const QUOTA_FEN: u64 = 400 * 100;
+const MAX_BILL_FEN: u64 = 120 * 100;
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// The month before this one, and the clocks of the nodes while they show it.
@@ -23,7 +34,7 @@ pub struct LastMonth {
     /// The month, such as "2026-11".
     pub name: String,
     /// The demo's history, for calls of that month.
-    pub history: History,
+    history: History,
     /// The file from which nodes read the offset of their clocks.
     clock_file: PathBuf,
 }
@@ -40,52 +51,69 @@ impl LastMonth {
         Ok(LastMonth { name: month_of(history.now()), history, clock_file })
     }
 
-    /// Sends as many requests as there are families.
-    pub async fn pay(
-        &self,
-        cluster: &Cluster,
-        families: &Arc<[Family]>,
-        profile: &TrafficProfile,
-        seed: u64,
-    ) -> Result<(), CliError> {
-        let mut traffic = Traffic::new(families.clone(), profile.clone(), !seed);
-        let requests = families.iter().map(|_| traffic.next_request(self.history.now())).collect();
-        submit(&cluster.client(0), Some(&self.history), requests, super::load::ALLOWED_REFUSALS)
-            .await
-            .map_err(from_testbed)?;
-        Ok(())
-    }
-
-    /// Lets the rules of October 2026 begin a day later, which is before today.
-    pub async fn announce_rules(&self, cluster: &Cluster) -> Result<(), CliError> {
-        let effective = Some((self.history.now() + DAY).into());
-        let policy = Some(node::wire::policy_to_proto(&Policy::OCTOBER_2026));
-        let set = (Caller::National, Call::SetPolicy(SetPolicy { effective, policy }));
-        submit(&cluster.client(0), Some(&self.history), vec![set], &[]).await.map_err(from_testbed)?;
-        Ok(())
-    }
-
-    /// Brings the cluster to today, and closes the month.
-    pub async fn close(
+    /// Lets families join and pay a bill each. Then it brings the cluster to today, and returns the families.
+    pub async fn pass(
         &self,
         cluster: &mut Cluster,
-        history: &History,
-        narrator: &Narrator,
-    ) -> Result<(), CliError> {
+        provinces: &[Province],
+        seed: u64,
+    ) -> Result<Arc<[Family]>, CliError> {
+        let families = self.populate(cluster, provinces, seed).await.map_err(from_testbed)?;
         // Running nodes would see their clocks jump one after the other, and take the first ones for skewed.
         cluster.kill_all();
         std::fs::remove_file(&self.clock_file)
             .map_err(|error| Fault::io("remove file", &self.clock_file, error))
             .map_err(from_fault)?;
         cluster.start_all().await.map_err(from_testbed)?;
-        let month = &self.name;
-        let close = (Caller::National, Call::ClosePeriod(ClosePeriod { month: month.clone() }));
-        submit(&cluster.client(0), Some(history), vec![close], &[]).await.map_err(from_testbed)?;
-        narrator.line(tr!(
-            "all nodes start again with today's date, and the national agency closes {month}",
-            month
-        ));
-        Ok(())
+        Ok(families.into())
+    }
+
+    async fn populate(
+        &self,
+        cluster: &Cluster,
+        provinces: &[Province],
+        seed: u64,
+    ) -> Result<Vec<Family>, testbed::Error> {
+        let client = cluster.client(0);
+        let history = Some(&self.history);
+        let areas: Vec<&str> = provinces.iter().map(|province| province.area).collect();
+        register(&client, history, &areas).await?;
+
+        let plan = Plan {
+            areas,
+            families: FAMILIES,
+            credit: CREDIT_FEN,
+            quota: QUOTA_FEN,
+            account_ratio: 0.0,
+            seed,
+        };
+        let mut families = create_families(&client, history, &plan).await?.to_vec();
+        let plan =
+            Plan { areas: vec![SUZHOU, ZHENGZHOU], families: FAMILIES_OF_THE_STORY, seed: !seed, ..plan };
+        families.extend_from_slice(&create_families(&client, history, &plan).await?);
+
+        let mut rng = SmallRng::seed_from_u64(seed);
+        let pay = |family: &Family| {
+            settle(&family.beneficiary, &hospital(family.area), rng.random_range(1..=MAX_BILL_FEN))
+        };
+        submit(&client, history, families.iter().map(pay).chain(self.announcements()).collect(), &[]).await?;
+        Ok(families)
+    }
+
+    /// From a day later on, which is before today, the rules of October 2026 apply, and Jiangsu keeps its accounts outside.
+    fn announcements(&self) -> [Request; 2] {
+        let effective = Some((self.history.now() + DAY).into());
+        let policy = Some(node::wire::policy_to_proto(&Policy::OCTOBER_2026));
+        let keeping = SetAccountKeeping {
+            province: JIANGSU.into(),
+            effective,
+            outside: true,
+            application_seconds: None,
+        };
+        [
+            (Caller::National, Call::SetPolicy(SetPolicy { effective, policy })),
+            (Caller::province(JIANGSU), Call::SetAccountKeeping(keeping)),
+        ]
     }
 }
 

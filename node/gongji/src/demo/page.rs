@@ -1,28 +1,31 @@
-//! The page on which a visitor lives the family's story: her phone and the counter of a hospital. Each of its buttons
-//! sends a real transaction to the cluster. Only `gongji demo` serves it.
+//! The page on which a visitor lives the family's story: her phone, the counter of a hospital, and Jiangsu's desk. Each
+//! button acts as that party does. Only `gongji demo` serves it.
 
+use super::drill::KillRequest;
+use super::family::{Family, answer_to};
+use super::hospital::Bill;
+use super::local::{self, text};
+use super::parties::Parties;
 use super::replicas::{self, Replicas};
-use super::story::{SUZHOU, ZHENGZHOU, done};
+use super::roles::{SUZHOU, ZHENGZHOU};
+use super::{clearing, records};
 use crate::cli_error::CliError;
 use axum::Router;
-use axum::extract::{Path, State};
-use axum::http::{HeaderMap, StatusCode};
+use axum::extract::{Path, Request, State};
+use axum::http::{Method, StatusCode};
+use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use client::v1::{self, Side};
-use client::{Caller, Client, Error, Insurance, Outcome, Prepared, RequestId};
-use country::{hospital, month_of};
+use client::v1::{self, ApplicationState};
+use client::{Error, Outcome, Prepared, RequestId};
 use node::wire::json::JsonCodec;
+use proto::amount::format_signed;
 use serde_json::{Value, json};
-use spreadsheet::yuan;
-use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::net::TcpListener;
+use testbed::cluster::Cluster;
 use tokio::sync::{mpsc, oneshot};
 
-/// The balance of a new daughter.
-const CREDIT: &str = "5000.00";
 /// The most time for a transaction. An election is over long before.
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -31,6 +34,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/", "text/html; charset=utf-8", include_str!("page/index.html")),
     ("/story.js", "text/javascript; charset=utf-8", include_str!("page/story.js")),
     ("/stage.js", "text/javascript; charset=utf-8", include_str!("page/stage.js")),
+    ("/records.js", "text/javascript; charset=utf-8", include_str!("page/records.js")),
     ("/words.js", "text/javascript; charset=utf-8", include_str!("page/words.js")),
     ("/story.css", "text/css; charset=utf-8", include_str!("page/story.css")),
     ("/console/dom.js", "text/javascript; charset=utf-8", include_str!("../../../console/dom.js")),
@@ -39,157 +43,203 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/icon.svg", "image/svg+xml", include_str!("../../../console/icon.svg")),
 ];
 
-/// A request to kill the leader. The reply is the id of the killed node.
-pub type KillRequest = oneshot::Sender<u64>;
-
 /// The page of a demo.
 pub struct StoryPage {
-    pub client: Client,
-    pub replicas: Replicas,
-    /// The address of a console.
-    pub console: String,
-    pub kill_requests: mpsc::Sender<KillRequest>,
+    parties: Parties,
+    replicas: Replicas,
+    /// The month that is being cleared.
+    last_month: String,
+    /// What is the same for every visitor: the addresses of the console and of the desk, and the terminal's family.
+    site: Value,
+    kill_requests: mpsc::Sender<KillRequest>,
+}
+
+type Page = State<Arc<StoryPage>>;
+/// An answer in JSON.
+type Reply = Result<String, Failure>;
+
+/// The reason why the demo has no answer.
+struct Failure(CliError);
+
+impl From<CliError> for Failure {
+    fn from(error: CliError) -> Failure {
+        Failure(error)
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Failure {
+        Failure(error.into())
+    }
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        (StatusCode::SERVICE_UNAVAILABLE, self.0.to_string()).into_response()
+    }
 }
 
 impl StoryPage {
-    /// Serves the page for as long as the demo runs.
-    pub async fn serve(self, listener: TcpListener) {
-        let page = Arc::new(StoryPage { client: self.client.within(SUBMIT_TIMEOUT), ..self });
+    /// `own_family` is the one for which the terminal has a line that pays.
+    pub async fn new(
+        cluster: &Cluster,
+        parties: Parties,
+        last_month: String,
+        own_family: &Family,
+        kill_requests: mpsc::Sender<KillRequest>,
+    ) -> Result<StoryPage, CliError> {
+        let site = json!({
+            "console": format!("http://{}", cluster.nodes[0].console),
+            "maker": parties.jiangsu_office.maker.lend_to_browser().await?,
+            "approver": parties.jiangsu_office.approver.lend_to_browser().await?,
+            "terminal_donor": own_family.daughter,
+        });
+        Ok(StoryPage { parties, replicas: Replicas::of(cluster), last_month, site, kill_requests })
+    }
+
+    /// Serves the page for as long as the demo runs. Returns its URL.
+    pub async fn serve(self) -> Result<String, CliError> {
         let files = FILES.iter().fold(Router::new(), |router, (path, kind, text)| {
             router
                 .route(path, get(async || ([("content-type", *kind), ("cache-control", "no-cache")], *text)))
         });
         let routes = files
+            .route("/site", get(async |State(page): Page| page.site.to_string()))
             .route("/family", post(family))
             .route("/send", post(send))
+            .route("/settle", post(settle))
+            .route("/cancel", post(cancel))
             .route("/stop", post(stop))
-            .route("/people/{daughter}/{father}", get(people))
+            .route("/submit", post(submit))
+            .route("/approve", post(approve))
+            .route("/records/{daughter}/{father}", get(records))
+            .route("/movements", get(movements))
             .route("/nodes/{father}", get(nodes))
             .route("/receipt/{index}/{place}", get(receipt))
-            .with_state(page);
-        axum::serve(listener, routes).await.ok();
+            .layer(from_fn(refuse_other_sites))
+            .with_state(Arc::new(self));
+        local::serve(routes).await
     }
 }
 
 /// Guards against cross-site requests. A page of another origin needs a CORS preflight to send JSON,
 /// and this server grants none.
-fn is_same_origin(headers: &HeaderMap) -> bool {
-    headers.get("content-type").is_some_and(|kind| kind == "application/json")
-}
-
-fn reply(result: Result<Value, impl Display>) -> Response {
-    match result {
-        Ok(value) => ([("content-type", "application/json")], value.to_string()).into_response(),
-        Err(error) => (StatusCode::SERVICE_UNAVAILABLE, error.to_string()).into_response(),
-    }
-}
-
-/// Enrols a new daughter and her father. Neither has a wallet yet.
-async fn family(State(page): State<Arc<StoryPage>>) -> Response {
-    let [daughter, father] = [(); 2].map(|()| uuid::Uuid::now_v7().to_string());
-    let month = month_of(node::platform::clock::time_of_day());
-    let enrol = async {
-        let suzhou = page.client.acting_as(Caller::agency(SUZHOU));
-        let henan = page.client.acting_as(Caller::agency(ZHENGZHOU));
-        done(suzhou.enrol_person(&daughter, Insurance::Employee, SUZHOU)).await?;
-        done(suzhou.credit_account(&daughter, CREDIT.parse().expect("CREDIT is a valid amount"), &month))
-            .await?;
-        done(henan.enrol_person(&father, Insurance::Resident, ZHENGZHOU)).await?;
-        Ok::<_, CliError>(json!({
-            "daughter": daughter,
-            "father": father,
-            "month": month,
-            "hospital": hospital(ZHENGZHOU),
-            "console": page.console,
-        }))
-    };
-    reply(enrol.await)
-}
-
-/// Sends a transaction, and answers with what became of it.
-async fn send(State(page): State<Arc<StoryPage>>, headers: HeaderMap, body: String) -> Response {
-    if !is_same_origin(&headers) {
+async fn refuse_other_sites(request: Request, next: Next) -> Response {
+    let is_json = request.headers().get("content-type").is_some_and(|kind| kind == "application/json");
+    if request.method() == Method::POST && !is_json {
         return StatusCode::UNSUPPORTED_MEDIA_TYPE.into_response();
     }
-    let mut transaction: v1::Transaction = match JsonCodec::of("Transaction").read(&body) {
-        Ok(transaction) => transaction,
-        Err(malformed) => {
-            return reply(Ok::<_, Error>(
-                json!({"malformed": format!("{} {}", malformed.field, malformed.problem)}),
-            ));
-        }
+    next.run(request).await
+}
+
+/// The fields of a request. One that cannot be read has none.
+fn fields(body: &str) -> Value {
+    serde_json::from_str(body).unwrap_or_default()
+}
+
+fn malformed() -> Reply {
+    Ok(json!({"malformed": true}).to_string())
+}
+
+/// Enrols a new daughter and her father.
+async fn family(State(page): Page) -> Reply {
+    let Family { daughter, father, card, .. } = Family::enrol(&page.parties).await?;
+    Ok(json!({"daughter": daughter, "father": father, "card": card}).to_string())
+}
+
+/// Sends a transaction of the app. After an application for quota, it waits for Jiangsu's answer.
+async fn send(State(page): Page, body: String) -> Reply {
+    let Ok(transaction) = JsonCodec::of("Transaction").read::<v1::Transaction>(&body) else {
+        return malformed();
     };
-    transaction.request_id = RequestId::fresh().to_string();
-    let started = Instant::now();
-    let outcome = match Prepared::new(&transaction) {
-        Ok(prepared) => page.client.submit(&prepared).await,
-        Err(error) => Err(error),
-    };
-    reply(match outcome {
-        Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => {
-            let shape = JsonCodec::of("Event");
-            let events: Vec<Value> = receipt.events.iter().map(|event| shape.write(event)).collect();
-            Ok(json!({"events": events, "waited_ms": started.elapsed().as_millis() as u64}))
-        }
+    let prepared =
+        Prepared::new(&v1::Transaction { request_id: RequestId::fresh().to_string(), ..transaction })?;
+    let answer = match page.parties.app.within(SUBMIT_TIMEOUT).submit(&prepared).await {
+        Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => match receipt.application() {
+            Some(application) => {
+                let answer = answer_to(&page.parties.auditor, application).await?;
+                let is_funded = answer.state() == ApplicationState::Funded;
+                json!({"done": is_funded, "declined": !is_funded})
+            }
+            None => json!({"done": true}),
+        },
         Ok(Outcome::Refused(refused)) => {
             let text = refused.text();
-            Ok(json!({"refused": {
-                "name": text.name,
-                "zh": text.zh, "en": text.en, "hint_zh": text.hint_zh, "hint_en": text.hint_en,
-            }}))
+            json!({"refused": {"zh": text.zh, "en": text.en}})
         }
-        Ok(Outcome::Unknown(_)) => Ok(json!({"unknown": true})),
-        Err(Error::Malformed { field, problem }) => Ok(json!({"malformed": format!("{field} {problem}")})),
-        Err(error) => Err(error),
-    })
-}
-
-/// Her account, their relation, his payments with the newest first, and the sum that her quotas have paid.
-async fn people(
-    State(page): State<Arc<StoryPage>>,
-    Path((daughter, father)): Path<(String, String)>,
-) -> Response {
-    let query = async {
-        let relations = page.client.relations(&father, Side::Beneficiary).all().await?;
-        let relation = relations.iter().find(|relation| relation.state() == v1::RelationState::Active);
-        let payments = page.client.payments(&father, Side::Beneficiary).all().await?;
-        let fen = |amount: &str| yuan::parse(amount).unwrap_or_default();
-        let legs = payments.iter().flat_map(|payment| &payment.legs);
-        let spent: i128 = legs.map(|leg| fen(&leg.amount) - fen(&leg.refunded)).sum();
-        let balances = page.client.balances(&daughter).await?.value;
-        let shape = JsonCodec::of("Payment");
-        Ok::<_, Error>(json!({
-            "available": balances.available,
-            "unused": relation.map_or("0.00", |relation| relation.unused.as_str()),
-            "spent": country::yuan(spent as u64).to_string(),
-            "relation": relation.map(|relation| &relation.relation),
-            "payments": payments.iter().map(|payment| shape.write(payment)).collect::<Vec<_>>(),
-        }))
+        Ok(Outcome::Unknown(_)) => json!({}),
+        Err(Error::Malformed { .. }) => return malformed(),
+        Err(error) => return Err(error.into()),
     };
-    reply(query.await)
+    Ok(answer.to_string())
 }
 
-/// The voters, each with the father's quota in its own replica.
-async fn nodes(State(page): State<Arc<StoryPage>>, Path(father): Path<String>) -> Response {
-    reply(Ok::<_, Error>(page.replicas.describe(&father).await))
+/// The hospital settles a fee. With the `msgid` of an earlier message, it sends that one again.
+async fn settle(State(page): Page, body: String) -> Reply {
+    let fields = fields(&body);
+    let Ok(fee) = text(&fields["fee"]).parse() else { return malformed() };
+    let hospital = &page.parties.hospital;
+    let msgid = fields["msgid"].as_str().map_or_else(|| hospital.new_msgid(), str::to_owned);
+    let started = Instant::now();
+    let bill = hospital.settle(&msgid, text(&fields["card"]), fee).await?;
+    let describe = |Bill { setl_id, aid, cash }| json!({"msgid": msgid, "setl_id": setl_id, "aid": format_signed(aid), "cash": format_signed(cash)});
+    Ok(json!({"bill": bill.map(describe), "waited_ms": started.elapsed().as_millis() as u64}).to_string())
 }
 
-/// The receipt of a decision, as a file to keep.
-async fn receipt(State(page): State<Arc<StoryPage>>, Path((index, place)): Path<(u64, u32)>) -> Response {
-    match page.client.prove(index, place).await {
-        Ok(proof) => {
-            let name = format!("attachment; filename=\"{index}-{place}.tlog-proof\"");
-            ([("content-disposition", name)], proof.to_string()).into_response()
-        }
-        Err(error) => reply(Err(error)),
-    }
+/// The hospital cancels a settlement.
+async fn cancel(State(page): Page, body: String) -> Reply {
+    let fields = fields(&body);
+    let bill = page.parties.hospital.cancel(text(&fields["card"]), text(&fields["setl_id"])).await?;
+    Ok(json!({"done": bill.is_some()}).to_string())
 }
 
 /// Kills the leader. There is no answer while an earlier one is still down.
-async fn stop(State(page): State<Arc<StoryPage>>, headers: HeaderMap) -> Response {
+async fn stop(State(page): Page) -> String {
     let (reply_sender, killed) = oneshot::channel();
-    if !is_same_origin(&headers) || page.kill_requests.try_send(reply_sender).is_err() {
-        return reply(Ok::<_, Error>(json!({})));
-    }
-    reply(Ok::<_, Error>(json!({"leader": killed.await.ok().map(replicas::name)})))
+    // A request that finds no room is dropped, and so is its sender.
+    _ = page.kill_requests.try_send(reply_sender);
+    json!({"leader": killed.await.ok().map(replicas::name)}).to_string()
+}
+
+/// Jiangsu's first clerk enters a payment of last month's line to Zhengzhou. The answer is the desk's.
+async fn submit(State(page): Page, body: String) -> Reply {
+    let line = clearing::line(&page.parties, &page.last_month, SUZHOU, ZHENGZHOU).await?;
+    let payment = clearing::about(&line, "pay_clearing", text(&fields(&body)["amount"]));
+    Ok(page.parties.jiangsu_office.maker.submit(&[payment]).await?.to_string())
+}
+
+/// One of Jiangsu's clerks approves an item. The answer is the desk's.
+async fn approve(State(page): Page, body: String) -> Reply {
+    let fields = fields(&body);
+    let Ok(item) = text(&fields["item"]).parse::<uuid::Uuid>() else { return malformed() };
+    let office = &page.parties.jiangsu_office;
+    let clerk = if fields["clerk"] == "maker" { &office.maker } else { &office.approver };
+    Ok(clerk.approve(&item.to_string()).await?.to_string())
+}
+
+async fn records(State(page): Page, Path((daughter, father)): Path<(String, String)>) -> Reply {
+    let StoryPage { parties, last_month, .. } = &*page;
+    let records = json!({
+        "book": records::book(parties, &daughter),
+        "family": records::family(parties, &father).await?,
+        "desk": records::desk(parties, last_month).await?,
+        "month": records::open_month(parties).await?,
+    });
+    Ok(records.to_string())
+}
+
+async fn movements(State(page): Page) -> Reply {
+    Ok(records::movements(&page.parties).await?.to_string())
+}
+
+/// The voters, each with the father's quota in its own replica.
+async fn nodes(State(page): Page, Path(father): Path<String>) -> String {
+    page.replicas.describe(&father).await.to_string()
+}
+
+/// The receipt of a decision, as a file to keep.
+async fn receipt(State(page): Page, Path((index, place)): Path<(u64, u32)>) -> Result<Response, Failure> {
+    let proof = page.parties.auditor.prove(index, place).await?;
+    let name = format!("attachment; filename=\"{index}-{place}.tlog-proof\"");
+    Ok(([("content-disposition", name)], proof.to_string()).into_response())
 }

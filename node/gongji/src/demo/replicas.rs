@@ -26,13 +26,13 @@ pub struct Replicas(Vec<Voter>);
 
 impl Replicas {
     /// The first nodes of a cluster, which vote.
-    pub fn of(cluster: &Cluster, voters: usize) -> Replicas {
+    pub fn of(cluster: &Cluster) -> Replicas {
         let voter = |node_index: usize| Voter {
             id: cluster.nodes[node_index].id,
             cluster: cluster.stub(node_index),
             ledger: cluster.client_of(node_index).reading(Consistency::Local).within(QUERY_TIMEOUT),
         };
-        Replicas((0..voters).map(voter).collect())
+        Replicas((0..cluster.settings.voters).map(voter).collect())
     }
 
     /// Asks each voter for its role, and for the unused quota of a beneficiary.

@@ -1,321 +1,160 @@
-//! A daughter insured in Suzhou lets her father in Henan use a part of her account.
+//! The story in the terminal. Each step is checked in Jiangsu's book and in the ledger.
 
+use super::book::OPENING_BALANCE;
+use super::family::{Family, done};
+use super::hospital::Bill;
 use super::narrator::Narrator;
+use super::parties::Parties;
+use super::roles::GATEWAY;
 use crate::cli_error::{CliError, Exit};
-use crate::language::reason;
-use client::{Call, Caller, Client, Insurance, Kinship, NotDone, Outcome, Receipt, Verb};
-use country::{area_of, hospital, month_of, person, pharmacy, yuan};
-use rand::SeedableRng;
-use rand::rngs::SmallRng;
+use client::Side;
+use client::v1::{ApplicationState, DeclineReason};
+use country::{month_of, yuan};
+use node::platform::clock::time_of_day;
+use testbed::cluster::CONVERGE_TIMEOUT;
 
-pub const SUZHOU: &str = "320500";
-pub const ZHENGZHOU: &str = "410100";
-
-/// Amounts of the story, in fen.
-const CREDIT: u64 = 5_000 * 100;
+/// Amounts of the story, in fen. The fund pays as much as the father's share, so a fee is twice that.
 const QUOTA: u64 = 2_000 * 100;
-const HOSPITAL_BILL: u64 = 650 * 100;
-const PHARMACY_BILL: u64 = 180 * 100;
-const REFUND: u64 = 150 * 100;
-const LAST_BILL: u64 = 50 * 100;
+const TOO_MUCH: u64 = 9_000 * 100;
+const SHARE: u64 = 650 * 100;
+const CANCELLED_SHARE: u64 = 180 * 100;
 
-/// The two people of the story, and the number of its current step.
-struct Family {
-    client: Client,
-    daughter: String,
-    father: String,
-    step: usize,
+/// The daughter's account in Jiangsu's book, and the rest of her father's quota in the ledger, in fen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Money {
+    balance: i64,
+    frozen: i64,
+    unused: i64,
 }
 
-/// The ids that the demo shows in the console afterwards.
-pub struct StoryIds {
-    /// The father's payment at the hospital.
-    pub payment: String,
-    pub daughter: String,
-}
-
-/// The ids of the father's two payments.
-struct Payments {
-    stay: String,
-    medicine: String,
-}
-
-/// The expected state of the father's quota, in fen.
-struct Quota<'a> {
-    relation: &'a str,
-    unused: u64,
-    used: u64,
-}
-
-/// Tells the story and checks every balance on the way.
-pub async fn tell(client: &Client, seed: u64, narrator: &mut Narrator) -> Result<StoryIds, CliError> {
-    let mut rng = SmallRng::seed_from_u64(seed ^ 0xFA41);
-    let daughter = person(&mut rng);
-    let father = person(&mut rng);
-    let mut family = Family { client: client.clone(), daughter, father, step: 0 };
-    let relation = family.bind(narrator).await?;
-    let Payments { stay, medicine } = family.spend(narrator, &relation).await?;
-    family.refund(narrator, &relation, &stay).await?;
-    family.release(narrator, &relation, &medicine).await?;
-    family.check_obligations(narrator).await?;
-    Ok(StoryIds { payment: stay, daughter: family.daughter })
-}
-
-/// Sends a call that is expected to be done.
-pub async fn done<V: Verb>(call: Call<V>) -> Result<Receipt, CliError> {
-    call.send().await?.done().map_err(|not_done| match not_done {
-        NotDone::Refused(refused) => {
-            CliError::new(Exit::Refused, tr!("a step of the story was refused")).because(refused)
+impl Money {
+    fn expected(spent: u64, frozen: u64, unused: u64) -> Money {
+        Money {
+            balance: OPENING_BALANCE - spent.cast_signed(),
+            frozen: frozen.cast_signed(),
+            unused: unused.cast_signed(),
         }
-        NotDone::Reversed { by, .. } => {
-            CliError::new(Exit::Refused, tr!("a step of the story was reversed at {by}", by))
-        }
-        NotDone::Unknown(request) => {
-            CliError::new(Exit::Unknown, tr!("how request {request} ended is unknown", request))
-        }
-    })
+    }
 }
 
-impl Family {
-    fn as_daughter(&self) -> Client {
-        self.client.acting_as(Caller::person(&self.daughter))
-    }
+struct Story<'a> {
+    parties: &'a Parties,
+    narrator: &'a mut Narrator,
+    family: Family,
+    relation: String,
+}
 
-    fn as_institution(&self, institution: &str) -> Client {
-        self.client.acting_as(Caller::institution(institution))
-    }
+/// Tells the story. Returns the id of the father's payment.
+pub async fn tell(parties: &Parties, narrator: &mut Narrator) -> Result<String, CliError> {
+    let family = Family::enrol(parties).await?;
+    let relation = family.bind().await?;
+    let mut story = Story { parties, narrator, family, relation };
+    story.apply().await?;
+    let payment = story.pay().await?;
+    story.cancel().await?;
+    story.release().await?;
 
-    fn step(&mut self, narrator: &Narrator, text: impl AsRef<str>) {
-        self.step += 1;
-        narrator.line(format!("{:2}. {}", self.step, text.as_ref()));
-    }
+    let month = month_of(time_of_day());
+    let owed = parties.owed_to_zhengzhou(&month).await?;
+    let what = tr!("Suzhou owes Zhengzhou {} for {month}", yuan(SHARE), month);
+    narrator.check(&what, owed == i128::from(SHARE), spreadsheet::yuan::format_grouped(owed));
+    Ok(payment)
+}
 
-    /// They are insured, and she gives him a quota.
-    async fn bind(&mut self, narrator: &mut Narrator) -> Result<String, CliError> {
-        let daughter = self.daughter.clone();
-        let father = self.father.clone();
-        let suzhou = self.client.acting_as(Caller::agency(SUZHOU));
-        let henan = self.client.acting_as(Caller::agency(ZHENGZHOU));
-        done(suzhou.enrol_person(&daughter, Insurance::Employee, SUZHOU)).await?;
-        done(henan.enrol_person(&father, Insurance::Resident, ZHENGZHOU)).await?;
-        self.step(narrator, tr!("Enrolment: the daughter as an employee in Suzhou (310), her father as a resident in Zhengzhou, Henan (390)."));
-        done(suzhou.credit_account(&daughter, yuan(CREDIT), month_of(node::platform::clock::time_of_day())))
+/// A family whose father has a whole quota, for the visitor's own payments.
+pub async fn family_with_quota(parties: &Parties) -> Result<Family, CliError> {
+    let family = Family::enrol(parties).await?;
+    family.apply(&family.bind().await?, yuan(QUOTA)).await?;
+    Ok(family)
+}
+
+impl Story<'_> {
+    async fn apply(&mut self) -> Result<(), CliError> {
+        let answer = self.family.apply(&self.relation, yuan(TOO_MUCH)).await?;
+        let what = tr!(
+            "she applies for a quota of {} yuan, and Jiangsu's book declines: she has only {}",
+            yuan(TOO_MUCH),
+            yuan(OPENING_BALANCE.cast_unsigned())
+        );
+        self.check(&what, answer.reason() == DeclineReason::BalanceExceeded, Money::expected(0, 0, 0))
             .await?;
-        self.step(narrator, tr!("Suzhou credits {} to her personal account. He has none.", yuan(CREDIT)));
-        self.check_balances(narrator, CREDIT, 0, None).await?;
-        let proposed = done(self.as_daughter().propose_relation(&daughter, &father, Kinship::Parent)).await?;
-        let relation = proposed.relation().unwrap_or_default().to_owned();
-        self.step(
-            narrator,
-            tr!(
-                "She binds her father alone, as since October 2026, and both wallets open: relation {relation}.",
-                relation
-            ),
-        );
-        done(self.as_daughter().set_quota(&relation, yuan(QUOTA))).await?;
-        self.step(
-            narrator,
-            tr!("She sets a quota of {}: frozen in her account, for him alone.", yuan(QUOTA)),
-        );
-        self.check_balances(
-            narrator,
-            CREDIT - QUOTA,
-            QUOTA,
-            Some(Quota { relation: &relation, unused: QUOTA, used: 0 }),
-        )
-        .await?;
-        Ok(relation)
+
+        let answer = self.family.apply(&self.relation, yuan(QUOTA)).await?;
+        let what =
+            tr!("she applies for {}: the book freezes it, and the bridge funds his quota", yuan(QUOTA));
+        self.check(&what, answer.state() == ApplicationState::Funded, Money::expected(0, QUOTA, QUOTA)).await
     }
 
-    /// He pays at a hospital and at a pharmacy. Returns both settlements.
-    async fn spend(&mut self, narrator: &mut Narrator, relation: &str) -> Result<Payments, CliError> {
-        let institution = hospital(ZHENGZHOU);
-        let paid =
-            done(self.as_institution(&institution).settle(&self.father, &institution, yuan(HOSPITAL_BILL)))
-                .await?;
-        let settled = paid.settled().cloned().unwrap_or_default();
-        let stay = settled.payment.clone();
-        self.step(
-            narrator,
-            tr!(
-                "He pays {} at the hospital {place}: {}.",
-                yuan(HOSPITAL_BILL),
-                institution,
-                describe_parts(&settled)
-            ),
-        );
-        let sender = self.client.decision_record(&stay).await?.value.sender.unwrap_or_default().name;
-        let what = tr!("the ledger names the certificate that has sent it: {sender}", sender);
-        narrator.check(&what, sender == "gateway/41", &sender);
-        let mut unused = QUOTA - HOSPITAL_BILL;
-        self.check_balances(
-            narrator,
-            CREDIT - QUOTA,
-            unused,
-            Some(Quota { relation, unused, used: HOSPITAL_BILL }),
-        )
-        .await?;
+    /// Returns the id of the payment.
+    async fn pay(&mut self) -> Result<String, CliError> {
+        let Parties { auditor, hospital, .. } = self.parties;
+        let (msgid, bill) = self.settle(SHARE).await?;
+        let payments = auditor.payments(&self.family.father, Side::Beneficiary).all().await?;
+        let payment =
+            payments.into_iter().find(|payment| payment.bill == bill.setl_id).unwrap_or_default().payment;
+        let sender = auditor.decision_record(&payment).await?.value.sender.unwrap_or_default().name;
+        let is_right = bill.aid == i128::from(SHARE) && bill.cash == 0 && sender == GATEWAY.name;
+        let after = Money::expected(SHARE, QUOTA - SHARE, QUOTA - SHARE);
+        let what =
+            tr!("he pays {} at a hospital through Henan's gateway, and her book spends it", yuan(SHARE));
+        self.check(&what, is_right, after).await?;
 
-        let institution = pharmacy(ZHENGZHOU);
-        let call = self.as_institution(&institution).settle(&self.father, &institution, yuan(PHARMACY_BILL));
-        let paid = done(call.clone()).await?;
-        let again = done(call).await?;
-        let settled = paid.settled().cloned().unwrap_or_default();
-        let medicine = settled.payment.clone();
-        self.step(
-            narrator,
-            tr!(
-                "He pays {} at the pharmacy {place}: {}.",
-                yuan(PHARMACY_BILL),
-                institution,
-                describe_parts(&settled)
-            ),
-        );
-        self.step(
-            narrator,
-            tr!("The pharmacy's line drops, so it sends the same request again (same request id)."),
-        );
-        let is_same = again.repeated && (again.index, again.place) == (paid.index, paid.place);
-        narrator.check(
-            &tr!("the answer is the first one, remembered; nothing is paid twice"),
-            is_same,
-            format!("{again:?}"),
-        );
-        unused -= PHARMACY_BILL;
-        self.check_balances(
-            narrator,
-            CREDIT - QUOTA,
-            unused,
-            Some(Quota { relation, unused, used: HOSPITAL_BILL + PHARMACY_BILL }),
-        )
-        .await?;
-        Ok(Payments { stay, medicine })
+        let again = hospital.settle(&msgid, &self.family.card, yuan(2 * SHARE)).await?;
+        let what =
+            tr!("the hospital sends the same message again: the same answer, and nothing is paid twice");
+        self.check(&what, again == Some(bill), after).await?;
+        Ok(payment)
     }
 
-    /// The hospital refunds a part.
-    async fn refund(&mut self, narrator: &mut Narrator, relation: &str, stay: &str) -> Result<(), CliError> {
-        let refunded =
-            done(self.as_institution(&hospital(ZHENGZHOU)).refund(stay).only(yuan(REFUND))).await?;
-        let to_quota =
-            refunded.refunded().is_some_and(|refunded| refunded.legs.iter().all(|leg| leg.to_quota));
-        self.step(narrator, tr!("The hospital refunds {}: a test was not done.", yuan(REFUND)));
-        narrator.check(
-            &tr!("the relation lives, so it goes back to the quota"),
-            to_quota,
-            format!("{refunded:?}"),
+    async fn cancel(&mut self) -> Result<(), CliError> {
+        let (_, bill) = self.settle(CANCELLED_SHARE).await?;
+        let cancel =
+            async || self.parties.hospital.cancel(&self.family.card, &bill.setl_id).await.transpose();
+        let cancelled = testbed::poll(CONVERGE_TIMEOUT, cancel).await.transpose()?;
+        let is_right = cancelled.is_some_and(|cancelled| cancelled.aid == -bill.aid);
+        let what = tr!(
+            "the hospital cancels another payment of {}, and her book gets it back",
+            yuan(CANCELLED_SHARE)
         );
-        let unused = QUOTA - HOSPITAL_BILL - PHARMACY_BILL + REFUND;
-        self.check_balances(
-            narrator,
-            CREDIT - QUOTA,
-            unused,
-            Some(Quota { relation, unused, used: QUOTA - unused }),
-        )
-        .await
+        self.check(&what, is_right, Money::expected(SHARE, QUOTA - SHARE, QUOTA - SHARE)).await
     }
 
-    /// She releases the relation. A later refund goes to her account.
-    async fn release(
-        &mut self,
-        narrator: &mut Narrator,
-        relation: &str,
-        medicine: &str,
-    ) -> Result<(), CliError> {
-        let unused = QUOTA - HOSPITAL_BILL - PHARMACY_BILL + REFUND;
-        done(self.as_daughter().release_relation(relation)).await?;
-        self.step(
-            narrator,
-            tr!("She releases the relation: the {} that he did not use are hers again.", yuan(unused)),
+    async fn release(&mut self) -> Result<(), CliError> {
+        done(self.family.phone.release_relation(&self.relation)).await?;
+        let what = tr!(
+            "she ends the relation: the book unfreezes {}, and the refund of {} stays frozen for a week",
+            yuan(QUOTA - SHARE - CANCELLED_SHARE),
+            yuan(CANCELLED_SHARE)
         );
-        let mut available = CREDIT - QUOTA + unused;
-        self.check_balances(
-            narrator,
-            available,
-            0,
-            Some(Quota { relation, unused: 0, used: QUOTA - unused }),
-        )
-        .await?;
-
-        let institution = hospital(ZHENGZHOU);
-        let call = self
-            .as_institution(&institution)
-            .settle(&self.father, &institution, yuan(LAST_BILL))
-            .all_or_nothing();
-        let outcome = call.send().await?;
-        self.step(narrator, tr!("He tries to pay {} more, all or nothing.", yuan(LAST_BILL)));
-        match &outcome {
-            Outcome::Refused(refused) => {
-                narrator.check(&tr!("refused: {}", reason(refused.reason)), true, "");
-            }
-            Outcome::Done(_) | Outcome::Reversed { .. } | Outcome::Unknown(_) => {
-                narrator.check(&tr!("refused"), false, format!("{outcome:?}"))
-            }
-        }
-
-        let institution = pharmacy(ZHENGZHOU);
-        let refunded = done(self.as_institution(&institution).refund(medicine)).await?;
-        let to_account =
-            refunded.refunded().is_some_and(|refunded| refunded.legs.iter().all(|leg| !leg.to_quota));
-        self.step(narrator, tr!("The pharmacy takes the medicine back: {}.", yuan(PHARMACY_BILL)));
-        narrator.check(
-            &tr!("the relation is over, so the money goes to her account"),
-            to_account,
-            format!("{refunded:?}"),
-        );
-        available += PHARMACY_BILL;
-        self.check_balances(narrator, available, 0, None).await
+        self.check(&what, true, Money::expected(SHARE, CANCELLED_SHARE, 0)).await
     }
 
-    /// Prints the debt that is left between the two areas.
-    async fn check_obligations(&mut self, narrator: &mut Narrator) -> Result<(), CliError> {
-        let month = month_of(node::platform::clock::time_of_day());
-        let pages = self.client.obligations(&month).payer("32").payee("41");
-        let rows = pages.all().await?;
-        let between_areas =
-            rows.iter().filter(|row| row.payer == SUZHOU && row.payee == area_of(&hospital(ZHENGZHOU)));
-        let owed: Vec<String> =
-            between_areas.map(|row| format!("{} − {} = {}", row.charged, row.refunded, row.owed)).collect();
-        let expected = [
-            format!("{} − {} = {}", yuan(HOSPITAL_BILL), yuan(REFUND), yuan(HOSPITAL_BILL - REFUND)),
-            format!("{} − {} = 0.00", yuan(PHARMACY_BILL), yuan(PHARMACY_BILL)),
-        ];
-        self.step(
-            narrator,
-            tr!(
-                "For {month} Suzhou owes Zhengzhou: hospital {}; pharmacy {}.",
-                month,
-                expected[0],
-                expected[1]
-            ),
-        );
-        narrator.check(&tr!("the obligations say the same"), owed == expected, format!("{owed:?}"));
+    /// Settles a fee with aid, and returns the id of the message and the bill. On a busy machine, the gateway may give up
+    /// on the ledger and leave the share in cash. The father then comes again.
+    async fn settle(&self, share: u64) -> Result<(String, Bill), CliError> {
+        let hospital = &self.parties.hospital;
+        let attempt = async || {
+            let msgid = hospital.new_msgid();
+            let bill = hospital.settle(&msgid, &self.family.card, yuan(2 * share)).await;
+            bill.map(|bill| bill.filter(|bill| bill.aid > 0).map(|bill| (msgid, bill))).transpose()
+        };
+        let settled = testbed::poll(CONVERGE_TIMEOUT, attempt).await;
+        settled.unwrap_or_else(|| Err(CliError::new(Exit::Refused, tr!("a step of the story was refused"))))
+    }
+
+    /// Checks that a step had the right answer, and that the money is where it belongs once the bridge has booked it.
+    async fn check(&mut self, what: &str, is_answer_right: bool, expected: Money) -> Result<(), CliError> {
+        let is_booked = async || self.money().await.ok().filter(|money| *money == expected);
+        testbed::poll(CONVERGE_TIMEOUT, is_booked).await;
+        let observed = self.money().await?;
+        self.narrator.check(what, is_answer_right && observed == expected, format!("{observed:?}"));
         Ok(())
     }
 
-    /// Prints her account and his quota, and checks them.
-    async fn check_balances(
-        &self,
-        narrator: &mut Narrator,
-        available: u64,
-        frozen: u64,
-        quota: Option<Quota<'_>>,
-    ) -> Result<(), CliError> {
-        let person = self.client.person(&self.daughter).await?.value;
-        let account = person.account.unwrap_or_default();
-        let mut observed = tr!("her account: available {}, frozen {}", account.available, account.reserved);
-        let mut expected = tr!("her account: available {}, frozen {}", yuan(available), yuan(frozen));
-        if let Some(Quota { relation, unused, used }) = quota {
-            let relation = self.client.relation(relation).await?.value;
-            observed += &tr!(" · his quota: {} left, {} used", relation.unused, relation.used);
-            expected += &tr!(" · his quota: {} left, {} used", yuan(unused), yuan(used));
-        }
-        narrator.check(&expected, observed == expected, &observed);
-        Ok(())
+    async fn money(&self) -> Result<Money, CliError> {
+        let balances = self.parties.auditor.balances(&self.family.father).await?.value;
+        let unused = spreadsheet::yuan::parse(&balances.received_unused).unwrap_or(0) as i64;
+        let account = self.parties.jiangsu.book.account(&self.family.daughter);
+        Ok(Money { balance: account.balance, frozen: account.frozen, unused })
     }
-}
-
-/// Describes the parts of a settlement.
-fn describe_parts(settled: &client::v1::Settled) -> String {
-    let legs: Vec<&str> = settled.legs.iter().map(|leg| leg.amount.as_str()).collect();
-    tr!("own account {}, her quota {}, cash {}", settled.own, legs.join(" + "), settled.cash)
 }

@@ -1,28 +1,26 @@
-//! Shows the sums of the accounts and of the obligations.
+//! Checks that no money was lost or doubled between the ledger, Jiangsu's book and the institutions.
 //!
-//! The node's audit recomputes both from the ledger's records. It does not read the journal, so the accounts are
-//! compared with the journal here.
+//! The node's audit reads neither the journal nor the book, so their sums are compared here.
 
+use super::book::{Book, OPENING_BALANCE};
 use super::narrator::Narrator;
+use super::roles::JIANGSU;
 use crate::cli_error::CliError;
 use client::v1::event::Kind;
-use client::v1::{self, AuditReport};
-use client::{Client, Consistency, Entry, Outcome};
-use country::month_of;
+use client::{Client, Consistency, Entry, Insurance, Outcome};
 use futures::stream::{self, StreamExt, TryStreamExt};
-use ledger::audit::Invariant;
 use spreadsheet::yuan;
-use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 
 /// The number of persons that are read at once.
 const CONCURRENT_READS: usize = 32;
 
-/// Checks that the sums of all accounts agree with the journal.
-pub async fn check_accounts(
+/// Checks that all money that was paid in is in an account, or spent. The bridge must have caught up.
+pub async fn check_money(
     client: &Client,
     entries: &[Entry],
     last_index: u64,
+    book: &Book,
     narrator: &mut Narrator,
 ) -> Result<(), CliError> {
     let mut owners = Vec::new();
@@ -34,7 +32,10 @@ pub async fn check_accounts(
         };
         for event in receipt.events.iter().flat_map(|event| &event.kind) {
             match event {
-                Kind::PersonEnrolled(event) if event.insurance() == v1::Insurance::Employee => {
+                // What the ledger has of an account in Jiangsu is a part of its balance in the book.
+                Kind::PersonEnrolled(event)
+                    if event.insurance() == Insurance::Employee && !event.area.starts_with(JIANGSU) =>
+                {
                     owners.push(&event.person)
                 }
                 Kind::AccountCredited(event) => paid_in += fen(&event.amount),
@@ -54,63 +55,24 @@ pub async fn check_accounts(
     let accounts =
         stream::iter(&owners).map(|owner| reading.person(*owner)).buffer_unordered(CONCURRENT_READS);
     let mut accounts = pin!(accounts);
-    let mut available = 0;
-    let mut reserved = 0;
-    let mut credited = 0;
+    let mut in_ledger = 0;
     while let Some(read) = accounts.try_next().await? {
         let account = read.value.account.unwrap_or_default();
-        available += fen(&account.available);
-        reserved += fen(&account.reserved);
-        credited += fen(&account.credited);
+        in_ledger += fen(&account.available) + fen(&account.reserved);
     }
+
+    let (book_accounts, in_book) = book.totals();
+    let in_book = i128::from(in_book);
+    paid_in += book_accounts as i128 * i128::from(OPENING_BALANCE);
     let what = tr!(
-        "{} accounts: credited {} = available {} + frozen {} + spent {}",
-        owners.len(),
-        yuan::format_grouped(credited),
-        yuan::format_grouped(available),
-        yuan::format_grouped(reserved),
+        "{} yuan paid in = {} in the book + {} in the ledger + {} spent",
+        yuan::format_grouped(paid_in),
+        yuan::format_grouped(in_book),
+        yuan::format_grouped(in_ledger),
         yuan::format_grouped(spent)
     );
-    let holds = credited == paid_in && credited == available + reserved + spent;
-    narrator.check(&what, holds, tr!("the journal credits {}", yuan::format_grouped(paid_in)));
-    Ok(())
-}
-
-/// Checks that the audit has found the obligations right, and prints the debt of Suzhou to Henan.
-pub async fn check_obligations(
-    client: &Client,
-    entries: &[Entry],
-    audit: &AuditReport,
-    narrator: &mut Narrator,
-) -> Result<(), CliError> {
-    let mut obligations: BTreeMap<(String, String, String), i128> = BTreeMap::new();
-    for month in entries.iter().map(|entry| month_of(entry.time)).collect::<BTreeSet<_>>() {
-        for row in client.obligations(month.as_str()).page_size(1_000).all().await? {
-            *obligations.entry((row.month, row.payer, row.payee)).or_default() += fen(&row.owed);
-        }
-    }
-    let what = tr!(
-        "{} obligations between areas, {} in all, fit every payment and refund",
-        obligations.len(),
-        yuan::format_grouped(obligations.values().sum())
-    );
-    let audited =
-        audit.invariants.iter().find(|found| found.number == u32::from(Invariant::Obligations.number()));
-    let holds = !obligations.is_empty()
-        && audited.is_some_and(|audited| audited.checked > 0 && audited.findings == 0);
-    narrator.check(&what, holds, tr!("see below"));
-    for month in obligations.keys().map(|(month, _, _)| month).collect::<BTreeSet<_>>() {
-        let owed = |payer: &str, payee: &str| {
-            let key = (month.clone(), payer.to_owned(), payee.to_owned());
-            yuan::format_grouped(obligations.get(&key).copied().unwrap_or(0))
-        };
-        narrator.line(tr!(
-            "for {month} Suzhou (320500) owes Henan (410100) {}, Henan owes Suzhou {}",
-            month,
-            owed("320500", "410100"),
-            owed("410100", "320500")
-        ));
-    }
+    let difference = paid_in - in_book - in_ledger - spent;
+    narrator.check(&what, difference == 0, yuan::format_grouped(difference));
     Ok(())
 }
 

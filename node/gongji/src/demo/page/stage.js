@@ -1,16 +1,9 @@
-// The picture of the story: the family's money in three places, and below it the nodes. Its elements last, so that changes
-// can be seen to happen.
+// The picture of the story: her money in three places, as Jiangsu's book has it, and below it the nodes. Its elements
+// last, so that changes can be seen to happen.
 import { h, mark, put } from '../../../../console/dom.js';
 import { fen, money, reader, t, yuan } from './words.js';
 
-/**
- * @typedef {object} Seen The family as the ledger has it.
- * @property {string} available Her account without the quota.
- * @property {string} unused The rest of the quota.
- * @property {string} spent The sum that her quotas have paid.
- * @property {string | null} relation
- * @property {any[]} payments His payments, the newest first.
- */
+/** @typedef {import('./records.js').Book} Book */
 /** @typedef {{ name: Record<string, string>, state: string, unused: string | null }} Copy A node, and his quota there. */
 
 const ICONS = {
@@ -37,9 +30,9 @@ export const stage = h('section.stage',
   h('div.money', stations.map(({ box }) => box), pipes, bond, h('div.shares', stations.map(({ part }) => part))),
   h('div.cluster', h('header', caption, health), copies));
 
-/** Draws the family's money. @param {Seen} seen */
-export function showMoney(seen) {
-  [seen.available, seen.unused, seen.spent].forEach((figure, at) => {
+/** Draws her money. @param {Book} book @param {boolean} isBound */
+export function showMoney(book, isBound) {
+  [book.free, book.frozen, book.spent].forEach((figure, at) => {
     const { name, title, amount, unit, more, part, box } = stations[at];
     put(title, t(name));
     put(amount, money(figure));
@@ -48,20 +41,20 @@ export function showMoney(seen) {
     mark(box, 'data-empty', figure === '0.00');
     part.style.flexGrow = String(fen(figure));
   });
-  mark(stage, 'data-bound', !!seen.relation);
-  put(bond, t(seen.relation ? 'bound' : 'unbound'));
+  mark(stage, 'data-bound', isBound);
+  put(bond, t(isBound ? 'bound' : 'unbound'));
 }
 
 /** Takes the last amounts off the pipes. */
 export const rest = () => pipes.forEach(pipe => pipe.replaceChildren());
 
 /**
- * Lets the difference between two answers of the ledger travel along the pipes. Its amount stays there.
- * @param {Seen} before
- * @param {Seen} after
+ * Lets the difference between two states of her account travel along the pipes. Its amount stays there.
+ * @param {Book} before
+ * @param {Book} after
  */
 export function move(before, after) {
-  [fen(before.available) - fen(after.available), fen(after.spent) - fen(before.spent)].forEach((moved, at) => {
+  [fen(before.free) - fen(after.free), fen(after.spent) - fen(before.spent)].forEach((moved, at) => {
     if (!moved) return;
     const amount = money(yuan(moved < 0n ? -moved : moved));
     const coins = Array.from({ length: COINS }, (_, coin) => h('i.coin', { css: { '--coin': coin } }));

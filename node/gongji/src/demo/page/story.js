@@ -1,34 +1,49 @@
-// A daughter's phone, her father's card and the counter of a hospital. Each button sends a transaction, also one that makes
-// no sense: the ledger says why it refuses. Balances and payments are read from the ledger afterwards.
+// A daughter's phone, the counter of a hospital, and Jiangsu's desk. Each button acts as that party does, also if that makes no
+// sense: the ledger, the book or the desk says why it refuses. All figures are read from them afterwards.
 // In the browser, these paths end at the root, where the console's files are served too.
 import { h, mark, put } from '../../../../console/dom.js';
 import { amountOf, plain } from '../../../../console/typed.js';
+import { bookTable, heading, monthTable } from './records.js';
 import { move, rest, showMoney, showNodes, stage } from './stage.js';
-import { fen, money, reader, t, yuan } from './words.js';
+import { money, reader, t } from './words.js';
 
-/** @typedef {'hers' | 'his' | 'till'} Place */
-/** @typedef {{ daughter: string, father: string, hospital: string, month: string, console: string }} Family */
+/** @typedef {'hers' | 'till' | 'desk'} Place */
+/** @typedef {{ daughter: string, father: string, card: string }} Family */
 /** @typedef {{ key: string, values: import('./words.js').Values }} Said The headline. */
+/** @typedef {{ msgid: string, setl_id: string, fee: string }} Sent A message with which the hospital has settled. */
 
-/** The insurance fund's part of each fee, and the father's share while the leader dies. */
-const FUND = '1850.00', LATER = '50.00';
-/** The pause between two looks at the nodes, in milliseconds. */
+/** The fee that the father pays while the leader dies. */
+const LATER = '100.00';
+/** The pause between two looks at the nodes, and between two at the records, in milliseconds. */
 const LOOK_MS = 400;
 /** The steps of the story. Each is the name of a button, with its place. @type {Record<string, Place>} */
-const STEPS = { bind: 'hers', give: 'hers', charge: 'till', same: 'till', stop: 'till' };
+const STEPS = { bind: 'hers', give: 'hers', charge: 'till', stop: 'till', submit: 'desk', approve: 'desk' };
 /** Headlines which say that nothing was done. */
-const WRONG = ['refused', 'noAmount', 'unknown', 'silent', 'wait'];
+const WRONG = ['refused', 'declined', 'noAmount', 'notDone', 'late', 'unknown', 'silent', 'wait', 'ownItem', 'tooMuch'];
 
 /** A story that has not begun. `shown` is the place that a narrow screen shows. */
 const fresh = () => ({
   family: /** @type {Family} */ ({}),
-  seen: /** @type {import('./stage.js').Seen} */ ({ available: '0.00', unused: '0.00', spent: '0.00', relation: null, payments: [] }),
   said: /** @type {Said} */ ({ key: 'start', values: {} }),
-  form: /** @type {Record<string, string>} */ ({ amount: '2000.00', share: '650.00', credential: 'father' }),
-  shown: /** @type {Place} */ ('hers'), isRepeated: false, hasSurvived: false,
+  form: /** @type {Record<string, string>} */ ({ amount: '2000.00', fee: '1300.00', transfer: '' }),
+  sent: /** @type {Sent | null} */ (null),
+  shown: /** @type {Place} */ ('hers'), hasSurvived: false, hasCleared: false,
 });
 const now = fresh();
 let isBusy = false;
+/** The addresses of the console and of the two clerks' desks, and the donor of the terminal. @type {Record<string, string>} */
+let site = {};
+/** @type {import('./records.js').Records} */
+let seen = {
+  book: { free: '0.00', frozen: '0.00', spent: '0.00', entries: [] },
+  family: { relation: null, unused: '0.00', payments: [] },
+  desk: { month: '', amount: '0.00', outstanding: '0.00', waiting: null },
+  month: { month: '', owed: '0.00' },
+};
+/** The daughter whose account `seen` has. */
+let seenDonor = '';
+/** @type {import('./records.js').Movement[]} */
+let movements = [];
 /** @type {import('./stage.js').Copy[]} */
 let nodes = [];
 
@@ -66,120 +81,158 @@ async function ask(path, body) {
 }
 
 /**
- * Sends a transaction. If it is not done, the headline says why.
- * @param {'hers' | 'till'} place
+ * Sends a transaction of her app. If it is not done, the headline says why.
  * @param {Record<string, unknown>} verb
- * @returns {Promise<any>} The answer. It has `events` if the transaction was done.
+ * @returns {Promise<boolean>} True if it was done.
  */
-async function send(place, verb) {
-  const caller = place === 'hers' ? { person: now.family.daughter } : { institution: now.family.hospital };
-  const answer = await ask('send', { caller, ...verb }), { refused } = answer;
-  if (refused) say('refused', { why: { zh: refused.zh, en: refused.en }, hint: { zh: refused.hint_zh, en: refused.hint_en } });
+async function send(verb) {
+  const { done, refused, declined, malformed } = await ask('send', { caller: { person: now.family.daughter }, ...verb });
+  if (refused) say('refused', { why: refused });
   // Amounts are all that the visitor writes.
-  else if (!answer.events) say(answer.malformed ? 'noAmount' : 'unknown');
-  return answer;
+  else if (!done) say(declined ? 'declined' : malformed ? 'noAmount' : 'unknown');
+  return !!done;
 }
 
 /** She binds her father. */
 async function bind() {
   const { daughter: donor, father: beneficiary } = now.family;
-  if ((await send('hers', { propose_relation: { donor, beneficiary, kinship: 'KINSHIP_PARENT' } })).events) say('isBound');
+  if (await send({ propose_relation: { donor, beneficiary, kinship: 'KINSHIP_PARENT' } })) say('isBound');
 }
 
-/** She sets his quota, or adds to it. */
+/** She applies for his quota, or for more of it. */
 async function give() {
-  const amount = typed('amount'), { relation } = now.seen;
-  if (amount && (await send('hers', { set_quota: { relation, amount } })).events) say('given', { amount: money(amount) });
+  const amount = typed('amount'), { relation } = seen.family;
+  if (amount && await send({ set_quota: { relation, amount } })) say('given', { amount: money(amount) });
 }
 
 /** She ends the relation. */
 async function end() {
-  if ((await send('hers', { release_relation: { relation: now.seen.relation } })).events) say('ended');
+  if (await send({ release_relation: { relation: seen.family.relation } })) say('ended');
 }
 
-/** The whole fee of a visit with this personal share. @param {string} share */
-const fee = share => yuan(fen(share) + fen(FUND));
-
 /**
- * The hospital charges him. The headline says who has paid.
- * @param {string} amount
- * @param {string} card Its holder: `father` or `daughter`.
- * @param {string} [bill] By default, the one after those that the ledger has. The beginning of an id is a time, which two
- *   families may share.
- * @returns {Promise<any>} The answer.
+ * The hospital settles a fee through the gateway. The headline says who has paid.
+ * @param {string} fee
+ * @param {string} [msgid] The id of a message that is sent again.
+ * @returns {Promise<{ aid: string, seconds: string } | undefined>} Nothing unless her money has paid.
  */
-async function settle(amount, card, bill = `B${now.family.father.slice(-12)}-${now.seen.payments.length + 1}`) {
-  const { father: beneficiary, daughter, hospital: institution } = now.family;
-  const credential = { kind: 'CREDENTIAL_KIND_SOCIAL_SECURITY_CARD', holder: card === 'father' ? beneficiary : daughter };
-  const answer = await send('till', { settle: { beneficiary, institution, amount, credential, bill, total: fee(amount), fund: FUND } });
-  const settled = answer.events?.find((/** @type {any} */ event) => event.settled)?.settled;
-  if (settled) {
-    const [leg] = settled.legs, cash = money(settled.cash);
-    say(!leg ? 'inCash' : cash === '0.00' ? 'paid' : 'partly', { amount: leg ? money(leg.amount) : '', cash });
-  }
-  return answer;
+async function settle(fee, msgid) {
+  const hadQuota = seen.family.unused !== '0.00';
+  const { bill, malformed, waited_ms: waited } = await ask('settle', { card: now.family.card, fee, msgid });
+  if (!bill) return void say(malformed ? 'noAmount' : 'notDone');
+  const aid = money(bill.aid), cash = money(bill.cash);
+  if (aid === '0.00') return void say(hadQuota ? 'late' : 'inCash', { cash });
+  now.sent = { msgid: bill.msgid, setl_id: bill.setl_id, fee };
+  say(cash === '0.00' ? 'paid' : 'partly', { amount: aid, cash });
+  return { aid, seconds: (waited / 1000).toFixed(1) };
 }
 
 /** A new bill. */
 async function charge() {
-  const amount = typed('share');
-  if (amount) await settle(amount, now.form.credential);
+  const fee = typed('fee');
+  if (fee) await settle(fee);
 }
 
-/** The newest payment that stands. A bill whose payment was refunded may be paid anew. */
-const standing = () => now.seen.payments.find(payment => payment.refunded === '0.00');
+/** True unless the payment of the hospital's last message was cancelled. */
+const mayRepeat = () => seen.family.payments.some(payment => payment.bill === now.sent?.setl_id && payment.refunded === '0.00');
 
-/** The bill of that payment once more. */
+/** That message once more. */
 async function same() {
-  const { amount, bill } = standing(), { refused } = await settle(amount, 'father', bill);
-  if (refused?.name !== 'REASON_BILL_PAID') return;
-  now.isRepeated = true;
-  say('twice');
+  if (now.sent && await settle(now.sent.fee, now.sent.msgid)) say('twice');
 }
 
 /** The leader is killed, and he pays once more. */
 async function stop() {
-  say('stopping', { amount: LATER });
+  say('stopping');
   draw();
   const { leader } = await ask('stop', {});
   if (!leader) return say('wait');
   say('stopped', { leader });
   draw();
-  const { events, waited_ms: waited } = await settle(LATER, 'father');
-  if (!events) return;
+  const paid = await settle(LATER);
+  if (!paid) return;
   now.hasSurvived = true;
-  say('survived', { leader, amount: LATER, seconds: (waited / 1000).toFixed(1) });
+  say('survived', { leader, amount: paid.aid, seconds: paid.seconds });
 }
 
-/** The hospital gives a payment back. @param {any} paid */
-async function refund(paid) {
-  if ((await send('till', { refund: { payment: paid.payment } })).events) say('back', { amount: money(paid.amount) });
+/** The hospital cancels a settlement. @param {any} paid */
+async function cancel(paid) {
+  const { done } = await ask('cancel', { card: now.family.card, setl_id: paid.bill });
+  say(done ? 'back' : 'notDone');
+}
+
+/** Says why the desk has not done something. @param {any} answer */
+function sayRefusal({ error }) {
+  if (error?.reason === 'OWN_ITEM') say('ownItem');
+  else if (error?.reason_text) say('refused', { why: error.reason_text });
+  else say('notDone');
+}
+
+/** The first clerk enters the payment of the closed month. */
+async function submit() {
+  const amount = typed('transfer');
+  if (!amount) return;
+  const item = await ask('submit', { amount });
+  if (item.state === 'waiting') say('submitted', { amount: money(amount), month: seen.desk.month });
+  // The ledger would refuse it.
+  else if (item.state === 'draft') say('tooMuch', { amount: money(seen.desk.outstanding) });
+  else sayRefusal(item);
+}
+
+/** A clerk approves that payment. @param {'maker' | 'approver'} clerk */
+async function approve(clerk) {
+  const { waiting, month } = seen.desk;
+  if (!waiting) return;
+  const item = await ask('approve', { item: waiting.item, clerk });
+  if (item.state !== 'done') return sayRefusal(item);
+  now.hasCleared = true;
+  say('cleared', { amount: money(waiting.amount), month });
 }
 
 /** The step that the story needs next. Empty at its end. */
 function next() {
-  const { relation, unused, spent } = now.seen;
-  if (now.hasSurvived) return '';
+  const { relation, unused, payments } = seen.family;
+  if (now.hasSurvived) return now.hasCleared || seen.desk.outstanding === '0.00' ? '' : seen.desk.waiting ? 'approve' : 'submit';
   if (!relation) return 'bind';
-  if (unused === '0.00' && spent === '0.00') return 'give';
-  if (spent === '0.00') return 'charge';
-  return now.isRepeated ? 'stop' : 'same';
+  if (unused === '0.00') return 'give';
+  return payments.length ? 'stop' : 'charge';
+}
+
+/** The last read of the records. Each one waits for the one before it, so that no figure goes back. */
+let reading = Promise.resolve();
+
+/** Reads the records, and draws what has changed. */
+function read() {
+  reading = reading.catch(() => {}).then(async () => {
+    const { daughter, father } = now.family, before = seen;
+    /** @type {import('./records.js').Records} */
+    const after = await ask(`records/${daughter}/${father}`);
+    const hasChanged = (/** @type {keyof typeof after} */ part) => JSON.stringify(after[part]) !== JSON.stringify(before[part]);
+    if (hasChanged('month')) movements = await ask('movements');
+    if (seenDonor === daughter) move(before.book, after.book);
+    if (!now.form.transfer || seenDonor && after.desk.outstanding !== before.desk.outstanding) now.form.transfer = after.desk.outstanding;
+    seen = after;
+    seenDonor = daughter;
+    // Buttons and fields stay as they are while only the book catches up.
+    if (hasChanged('family') || hasChanged('desk')) draw();
+    else if (hasChanged('book') || hasChanged('month')) drawRecords();
+  });
+  return reading;
 }
 
 /**
- * Does what a button says, then reads the ledger again.
+ * Does what a button says, then reads the records again.
  * @param {() => unknown} what
  */
 async function act(what) {
   if (isBusy) return;
   isBusy = true;
-  const step = next(), { family, seen } = now;
+  const step = next();
   rest();
   draw();
   try {
     await what();
-    now.seen = await ask(`people/${now.family.daughter}/${now.family.father}`);
-    if (now.family === family) move(seen, now.seen);
+    await read();
   } catch {
     say('silent');
   }
@@ -204,24 +257,10 @@ async function begin() {
 const button = (key, what, kind = '', text = t(key)) => h(`button${kind}${next() === key ? '.main' : ''}`,
   { type: kind ? 'button' : 'submit', 'data-key': key, 'aria-disabled': String(isBusy), onclick: () => act(what) }, text);
 
-/** The fee and the fund's part of it. */
-const visit = () => t('fee', { total: money(fee(amountOf(plain(now.form.share)) || '0.00')), fund: money(FUND) });
-
-/**
- * A field with its name.
- * @param {string} key Its text, and its place in the form.
- * @param {string[]} [cards] The choices. Without them, an amount is written.
- */
-function field(key, cards) {
-  const keep = (/** @type {any} */ event) => {
-    now.form[key] = event.target.value.trim();
-    put(document.querySelector('.fee'), visit());
-  };
-  const input = cards
-    ? h('select', { 'data-key': key, onchange: keep },
-      cards.map(card => h('option', { value: card, selected: now.form[key] === card }, t(`card.${card}`))))
-    : h('input', { 'data-key': key, value: now.form[key], inputmode: 'decimal', oninput: keep });
-  return h('label', h('span', t(key)), input);
+/** A field for an amount, with its name. @param {string} key Its text, and its place in the form. */
+function field(key) {
+  const keep = (/** @type {any} */ event) => { now.form[key] = event.target.value.trim(); };
+  return h('label', h('span', t(key)), h('input', { 'data-key': key, value: now.form[key], inputmode: 'decimal', oninput: keep }));
 }
 
 /** Fields with their button. Enter presses it. @param {...*} inside */
@@ -233,45 +272,58 @@ const fields = (...inside) => h('form', { onsubmit: (/** @type {Event} */ event)
  * @param {...*} inside
  */
 const device = (place, ...inside) => h(`section.device.${place}`, { 'aria-label': t(place), 'data-shown': now.shown === place },
-  h('header', h('h2', t(place)), h('span.muted', t(`${place}.more`))), inside);
+  heading(place, { month: seen.desk.month }), inside);
 
 /** The daughter's phone. */
-const daughter = () => device('hers', h('p.fact', h('span', t('beneficiary')), h('b', t('father'))), now.seen.relation
-  ? [fields(field('amount'), button('give', give, '', t(now.seen.unused === '0.00' ? 'give' : 'raise'))),
-    h('p.muted', t('final')), button('end', end, '.quiet')]
+const daughter = () => device('hers', h('p.fact', h('span', t('beneficiary')), h('b', t('father'))), seen.family.relation
+  ? [fields(field('amount'), button('give', give, '', t(seen.family.unused === '0.00' ? 'give' : 'raise'))), button('end', end, '.quiet')]
   : [h('p.promise', t('promise')), button('bind', bind)]);
 
+/** The counter of the hospital. */
+const counter = () => device('till', h('p.muted', t('half')), fields(field('fee'), button('charge', charge)),
+  seen.family.payments.length > 0 && h('p.trials', mayRepeat() && button('same', same, '.trial'), button('stop', stop, '.trial.stop')));
+
 /**
- * A link into the console, in the same language. The story stays open.
- * @param {string} name
+ * A link into the console or the desk, in the same language. The story stays open.
+ * @param {string} text
  * @param {string} address
+ * @param {string} [origin]
  */
-const link = (name, address) => h('a', { href: `${now.family.console}?lang=${reader.lang}#/${address}`, target: '_blank' }, t(name));
+const link = (text, address, origin = site.console) => h('a', { href: `${origin}/?lang=${reader.lang}#/${address}`, target: '_blank' }, text);
+
+/** Jiangsu's desk, with the line of the closed month. */
+function desk() {
+  const { amount, outstanding, waiting } = seen.desk;
+  const work = waiting
+    ? h('p.trials', button('own', () => approve('maker'), '.trial'), button('approve', () => approve('approver'), '.trial'))
+    : outstanding === '0.00' ? h('p.promise', t('settled')) : fields(field('transfer'), button('submit', submit));
+  return device('desk', h('p.fact', h('span', t('owed')), h('b', t('line', { amount: money(amount), rest: money(outstanding) }))), work,
+    h('p.links', link(t('asMaker'), 'month', site.maker), link(t('asApprover'), 'inbox', site.approver)));
+}
 
 /** @param {any} paid */
 function payment(paid) {
   const parts = [...paid.legs.map((/** @type {any} */ leg) => t('aid', { amount: money(leg.amount) })),
     paid.cash !== '0.00' && t('cash', { amount: money(paid.cash) })];
-  return h('li', h('p.fact', h('b', parts.filter(Boolean).join(' + ')),
-    paid.refunded === '0.00' ? button(`refund-${paid.payment}`, () => refund(paid), '.quiet', t('refund')) : h('span', t('refunded'))),
-  h('p.links', link('payment', `payment/${paid.payment}`),
-    h('a', { href: `receipt/${paid.payment.replace('-', '/')}`, download: true }, t('receipt')),
-    link('proof', `proof/${paid.payment}`), link('owes', `months/${now.family.month}/32/41`)));
+  // The gateway knows a payment by its bill.
+  const undo = paid.bill && button(`cancel-${paid.payment}`, () => cancel(paid), '.quiet', t('cancel'));
+  return h('li', h('p.fact', h('b', parts.filter(Boolean).join(' + ')), paid.refunded === '0.00' ? undo : h('span', t('refunded'))),
+    h('p.links', link(t('payment'), `payment/${paid.payment}`),
+      h('a', { href: `receipt/${paid.payment.replace('-', '/')}`, download: true }, t('receipt')), link(t('proof'), `proof/${paid.payment}`)));
 }
-
-/** The father has a card, and later his payments. */
-const father = () => device('his', now.seen.payments.length
-  ? h('ul.paid', now.seen.payments.map(payment))
-  : [h('div.card', h('b', t('card')), h('i'), h('span', t('father'))), h('p.muted', t('noPhone'))]);
-
-/** The counter of the hospital. */
-const counter = () => device('till', h('p.fee.muted', visit()),
-  fields(field('share'), field('credential', ['father', 'daughter']), button('charge', charge)),
-  standing() && h('p.trials', button('same', same, '.trial'), button('stop', stop, '.trial.stop')));
 
 const bar = h('header.bar'), first = h('h1'), more = h('p'), steps = h('ol.steps'), places = h('nav.places');
 const headline = h('div.headline', { role: 'status' }, first, more), devices = h('div.devices'), foot = h('footer');
-const main = h('main', h('div.lead', headline, steps), stage, places, devices);
+/** The record below each place. @type {Record<Place, HTMLElement>} */
+const records = { hers: h('section.record.book'), till: h('section.record.payments'), desk: h('section.record.month') };
+const main = h('main', h('div.lead', headline, steps), stage, places, devices, h('div.records', Object.values(records)));
+
+/** Draws what the book and the open month say. */
+function drawRecords() {
+  showMoney(seen.book, !!seen.family.relation);
+  records.hers.replaceChildren(...bookTable(seen.book.entries, { [now.family.daughter]: 'hers', [site.terminal_donor]: 'terminal' }));
+  records.desk.replaceChildren(...monthTable(seen.month, movements, id => link(id, `payment/${id}`)));
+}
 
 /**
  * Draws the page. The focus stays where it was, or goes on to the next button.
@@ -283,7 +335,7 @@ function draw(hasAdvanced = false) {
   const focused = /** @type {HTMLElement | null} */ (document.activeElement)?.dataset.key;
   const translate = () => { reader.lang = reader.lang === 'zh' ? 'en' : 'zh'; draw(); };
   bar.replaceChildren(h('b', t('title')), h('span.demo', t('demo')), h('button.quiet', { 'data-key': 'other', onclick: translate }, t('other')));
-  foot.replaceChildren(h('p.muted', t('invented')), h('p.links', link('console', 'nation'), button('again', begin, '.quiet')));
+  foot.replaceChildren(h('p.muted', t('invented')), h('p.links', link(t('console'), 'nation'), button('again', begin, '.quiet')));
 
   const { key, values } = now.said, names = Object.keys(STEPS), at = next() ? names.indexOf(next()) : names.length;
   put(first, t(key, values));
@@ -293,12 +345,15 @@ function draw(hasAdvanced = false) {
   mark(steps, 'aria-label', t('steps'));
   steps.replaceChildren(...names.map((name, step) =>
     h('li', { 'data-done': step < at, 'aria-current': step === at && 'step' }, t(`step.${name}`))));
-  showMoney(now.seen);
+  drawRecords();
   showNodes(nodes);
 
-  places.replaceChildren(.../** @type {Place[]} */ (['hers', 'his', 'till']).map(place => h('button',
+  places.replaceChildren(.../** @type {Place[]} */ (Object.keys(records)).map(place => h('button',
     { 'data-key': place, 'aria-pressed': String(now.shown === place), onclick: () => { now.shown = place; draw(); } }, t(place))));
-  devices.replaceChildren(daughter(), father(), counter());
+  devices.replaceChildren(daughter(), counter(), desk());
+  const { payments } = seen.family;
+  records.till.replaceChildren(heading('his'), payments.length ? h('ul.paid', payments.map(payment)) : h('p.muted', t('noPhone')));
+  Object.entries(records).forEach(([place, record]) => mark(record, 'data-shown', now.shown === place));
   mark(main, 'data-busy', isBusy);
   /** @param {string} wanted @returns {HTMLElement | null} */
   const find = wanted => document.querySelector(`[data-key="${wanted}"]`);
@@ -307,17 +362,23 @@ function draw(hasAdvanced = false) {
   sessionStorage.setItem('story', JSON.stringify({ now, reader }));
 }
 
-/** Looks at the nodes for as long as the page is open. */
-async function watch() {
-  if (!document.hidden && now.family.father) {
-    nodes = await ask(`nodes/${now.family.father}`).catch(() => nodes.map(node => ({ ...node, state: 'down', unused: null })));
-    showNodes(nodes);
-  }
-  setTimeout(watch, LOOK_MS);
+/** Repeats a look for as long as the page is open. @param {() => Promise<unknown>} look */
+async function watch(look) {
+  if (!document.hidden && now.family.father) await look().catch(() => {});
+  setTimeout(() => watch(look), LOOK_MS);
+}
+
+/** Asks each node on its own, so this goes on during an election. */
+async function lookAtNodes() {
+  nodes = await ask(`nodes/${now.family.father}`).catch(() => nodes.map(node => ({ ...node, state: 'down', unused: null })));
+  showNodes(nodes);
 }
 
 const kept = JSON.parse(sessionStorage.getItem('story') || '{}');
 Object.assign(reader, { lang: navigator.language.startsWith('zh') ? 'zh' : 'en' }, kept.reader);
 Object.assign(now, kept.now);
 document.body.replaceChildren(bar, main, foot);
-act(now.family.father ? () => {} : begin).then(watch);
+act(async () => {
+  site = await ask('site');
+  if (!now.family.father) await begin();
+}).then(() => [lookAtNodes, read].forEach(watch));
