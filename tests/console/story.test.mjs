@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { open } from './browser.mjs';
 import { startDemo } from './demo.mjs';
 
-/** The folder for pictures, if somebody wants to look. `story-zh-1280-5-survived.png` and its twin are those of `docs/story/`. */
+/** The folder for pictures, if somebody wants to look. `zh.png` and `en.png` are those of `docs/story/`. */
 const PICTURES = process.env.PICTURES;
 /** The longest wait for the bridge or for a node, in milliseconds. */
 const PATIENCE = { timeout: 90_000 };
@@ -109,7 +109,7 @@ for (const [lang, width] of /** @type {['zh' | 'en', number][]} */ ([['zh', 1280
     assert.deepEqual([await said(), await page.locator('.paid li').count(), await fen('.month .fact b')], ['twice', 1, owed + 65_000]);
 
     // A killed node stays away for 15 seconds, so two of the four stories do without one.
-    if (PICTURES || (lang === 'zh') === (width === 1280)) {
+    if ((lang === 'zh') === (width === 1280)) {
       const died = page.locator('.copies [data-state="down"]').waitFor(PATIENCE);
       // The demo takes no wish until it has seen the last node come back. On a busy machine, the gateway may give up first.
       do await press('stop');
@@ -119,6 +119,10 @@ for (const [lang, width] of /** @type {['zh' | 'en', number][]} */ ([['zh', 1280
       await money('3,000.00 1,300.00 700.00');
       await copies(4, '1,300.00');
       await picture('5-survived');
+      for (const name of PICTURES && width === 1280 ? ['zh', 'en'] : []) {
+        await page.screenshot({ path: `${PICTURES}/${name}.png`, animations: 'disabled', fullPage: true });
+        await find('other').click();
+      }
       await copies(5, '1,300.00');
     }
 

@@ -316,7 +316,7 @@ const bar = h('header.bar'), first = h('h1'), more = h('p'), steps = h('ol.steps
 const headline = h('div.headline', { role: 'status' }, first, more), devices = h('div.devices'), foot = h('footer');
 /** The record below each place. @type {Record<Place, HTMLElement>} */
 const records = { hers: h('section.record.book'), till: h('section.record.payments'), desk: h('section.record.month') };
-const main = h('main', h('div.lead', headline, steps), stage, places, devices, h('div.records', Object.values(records)));
+const main = h('main', h('div.lead', headline, steps), stage, places, devices, h('div.below', Object.values(records)));
 
 /** Draws what the book and the open month say. */
 function drawRecords() {
