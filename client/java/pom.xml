@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The Java library. docs/java.md says how to build and use it. All versions are those of Debian 12. -->
+<!-- The Java library. docs/java.md says how to build and use it. debian.xml replaces these versions with those of Debian. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>gongji</groupId>
@@ -8,18 +8,42 @@
   <name>Gongji client</name>
   <description>Pays with the Gongji ledger, reads it, and follows its feed.</description>
   <licenses>
-    <license><name>Apache-2.0</name></license>
+    <license>
+      <name>Apache-2.0</name>
+      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
+    </license>
   </licenses>
 
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <maven.compiler.release>8</maven.compiler.release>
-    <protoc>protoc</protoc>
-    <protobuf.version>3.21.12</protobuf.version>
-    <okhttp.version>3.13.1</okhttp.version>
     <generated>${project.build.directory}/generated-sources/api</generated>
+
+    <!-- Users' programs call the classes of protobuf, and its version 4 has other ones. -->
+    <protobuf.version>3.25.8</protobuf.version>
+    <!-- Threads.java depends on the internals of this version. Only its HTTP/2 is used, and not its TLS. -->
+    <okhttp.version>3.13.1</okhttp.version>
+    <okio.version>1.17.6</okio.version>
+    <bcprov.name>bcprov-jdk18on</bcprov.name>
+    <bcprov.version>1.83</bcprov.version>
+    <gson.version>2.13.2</gson.version>
+    <guava.version>33.5.0-jre</guava.version>
+    <jackson.version>2.21.4</jackson.version>
+    <junit.version>4.13.2</junit.version>
+
+    <compiler-plugin.version>3.13.0</compiler-plugin.version>
+    <dependency-plugin.version>3.8.1</dependency-plugin.version>
+    <exec-plugin.version>3.5.0</exec-plugin.version>
+    <install-plugin.version>3.1.3</install-plugin.version>
+    <jar-plugin.version>3.4.2</jar-plugin.version>
+    <javadoc-plugin.version>3.11.2</javadoc-plugin.version>
+    <resources-plugin.version>3.3.1</resources-plugin.version>
+    <shade-plugin.version>3.6.2</shade-plugin.version>
+    <source-plugin.version>3.3.1</source-plugin.version>
+    <surefire-plugin.version>3.5.2</surefire-plugin.version>
   </properties>
 
+  <!-- Each library in the jar is named here and in META-INF/NOTICE. None brings others with it. -->
   <dependencies>
     <dependency>
       <groupId>com.google.protobuf</groupId>
@@ -27,42 +51,127 @@
       <version>${protobuf.version}</version>
     </dependency>
     <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java-util</artifactId>
+      <version>${protobuf.version}</version>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
+    <dependency>
+      <groupId>com.google.code.gson</groupId>
+      <artifactId>gson</artifactId>
+      <version>${gson.version}</version>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
+    <dependency>
+      <groupId>com.google.guava</groupId>
+      <artifactId>guava</artifactId>
+      <version>${guava.version}</version>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
+    <dependency>
       <groupId>com.squareup.okhttp3</groupId>
       <artifactId>okhttp</artifactId>
       <version>${okhttp.version}</version>
     </dependency>
     <dependency>
+      <groupId>com.squareup.okio</groupId>
+      <artifactId>okio</artifactId>
+      <version>${okio.version}</version>
+    </dependency>
+    <dependency>
       <groupId>org.bouncycastle</groupId>
-      <artifactId>${bcprov}</artifactId>
-      <version>1.72</version>
+      <artifactId>${bcprov.name}</artifactId>
+      <version>${bcprov.version}</version>
+    </dependency>
+    <!-- Only LedgerModule needs Jackson, and it uses that of the user's program. -->
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+      <version>${jackson.version}</version>
+      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>junit</groupId>
       <artifactId>junit</artifactId>
-      <version>4.13.2</version>
+      <version>${junit.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
 
   <profiles>
-    <!-- Debian has another name for Bouncy Castle. -->
+    <!-- The build downloads protoc as a Maven artifact. -Dprotoc=PATH names an installed one instead, not newer than protobuf.version. -->
     <profile>
-      <id>central</id>
-      <activation><activeByDefault>true</activeByDefault></activation>
-      <properties><bcprov>bcprov-jdk18on</bcprov></properties>
+      <id>download-protoc</id>
+      <activation><property><name>!protoc</name></property></activation>
+      <properties><protoc>${project.build.directory}/protoc.exe</protoc></properties>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <version>${dependency-plugin.version}</version>
+            <executions>
+              <execution>
+                <phase>initialize</phase>
+                <goals><goal>copy</goal></goals>
+                <configuration>
+                  <artifactItems>
+                    <artifactItem>
+                      <groupId>com.google.protobuf</groupId>
+                      <artifactId>protoc</artifactId>
+                      <version>${protobuf.version}</version>
+                      <classifier>${protoc.platform}</classifier>
+                      <type>exe</type>
+                      <overWrite>true</overWrite>
+                      <outputDirectory>${project.build.directory}</outputDirectory>
+                      <destFileName>protoc.exe</destFileName>
+                    </artifactItem>
+                  </artifactItems>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <profile>
-      <id>debian</id>
-      <properties><bcprov>bcprov</bcprov></properties>
+      <id>linux</id>
+      <activation><os><name>linux</name><arch>amd64</arch></os></activation>
+      <properties><protoc.platform>linux-x86_64</protoc.platform></properties>
+    </profile>
+    <profile>
+      <id>linux-arm</id>
+      <activation><os><name>linux</name><arch>aarch64</arch></os></activation>
+      <properties><protoc.platform>linux-aarch_64</protoc.platform></properties>
+    </profile>
+    <profile>
+      <id>mac</id>
+      <activation><os><family>mac</family></os></activation>
+      <properties><protoc.platform>osx-universal_binary</protoc.platform></properties>
+    </profile>
+    <profile>
+      <id>windows</id>
+      <activation><os><family>windows</family></os></activation>
+      <properties><protoc.platform>windows-x86_64</protoc.platform></properties>
     </profile>
   </profiles>
 
   <build>
+    <resources>
+      <resource>
+        <directory>src/main/resources</directory>
+        <filtering>true</filtering>
+      </resource>
+      <resource>
+        <directory>../..</directory>
+        <includes><include>LICENSE</include></includes>
+        <targetPath>META-INF</targetPath>
+      </resource>
+    </resources>
     <plugins>
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
-        <version>3.1.0</version>
+        <version>${exec-plugin.version}</version>
         <executions>
           <execution>
             <phase>generate-sources</phase>
@@ -75,7 +184,7 @@
                 <classpath/>
                 <argument>src/build/Generate.java</argument>
                 <argument>${protoc}</argument>
-                <argument>${project.basedir}/../../proto</argument>
+                <argument>${project.basedir}/../../proto/generated/descriptors.bin</argument>
                 <argument>${generated}</argument>
               </arguments>
             </configuration>
@@ -84,25 +193,56 @@
       </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.0</version>
+        <version>${resources-plugin.version}</version>
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.10.1</version>
+        <version>${compiler-plugin.version}</version>
         <configuration><proc>none</proc></configuration>
       </plugin>
       <plugin>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <version>2.22.3</version>
+        <artifactId>maven-jar-plugin</artifactId>
+        <version>${jar-plugin.version}</version>
+        <configuration>
+          <!-- A second build must not take the finished jar for its own classes. -->
+          <forceCreation>true</forceCreation>
+          <archive>
+            <addMavenDescriptor>false</addMavenDescriptor>
+            <manifest><addDefaultImplementationEntries>true</addDefaultImplementationEntries></manifest>
+            <manifestEntries><Automatic-Module-Name>gongji.client</Automatic-Module-Name></manifestEntries>
+          </archive>
+        </configuration>
       </plugin>
       <plugin>
-        <artifactId>maven-jar-plugin</artifactId>
-        <version>3.3.0</version>
+        <artifactId>maven-source-plugin</artifactId>
+        <version>${source-plugin.version}</version>
+        <executions>
+          <execution>
+            <goals><goal>jar-no-fork</goal></goals>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-javadoc-plugin</artifactId>
+        <version>${javadoc-plugin.version}</version>
+        <executions>
+          <execution>
+            <goals><goal>jar</goal></goals>
+            <configuration>
+              <javadocExecutable>${java.home}/bin</javadocExecutable>
+              <doclint>none</doclint>
+              <quiet>true</quiet>
+              <detectJavaApiLink>false</detectJavaApiLink>
+              <!-- The pages of the generated messages would take minutes. The jar of sources has their comments. -->
+              <excludePackageNames>gongji.v1</excludePackageNames>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <!-- The jar has its libraries under other names, so they never meet those of a hospital's program. -->
       <plugin>
         <artifactId>maven-shade-plugin</artifactId>
-        <version>3.4.1</version>
+        <version>${shade-plugin.version}</version>
         <executions>
           <execution>
             <goals><goal>shade</goal></goals>
@@ -110,24 +250,57 @@
               <dependencyReducedPomLocation>${project.build.directory}/pom.xml</dependencyReducedPomLocation>
               <relocations>
                 <relocation><pattern>com.google.protobuf</pattern><shadedPattern>gongji.shaded.protobuf</shadedPattern></relocation>
+                <relocation><pattern>com.google.gson</pattern><shadedPattern>gongji.shaded.gson</shadedPattern></relocation>
+                <relocation><pattern>com.google.common</pattern><shadedPattern>gongji.shaded.guava</shadedPattern></relocation>
                 <relocation><pattern>okhttp3</pattern><shadedPattern>gongji.shaded.okhttp3</shadedPattern></relocation>
                 <relocation><pattern>okio</pattern><shadedPattern>gongji.shaded.okio</shadedPattern></relocation>
                 <relocation><pattern>org.bouncycastle</pattern><shadedPattern>gongji.shaded.bouncycastle</shadedPattern></relocation>
               </relocations>
-              <!-- Of Bouncy Castle, only the classes that HMAC and SM3 refer to are kept. -->
+              <!-- Of Gson, Guava and Bouncy Castle, only the classes that others refer to are kept. -->
               <minimizeJar>true</minimizeJar>
               <filters>
-                <filter>
-                  <artifact>*:*</artifact>
-                  <excludes><exclude>META-INF/**</exclude><exclude>google/**</exclude></excludes>
-                </filter>
-                <!-- These stay whole, because they load classes by name, and users call protobuf themselves. -->
+                <!-- The classes of protobuf and OkHttp all stay, because they load others by name, and users call protobuf themselves. -->
                 <filter><artifact>com.google.protobuf:*</artifact><includes><include>**</include></includes></filter>
                 <filter><artifact>com.squareup.*:*</artifact><includes><include>**</include></includes></filter>
+                <!-- Of the libraries, the jar takes only classes. -->
+                <filter>
+                  <artifact>com.*:*</artifact>
+                  <excludes>
+                    <exclude>META-INF/**</exclude>
+                    <exclude>module-info.class</exclude>
+                    <exclude>google/**</exclude>
+                    <exclude>**/NOTICE</exclude>
+                    <exclude>**/publicsuffixes.gz</exclude>
+                  </excludes>
+                </filter>
+                <filter>
+                  <artifact>org.bouncycastle:*</artifact>
+                  <excludes><exclude>META-INF/**</exclude><exclude>**/*.properties</exclude></excludes>
+                </filter>
               </filters>
             </configuration>
           </execution>
         </executions>
+      </plugin>
+      <!-- The tests run after `package`, with the finished jar and without the libraries that it contains. So they cannot name a class of those. -->
+      <plugin>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <version>${surefire-plugin.version}</version>
+        <executions>
+          <execution>
+            <id>default-test</id>
+            <phase>integration-test</phase>
+            <configuration>
+              <classesDirectory>${project.build.directory}/${project.build.finalName}.jar</classesDirectory>
+              <classpathDependencyScopeExclude>runtime</classpathDependencyScopeExclude>
+              <workingDirectory>${project.basedir}</workingDirectory>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-install-plugin</artifactId>
+        <version>${install-plugin.version}</version>
       </plugin>
     </plugins>
   </build>

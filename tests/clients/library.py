@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Builds the Java library with Debian's Maven and libraries, and uses its jar with five real nodes.
+It also runs the examples of docs/java.md, which docs/zh/java.md must have, too.
 
     tests/clients/library.py [--built]
 
@@ -10,21 +11,26 @@ and else the machine's own.
 
 import contextlib
 import datetime
+import http.client
 import json
 import os
+import platform
 import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 import tomllib
+import zipfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from xml.etree import ElementTree
 
 ROOT = Path(__file__).resolve().parents[2]
 HERE, LIBRARY = ROOT / "tests/clients/library", ROOT / "client/java"
@@ -33,27 +39,28 @@ JAR = LIBRARY / f"target/gongji-client-{VERSION}.jar"
 GONGJI = os.path.abspath(os.environ.get("GONGJI_TEST_BIN", ROOT / "target/debug/gongji"))
 # Short programs spend most of their time in the compiler of the JVM.
 QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-# Verbs.java reads JSON, so it uses the library's classes before they get their libraries into the jar.
-LOOSE = [str(LIBRARY / "target/classes")] + [
-    f"/usr/share/java/{name}.jar" for name in ("protobuf", "protobuf-util", "gson", "guava", "okhttp", "okio")
+# The libraries of a user's program, for the examples of the pages.
+THEIRS = [
+    f"/usr/share/java/{name}.jar"
+    for name in (
+        *(
+            f"spring3-{part}"
+            for part in ("aop", "beans", "context", "core", "expression", "test", "web", "web.servlet")
+        ),
+        *(f"jackson-{part}" for part in ("annotations", "core", "databind")),
+        *("commons-logging", "servlet-api", "mockito-core", "byte-buddy", "byte-buddy-agent", "objenesis"),
+    )
 ]
+JAVAC = ["javac", *(f"-J{flag}" for flag in QUICK), "-proc:none", "-d", "classes"]
 HOSPITAL, PATIENT = "H41010000001", "6f9619ff-8b86-4011-b42d-00c04fc96400"
 NODES, RESTORED = [11000001, 32000001, 41000001, 44000001, 65000001], 11000002
 BILLS = 60
 PIN = "271828"
-TOKEN = """name = token
-library = /usr/lib/softhsm/libsofthsm2.so
-slotListIndex = 0
-attributes(generate, CKO_PRIVATE_KEY, *) = {
-  CKA_SIGN = true
-  CKA_SENSITIVE = true
-  CKA_EXTRACTABLE = false
-}
-"""
 # The longest wait for anything, in seconds.
 PATIENCE = 300
 
 started: list[subprocess.Popen[str]] = []
+unused_examples: set[str] = set()
 
 
 def run(*command: object, text: str | None = None, **env: str) -> str:
@@ -175,13 +182,51 @@ def today() -> str:
     return str(datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=8))).date())
 
 
+def examples(page: str = "docs/java.md") -> list[str]:
+    return re.findall(r"^```\w*\n(.*?)^```", (ROOT / page).read_text("utf-8"), re.DOTALL | re.MULTILINE)
+
+
+def example(word: str) -> str:
+    """The only example of the pages that has this word."""
+    (found,) = (block for block in examples() if word in block)
+    unused_examples.discard(found)
+    return found
+
+
+def shell(script: str, **env: str) -> str:
+    """Runs an example in which `gongji` is the tested program."""
+    return run("sh", "-ec", 'gongji() { "$GONGJI" "$@"; }\n' + script, GONGJI=GONGJI, **env)
+
+
 def build() -> None:
-    maven = ["mvn", "--batch-mode", "--offline", "-Pdebian", "-Dmaven.repo.local=/usr/share/maven-repo"]
+    """Runs the page's command for a user whose Maven has Debian's repository, with protoc in it as Maven Central has it."""
     shutil.rmtree(LIBRARY / "target", ignore_errors=True)
-    said = run(*maven, "--file", LIBRARY, "package", MAVEN_OPTS=" ".join(QUICK))
+    home = Path("home").resolve()
+    repository = home / ".m2/repository"
+    repository.parent.mkdir(parents=True)
+    run("cp", "--recursive", "--symbolic-link", "/usr/share/maven-repo", repository)
+    settings = re.sub(r"<(localRepository|protoc)>.*", "", (LIBRARY / "debian.xml").read_text())
+    (home / ".m2/settings.xml").write_text(settings)
+    (version,) = re.findall(r"<protobuf.version>(.*)<", settings)
+    processor = platform.machine().replace("aarch64", "aarch_64")
+    protoc = repository / f"com/google/protobuf/protoc/{version}/protoc-{version}-linux-{processor}.exe"
+    protoc.parent.mkdir(parents=True)
+    shutil.copyfile("/usr/bin/protoc", protoc)
+
+    with contextlib.chdir(ROOT):
+        said = shell(example("mvn "), MAVEN_OPTS=" ".join([*QUICK, f"-Duser.home={home}"]))
     tests = re.findall(r"Tests run: (\d+),", said)
     assert tests and int(tests[-1]) > 0, said
-    print(f"the jar is built, and its {tests[-1]} unit tests pass", flush=True)
+    group, artifact, version = (part.text for part in ElementTree.fromstring(example("<dependency>")))
+    installed = repository / f"{group}/{artifact}/{version}/{artifact}-{version}"
+    assert Path(f"{installed}.jar").read_bytes() == JAR.read_bytes()
+    needed = ElementTree.parse(f"{installed}.pom").findall("{*}dependencies/{*}dependency")
+    assert {library.findtext("{*}scope") for library in needed} == {"provided", "test"}, "the jar needs other libraries"
+    with zipfile.ZipFile(f"{installed}-sources.jar") as sources, zipfile.ZipFile(f"{installed}-javadoc.jar") as pages:
+        assert b"class Client " in sources.read("gongji/client/Client.java")
+        assert b"The personal share" in sources.read("gongji/v1/Settle.java")
+        assert b"findPayment" in pages.read("gongji/client/LedgerCalls.html")
+    print(f"the jar is installed with sources and Javadoc, and passes {tests[-1]} unit tests", flush=True)
 
 
 def java_to_use() -> str:
@@ -194,27 +239,74 @@ def java_to_use() -> str:
     return str(java) if java.exists() else "java"
 
 
-def check_page() -> None:
-    """The pages show the program that is tested here, and name this version."""
-    program = (LIBRARY / "examples/Pay.java").read_text()
-    assert len(program.splitlines()) <= 20
+def check_pages() -> None:
+    """Both pages have the same examples, so one run tests both. They name this version."""
+    assert examples() == examples("docs/zh/java.md"), "the Chinese page has other examples"
+    assert example("class Pay ") == (LIBRARY / "examples/Pay.java").read_text(), "the pages have another Pay.java"
     for page in ("docs/java.md", "docs/zh/java.md"):
         text = (ROOT / page).read_text("utf-8")
-        assert program in text, f"{page} has another Pay.java"
-        assert TOKEN in text, f"{page} has another token.cfg"
         assert set(re.findall(r"(?:gongji-client-|<version>)(\d+\.\d+\.\d+)", text)) == {VERSION}, page
     assert JAR.exists(), f"client/java/pom.xml must have the version {VERSION}"
 
 
+def signatures(classes: set[str]) -> set[str]:
+    """The public members of classes, and the names and types by which compiled programs link to them."""
+    found, owner, member = set(), "", ""
+    for line in run("javap", "-public", "-s", "-cp", JAR, *sorted(classes)).splitlines():
+        if line.endswith("{"):
+            header = re.match(r"public .*?(?:class|interface) ([\w.$]+)", line)
+            owner = header[1] if header else ""
+        elif line.startswith("  public"):
+            member = " static" * (" static " in line) + " " + re.findall(r"([\w$]+)[(;]", line)[0]
+        elif "descriptor:" in line and owner:
+            found.add(f"{owner}{member} {line.split()[-1]}")
+    return found
+
+
 def check_jar(java: list[str]) -> None:
-    """The unit tests run before the libraries are cut down and put into the jar. This checks the result."""
+    """The jar has only a part of its libraries, and all that programs for its released versions use."""
     missing = run("jdeps", "--missing-deps", JAR)
     ours = sorted(set(re.findall(r"-> (gongji\.\S+)\s+not found", missing)))
     assert not ours, f"the jar refers to {len(ours)} classes that it lacks, such as {ours[:5]}"
+    released = set((HERE / "released.txt").read_text().splitlines()[1:])
+    lost = released - signatures({line.split()[0] for line in released})
+    assert released and not lost, f"released programs use {sorted(lost)}"
     vectors = ROOT / "tests/vectors/persons.tsv"
     rows = [line.split("\t") for line in vectors.read_text("utf-8").rstrip("\n").split("\n")[1:]]
     assert run(*java, "Persons", vectors).splitlines() == [f"{row[1]} {row[4]}" for row in rows]
-    print(f"the jar lacks no class of its libraries, and computes the ids of {len(rows)} persons", flush=True)
+    print(f"the jar has {len(released)} released members, and computes the ids of {len(rows)} persons", flush=True)
+
+
+def check_json(java: list[str], node: Node) -> None:
+    """The library writes and reads the JSON of the HTTP port."""
+    tls = ssl.create_default_context(cafile="ca/ca.crt")
+    tls.load_cert_chain("office/national.crt", "office/national.key")
+    side = "SIDE_BENEFICIARY"
+    queries: list[tuple[str, dict[str, str], str]] = [
+        ("getPerson", {"person": PATIENT}, f"persons/{PATIENT}"),
+        ("listPayments", {"person": PATIENT, "side": side}, f"persons/{PATIENT}/payments?side={side}"),
+        ("getInstitution", {"institution": HOSPITAL}, f"institutions/{HOSPITAL}"),
+        ("getPolicy", {}, "policy"),
+        ("listDecisions", {"name": f"institution/{HOSPITAL}"}, f"decisions?name=institution/{HOSPITAL}"),
+    ]
+    port = http.client.HTTPSConnection("localhost", int(node.clients.split(":")[1]), timeout=PATIENCE, context=tls)
+    lines = []
+    for name, request, path in queries:
+        status, end = 503, time.monotonic() + PATIENCE
+        while status >= 500 and time.monotonic() < end:
+            port.request("GET", f"/v1/{path}", headers={"Accept": "application/vnd.gongji+json"})
+            response = port.getresponse()
+            status, answer = response.status, response.read().decode().strip()
+        assert status == 200, answer
+        lines.append(f"{name}\t{json.dumps(request)}\t{answer}")
+    assert any('"reason_text"' in line for line in lines), "no answer has a refusal"
+    printed = run(*java, "Scenes", "json", text="\n".join(lines), GONGJI_CERTS="office").splitlines()
+    for line, own, again in zip(lines, printed[::2], printed[1::2], strict=True):
+        theirs = json.loads(line.split("\t")[2])
+        assert json.loads(again) == theirs, f"{line}\n{again}"
+        # The header has the time of each answer.
+        assert json.loads(own) | {"header": None} == theirs | {"header": None}, f"{line}\n{own}"
+    print(f"the JSON of {len(queries)} queries is that of the HTTP port", flush=True)
 
 
 def check_faults(java: list[str], nodes: list[Node], earlier: int) -> int:
@@ -280,19 +372,36 @@ def check_device(java: list[str]) -> None:
     """The key is made in a PKCS #11 token, and certified, with the commands of the page."""
     Path("tokens").mkdir()
     Path("softhsm.conf").write_text(f"directories.tokendir = {Path('tokens').resolve()}\n")
-    Path("token.cfg").write_text(TOKEN)
+    Path("token.cfg").write_text(example("slotListIndex"))
     os.environ["SOFTHSM2_CONF"] = os.path.abspath("softhsm.conf")
     run("softhsm2-util", "--init-token", "--free", "--label", "gongji", "--pin", PIN, "--so-pin", PIN)
-    token = ["-keystore", "NONE", "-storetype", "PKCS11", "-addprovider", "SunPKCS11", "-providerarg", "token.cfg"]
-    keytool = ["keytool", *(f"-J{flag}" for flag in QUICK), *token, "-storepass", PIN, "-alias", "gongji"]
-    run(*keytool, "-genkeypair", "-keyalg", "EC", "-groupname", "secp256r1", "-dname", "CN=gongji")
-    run(*keytool, "-certreq", "-file", "token.csr")
-    run(GONGJI, "cert", "sign", "token.csr", f"institution/{HOSPITAL}")
-    run(*keytool, "-importcert", "-noprompt", text=Path("token.crt").read_text() + Path("ca/ca.crt").read_text())
+    answering = f'keytool() {{ command keytool "$@" -storepass {PIN} -noprompt; }}\n'
+    shutil.copy("ca/ca.crt", ".")
+    shell(answering + example("keytool"))
     Path("authority").mkdir()
     shutil.copy("ca/ca.crt", "authority")
     run(*java, "Device", "token.cfg", PIN, "authority")
     print("a key that cannot leave its token connects and seals", flush=True)
+
+
+def check_examples(past: int) -> None:
+    """Runs the first payment of the pages, and all their pieces of Java. A restore has taken back the index `past`."""
+    certify("demo", "national", "province/41", "platform", f"institution/{HOSPITAL}")
+    Path("client").symlink_to(ROOT / "client")
+    said = shell(example("gongji submit"), GONGJI_CERTS="demo")
+    assert re.fullmatch(r"DONE \S+, cash 38\.60", said.splitlines()[-1]), said
+
+    program = re.sub(r"// page: (.*)", lambda mark: example(mark[1]), (HERE / "Page.java").read_text())
+    Path("Page.java").write_text(program)
+    Path("person.key").touch(0o600)
+    Path("person.key").write_text("a-key-for-this-test-and-for-no-other\n")
+    number = "11010519491231002X"
+    person = run(GONGJI, "person", "ids", "--person-key", "person.key", text=number).strip()
+    path = os.pathsep.join([str(JAR), "classes", *THEIRS])
+    run(*JAVAC, "-cp", path, "Page.java")
+    said = run("java", *QUICK, "-cp", path, "Page", past, today(), PIN, number, person)
+    assert "B-page 5.00" in said.splitlines(), said
+    print("the examples of the pages run as they stand", flush=True)
 
 
 def check_restore_and_seals(java: list[str], last: int) -> None:
@@ -306,38 +415,41 @@ def check_restore_and_seals(java: list[str], last: int) -> None:
     os.environ["GONGJI_ADDR"] = clients
     run(*java, "Scenes", "restored", kept, last + 1)
     check_device(java)
-    examples = run(GONGJI, "submit", "--example", "all")
-    path = os.pathsep.join([*LOOSE, "classes"])
-    outcomes = run(java[0], *QUICK, "-cp", path, "Verbs", text=examples, GONGJI_CERTS="office").splitlines()
-    assert len(outcomes) == len(examples.splitlines()) > 50
+    check_examples(last + 1)
+    credit = {"person": PATIENT, "amount": "1.00", "reference": "without-a-kind"}
+    verbs = json.dumps({"caller": {"province": "41"}, "book_credit": credit}) + "\n"
+    verbs += run(GONGJI, "submit", "--example", "all")
+    outcomes = run(*java, "Verbs", text=verbs, GONGJI_CERTS="office").splitlines()
+    assert len(outcomes) == len(verbs.splitlines()) > 50
     undecided = [outcome for outcome in outcomes if outcome.split()[0] not in ("DONE", "REFUSED")]
     assert not undecided, f"Seals.java must fill in the same defaults as proto/src/defaults.rs: {undecided}"
-    print(f"the feed is told of a restore, and the examples of all {len(outcomes)} verbs are sealed", flush=True)
+    print(f"the feed is told of a restore, and {len(outcomes)} examples of all verbs are sealed", flush=True)
 
 
 def main() -> None:
     print("replay: tests/clients/library.py", flush=True)
-    if "--built" not in sys.argv:
-        build()
-    check_page()
     java = [java_to_use(), *QUICK, "-cp", os.pathsep.join([str(JAR), "classes"])]
     subprocess.run([java[0], "-version"], check=True)
     os.environ["GONGJI_LANG"] = "en"
     with tempfile.TemporaryDirectory(prefix="gongji-java-") as folder, contextlib.chdir(folder):
-        javac = ["javac", *(f"-J{flag}" for flag in QUICK), "--release", "8", "-proc:none", "-d", "classes", "-cp"]
-        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons")]
-        run(*javac, JAR, LIBRARY / "examples/Pay.java", *programs)
-        run(*javac, os.pathsep.join(LOOSE), HERE / "Verbs.java")
+        if "--built" not in sys.argv:
+            unused_examples.update(examples())
+            build()
+        check_pages()
+        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons", "Verbs")]
+        run(*JAVAC, "--release", "8", "-cp", JAR, LIBRARY / "examples/Pay.java", *programs)
         check_jar(java)
         try:
             nodes = form()
             run(*java, "Scenes", "calls", "foreign", "revoked", nodes[-1].clients, nodes[-1].process.pid, "office")
             print("outcomes, threads, clerks, a silent node and refused certificates are right", flush=True)
+            check_json(java, nodes[0])
             # The scenes have paid three times.
             last = check_faults(java, nodes, earlier=3)
             for node in nodes:
                 node.process.kill()
             check_restore_and_seals(java, last)
+            assert not unused_examples, f"no test runs these examples: {unused_examples}"
         finally:
             for process in started:
                 process.kill()

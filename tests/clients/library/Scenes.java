@@ -1,7 +1,10 @@
 import gongji.client.*;
 import gongji.client.Answer.Outcome;
 import gongji.client.LedgerException.Kind;
+import gongji.shaded.protobuf.Message;
 import gongji.v1.*;
+import java.io.PrintStream;
+import java.lang.reflect.Method;
 import java.net.*;
 import java.nio.file.*;
 import java.time.*;
@@ -205,6 +208,28 @@ public class Scenes {
         }
     }
 
+    /** Each line has a query, its request and the answer of the HTTP port. Prints the library's answer, and the port's as it was read. */
+    static void json(Client ledger) throws Exception {
+        PrintStream out = new PrintStream(System.out, true, "UTF-8");
+        for (Scanner lines = new Scanner(System.in, "UTF-8"); lines.hasNextLine(); ) {
+            String[] cells = lines.nextLine().split("\t");
+            Method query = Arrays.stream(LedgerClient.class.getMethods()).filter(it -> it.getName().equals(cells[0])).findAny().get();
+            Message request = LedgerJson.parse(cells[1], query.getParameterTypes()[0].asSubclass(Message.class));
+            Message answer = (Message) query.invoke(ledger, request);
+            out.println(LedgerJson.print(answer));
+            out.println(LedgerJson.print(LedgerJson.parse(cells[2], answer.getClass())));
+        }
+    }
+
+    static void noThreadIsLeft() {
+        Thread.getAllStackTraces().forEach((thread, stack) -> {
+            boolean isOurs = thread.getName().matches("(?i).*(gongji|okhttp|okio).*") || Arrays.toString(stack).contains("gongji.shaded");
+            if (!isOurs) return;
+            System.err.println(thread + " has outlived its client: " + Arrays.toString(stack));
+            System.exit(1);
+        });
+    }
+
     public static void main(String[] arguments) throws Exception {
         try (Client ledger = client(NODES, CERTS)) {
             switch (arguments[0]) {
@@ -219,6 +244,7 @@ public class Scenes {
                     unknown(arguments[3], arguments[4]);
                     same(0, payments(ledger, "never"));
                     break;
+                case "json": json(ledger); break;
                 case "days": days(ledger, Arrays.asList(arguments).subList(1, arguments.length)); break;
                 case "follow": follow(ledger, Integer.parseInt(arguments[1])); break;
                 case "restored": restored(ledger, Long.parseLong(arguments[1]), Long.parseLong(arguments[2])); break;
@@ -228,5 +254,6 @@ public class Scenes {
             failure.printStackTrace();
             System.exit(1);
         }
+        noThreadIsLeft();
     }
 }

@@ -1,5 +1,3 @@
-import com.google.protobuf.Message;
-import com.google.protobuf.util.JsonFormat;
 import gongji.client.*;
 import gongji.v1.Transaction;
 import java.nio.file.Paths;
@@ -12,10 +10,10 @@ public class Verbs {
         Certificates certificates = Certificates.in(Paths.get(System.getenv("GONGJI_CERTS")));
         try (Client ledger = Client.of(System.getenv("GONGJI_ADDR"), certificates).within(Duration.ofMinutes(2))) {
             for (Scanner lines = new Scanner(System.in, "UTF-8"); lines.hasNextLine(); ) {
-                Transaction.Builder line = Transaction.newBuilder();
-                JsonFormat.parser().merge(lines.nextLine(), line);
-                Message call = (Message) line.getField(Transaction.getDescriptor().findFieldByNumber(line.getCallCase().getNumber()));
-                Object prepared = Client.class.getMethod("prepare", call.getClass()).invoke(ledger.actingAs(line.getCaller()), call);
+                Transaction line = LedgerJson.parse(lines.nextLine(), Transaction.class);
+                Scenes.same(line, LedgerJson.parse(LedgerJson.print(line), Transaction.class));
+                Object call = line.getField(Transaction.getDescriptor().findFieldByNumber(line.getCallCase().getNumber()));
+                Object prepared = LedgerClient.class.getMethod("prepare", call.getClass()).invoke(ledger.actingAs(line.getCaller()), call);
                 try {
                     System.out.println(ledger.submit((Transaction) prepared).getOutcome() + " " + line.getCallCase());
                 } catch (LedgerException failure) {

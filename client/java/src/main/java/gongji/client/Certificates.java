@@ -28,7 +28,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.X509KeyManager;
 
-/** A client's certificate with its key, and the authority of the nodes. The key also makes the seals. */
+/**
+ * A client's certificate with its key, and the authority of the nodes. The key also makes the seals.
+ *
+ * <p>The client accepts only nodes of its own ledger, at any address. It refuses those on the list ca.crl, if the folder has one.
+ * A key's file is in PKCS #8, as {@code gongji cert request} writes it, and must not be readable for all users.
+ */
 public final class Certificates {
     private static final Pattern KEY = Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END");
 
@@ -67,7 +72,10 @@ public final class Certificates {
 
     /**
      * Reads ca.crt from a folder, and asks a key manager for the key and its chain, at each handshake and for each seal.
-     * The key may be one that cannot leave its device.
+     * So the manager may change its key while the program runs, and the key may be one that cannot leave its device.
+     *
+     * <p>If the device fails, a call is tried again until its deadline, and ends with NOT_SENT unless an attempt was sent before.
+     * A seal is made in the caller's thread, so a driver that hangs holds the call beyond its deadline.
      */
     public static Certificates in(Path folder, X509KeyManager keys) throws IOException {
         return new Certificates(folder, null, Objects.requireNonNull(keys, "keys")).load();

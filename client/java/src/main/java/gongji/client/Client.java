@@ -22,10 +22,11 @@ import java.util.function.Consumer;
 /**
  * A client for the nodes of a cluster. Any number of threads may share it.
  *
- * <p>Any node takes every call. If one does not answer, the client goes on at the next, and stays there. The clients
- * that methods such as {@link #actingAs} and {@link #within} return share their connections with this one.
+ * <p>Any node takes every call. If one does not answer, the client goes on at the next, and stays there. It waits as
+ * long as a busy node asks. The clients that methods such as {@link #actingAs} and {@link #within} return share their
+ * connections with this one.
  */
-public final class Client extends Calls implements AutoCloseable {
+public final class Client extends Calls implements LedgerClient {
     /** The most bytes of one transaction. */
     private static final int TRANSACTION_BYTES_MAX = 1 << 20;
     /** The longest silence of a node between two parts of a list. */
@@ -56,17 +57,17 @@ public final class Client extends Calls implements AutoCloseable {
         return new Client(new Nodes(addresses, certificates), null, Collections.emptyMap(), Duration.ofSeconds(15), Duration.ofSeconds(4));
     }
 
-    /** Returns a client that prepares transactions of this caller. As a person, it also reads for this person. */
+    @Override
     public Client actingAs(Caller caller) {
         return new Client(nodes, caller, staff, deadline, attempt);
     }
 
-    /** Returns a client whose transactions the ledger records as those of this clerk. Only an agency's certificate may name one. */
+    @Override
     public Client sentBy(String login) {
         return naming("gongji-staff", login);
     }
 
-    /** Returns a client whose transactions the ledger records as approved by this member of staff. */
+    @Override
     public Client approvedBy(String login) {
         return naming("gongji-approver", login);
     }
@@ -77,22 +78,17 @@ public final class Client extends Calls implements AutoCloseable {
         return new Client(nodes, caller, named, deadline, attempt);
     }
 
-    /** Returns a client with another limit for a call with all its attempts. The default is 15 seconds. */
+    @Override
     public Client within(Duration deadline) {
         return new Client(nodes, caller, staff, limit(deadline), attempt);
     }
 
-    /** Returns a client with another limit for one attempt, after which the next node is tried. The default is 4 seconds. */
+    @Override
     public Client attempting(Duration attempt) {
         return new Client(nodes, caller, staff, deadline, limit(attempt));
     }
 
-    /**
-     * Sends a transaction until its outcome is known or the deadline has passed. It is never done twice, however often
-     * it is sent. An interrupt of the thread ends the call like the deadline.
-     *
-     * @throws LedgerException if this call has certainly not done it. An earlier call with it may have.
-     */
+    @Override
     public Answer submit(Transaction transaction) throws LedgerException {
         if (transaction.getSerializedSize() > TRANSACTION_BYTES_MAX) {
             throw new LedgerException(Kind.MALFORMED, "transaction: has more than " + TRANSACTION_BYTES_MAX + " bytes");
@@ -123,27 +119,23 @@ public final class Client extends Calls implements AutoCloseable {
         return new Answer(response.getResult());
     }
 
-    /**
-     * Returns the outcome of an earlier request of this client's caller, if the ledger remembers one. A copy that is
-     * still on its way may be decided later.
-     */
+    @Override
     public Optional<Answer> receipt(String requestId) throws LedgerException {
         GetReceiptResponse found = getReceipt(GetReceiptRequest.newBuilder().setRequestId(requestId).setCaller(caller()).build());
         return found.hasResult() ? Optional.of(new Answer(found.getResult())) : Optional.empty();
     }
 
-    /** Follows the events that concern this client's certificate, from a log index on. The ledger begins at 1. */
+    @Override
     public Feed feed(long fromIndex) {
         if (fromIndex < 0) throw new IllegalArgumentException("a log index is never below 0");
-        return new Feed(new FeedConnection(nodes, reader(), attempt), Math.max(fromIndex, 1));
+        return new ResumingFeed(new FeedConnection(nodes, reader(), attempt), Math.max(fromIndex, 1));
     }
 
-    /** Follows the events that come after the first call of {@link Feed#next}. */
+    @Override
     public Feed feedFromNow() {
-        return new Feed(new FeedConnection(nodes, reader(), attempt), 0);
+        return new ResumingFeed(new FeedConnection(nodes, reader(), attempt), 0);
     }
 
-    /** Closes the connections and feeds of this client, and of all that share them. An open connection keeps the JVM alive. */
     @Override
     public void close() {
         nodes.close();

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.net.URLDecoder;
 import java.util.Base64;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import okhttp3.Call;
@@ -30,6 +31,7 @@ final class Exchange {
     private final String address;
     private final Call call;
     private final ReentrantLock reading = new ReentrantLock();
+    private final AtomicLong progress = new AtomicLong();
     private Response response;
 
     /** The node learns of the time limit in nanoseconds, unless it is 0. */
@@ -65,7 +67,12 @@ final class Exchange {
             if (body.exhausted()) return end(response.trailers());
             int flags = body.readByte(), length = body.readInt();
             if (flags != 0 || length < 0 || length > MESSAGE_BYTES_MAX) throw new IOException("the answer is not gRPC, or too large");
-            return parser.parseFrom(body.readByteArray(length));
+            Buffer message = new Buffer();
+            while (message.size() < length) {
+                if (body.read(message, length - message.size()) < 0) throw new IOException("the answer has broken off");
+                progress.incrementAndGet();
+            }
+            return parser.parseFrom(message.readByteArray());
         } catch (IOException | RuntimeException broken) {
             throw abandon(broken.getMessage() == null ? broken.toString() : broken.getMessage(), broken);
         } finally {
@@ -86,6 +93,11 @@ final class Exchange {
         if (code.equals("0")) return null;
         message = message == null ? "gRPC status " + code : URLDecoder.decode(message.replace("+", "%2B"), "UTF-8");
         throw Failure.of(Integer.parseInt(code), message, Base64.getDecoder().decode(details == null ? "" : details));
+    }
+
+    /** A number that grows whenever bytes of a message come. */
+    long progress() {
+        return progress.get();
     }
 
     boolean wasSent() {

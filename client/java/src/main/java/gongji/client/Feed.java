@@ -1,10 +1,6 @@
 package gongji.client;
 
-import gongji.client.LedgerException.Kind;
 import gongji.v1.FeedEvent;
-import gongji.v1.FeedResponse;
-import gongji.v1.Reason;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
@@ -12,14 +8,15 @@ import java.util.List;
  * The events that concern a client, whoever caused them, each once and in the order of the log. If a node fails, the
  * feed goes on at another one. One thread reads a feed, and any thread may close it.
  */
-public final class Feed implements AutoCloseable {
+public abstract class Feed implements AutoCloseable {
     /** The events of some whole log entries. */
     public static final class Page {
         private final List<FeedEvent> events;
         private final long next;
         private final long committed;
 
-        private Page(List<FeedEvent> events, long next, long committed) {
+        /** Creates a page, as a fake of a feed needs it. */
+        public Page(List<FeedEvent> events, long next, long committed) {
             this.events = Collections.unmodifiableList(events);
             this.next = next;
             this.committed = committed;
@@ -41,92 +38,18 @@ public final class Feed implements AutoCloseable {
         }
     }
 
-    /** The messages of one node after the other. */
-    interface Source {
-        /** Returns the next message. After a failure, the next node begins at `from`, or now if that is 0. */
-        FeedResponse read(long from) throws Failure;
-
-        int nodes();
-
-        boolean isClosed();
-
-        void close();
-    }
-
-    private final Source source;
-    private final Backoff backoff = new Backoff();
-    /** The events of an entry that has not arrived in full. */
-    private final List<FeedEvent> begun = new ArrayList<>();
-    private long next;
-    private long committed;
-    /** The number of nodes in a row that lack the index, or whose program is too old. */
-    private int unable;
-
-    Feed(Source source, long next) {
-        this.source = source;
-        this.next = next;
-    }
+    /** For fakes. {@link LedgerClient#feed} returns a real feed. */
+    protected Feed() {}
 
     /**
-     * Waits for the next page, through any failure of nodes. While a node answers, a page comes every few seconds.
+     * Waits for the next page, through any failure of nodes. While a node answers, a page comes every few seconds. A node
+     * that sends nothing for 15 seconds is left.
      *
      * @throws RestoredException if the ledger has taken back entries before this page
      * @throws LedgerException if the feed would have a gap, is not allowed, or was stopped
      */
-    public Page next() throws LedgerException {
-        for (int failures = 0; !source.isClosed() && !Thread.currentThread().isInterrupted(); ) {
-            try {
-                FeedResponse message = source.read(next);
-                backoff.reset();
-                List<FeedEvent> events = take(message);
-                if (!message.getMore() || !events.isEmpty()) return new Page(events, next, committed);
-            } catch (Failure failure) {
-                // The next node sends the whole entry again.
-                begun.clear();
-                judge(failure);
-                Retry.LOG.fine(failure::getMessage);
-                if (source.isClosed()) break;
-                if (++failures == 2 * source.nodes()) Retry.LOG.warning("the feed waits for a node: " + failure.getMessage());
-                Retry.sleep(backoff.pause(failure.pause));
-            }
-        }
-        throw new LedgerException(Kind.STOPPED, "the feed was closed or interrupted");
-    }
-
-    /** Returns the events of the entries that a message completes. Those that were returned before are skipped. */
-    private List<FeedEvent> take(FeedResponse message) {
-        for (FeedEvent event : message.getEventsList()) {
-            if (event.getIndex() >= next) begun.add(event);
-        }
-        int whole = 0;
-        while (whole < begun.size() && begun.get(whole).getIndex() < message.getNext()) whole++;
-        List<FeedEvent> events = new ArrayList<>(begun.subList(0, whole));
-        begun.subList(0, whole).clear();
-        committed = Math.max(committed, message.getCommitted());
-        // A node greets with a heartbeat before it knows if it has the index.
-        if (next < message.getNext()) {
-            next = message.getNext();
-            unable = 0;
-        }
-        return events;
-    }
-
-    /** Throws if no other node can help. */
-    private void judge(Failure failure) throws LedgerException {
-        String restored = failure.metadata.get("restored");
-        if (restored != null) throw new RestoredException(Long.parseLong(restored) + 1, failure);
-        boolean isCompacted = failure.reason == Reason.REASON_INDEX_COMPACTED;
-        if (isCompacted || failure.code == Failure.UNIMPLEMENTED) {
-            if (++unable < source.nodes()) return;
-            unable = 0;
-            throw new LedgerException(isCompacted ? Kind.COMPACTED : Kind.REJECTED, failure.getMessage(), failure);
-        }
-        unable = 0;
-        if (!failure.mayPass()) throw LedgerException.of(failure);
-    }
+    public abstract Page next() throws LedgerException;
 
     @Override
-    public void close() {
-        source.close();
-    }
+    public abstract void close();
 }

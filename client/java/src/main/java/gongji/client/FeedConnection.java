@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.Map;
 
 /** The stream of a feed at the preferred node. */
-final class FeedConnection implements Feed.Source {
+final class FeedConnection implements ResumingFeed.Source {
     /** The longest silence of a node. Nodes send a message every two seconds. */
     private static final Duration SILENCE = Duration.ofSeconds(15);
 

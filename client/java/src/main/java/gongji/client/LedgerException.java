@@ -10,7 +10,10 @@ public class LedgerException extends Exception {
     public enum Kind {
         /** A field is wrong, and the message names it. Sending it again cannot succeed. */
         MALFORMED,
-        /** No node has begun to work on the transaction before the deadline. It may be sent again. */
+        /**
+         * No node has begun to work on the transaction before the deadline: none was reached, a certificate was refused, or
+         * there was no leader. The message has the last cause. The transaction may be sent again.
+         */
         NOT_SENT,
         /** A query was not answered before the deadline, or a list has broken off. */
         NO_ANSWER,
@@ -29,10 +32,16 @@ public class LedgerException extends Exception {
     private final Kind kind;
     private final Reason reason;
 
-    LedgerException(Kind kind, String message) {
+    /** Creates an exception without a reason, as a fake of a client throws it. */
+    public LedgerException(Kind kind, String message) {
+        this(kind, message, Reason.REASON_UNSPECIFIED);
+    }
+
+    /** Creates an exception with a node's reason. */
+    public LedgerException(Kind kind, String message, Reason reason) {
         super(message);
         this.kind = kind;
-        this.reason = Reason.REASON_UNSPECIFIED;
+        this.reason = reason;
     }
 
     LedgerException(Kind kind, String message, Failure last) {
@@ -47,6 +56,7 @@ public class LedgerException extends Exception {
         return new LedgerException(kind, failure.getMessage(), failure);
     }
 
+    /** The kind of the failure. */
     public Kind getKind() {
         return kind;
     }

@@ -4,13 +4,13 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Proxy;
 import java.net.Socket;
-import java.time.Duration;
 import java.util.Collections;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.net.SocketFactory;
+import okhttp3.ConnectionPool;
 import okhttp3.ConnectionSpec;
 import okhttp3.HttpUrl;
 import okhttp3.OkHttpClient;
@@ -26,8 +26,8 @@ final class Link {
     private final AtomicLong heard = new AtomicLong();
     private volatile boolean isClosed;
 
-    /** A call fails if its answer has a longer pause than `silence`, unless that is zero. */
-    Link(String address, Certificates certificates, Duration silence) {
+    /** The pool must be this link's own. */
+    Link(String address, Certificates certificates, ConnectionPool pool) {
         boolean isPlain = address.startsWith("http://");
         String place = address.replaceFirst("^https?://", "").replaceFirst("/$", "");
         url = place.matches("[^/@?#]+:\\d+") ? HttpUrl.parse("http://" + place) : null;
@@ -46,9 +46,11 @@ final class Link {
             .proxy(Proxy.NO_PROXY)
             .followRedirects(false)
             .retryOnConnectionFailure(false)
+            .connectionPool(pool)
+            // With any time limit, Okio would start a thread that outlives the client.
             .connectTimeout(0, TimeUnit.SECONDS)
             .writeTimeout(0, TimeUnit.SECONDS)
-            .readTimeout(silence.toMillis(), TimeUnit.MILLISECONDS)
+            .readTimeout(0, TimeUnit.SECONDS)
             .addNetworkInterceptor(Exchange::admit)
             .build();
     }

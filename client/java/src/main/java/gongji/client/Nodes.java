@@ -12,32 +12,27 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import okhttp3.ConnectionPool;
 
 /** The nodes of a cluster. Makes single attempts, and leaves a node that shows no sign of life. */
 final class Nodes {
     /** The time without a byte after which a node is asked for a sign of life, and the time that it has for one. */
     private static final long QUIET = 500_000_000, PATIENCE = 1_000_000_000;
-    private static final ExecutorService THREADS = Executors.newCachedThreadPool(work -> {
-        Thread thread = new Thread(work, "gongji-client");
-        thread.setDaemon(true);
-        return thread;
-    });
 
     final Rota rota;
     final Certificates certificates;
     /** True once a node has required seals. */
     volatile boolean seals;
     private final List<Link> links = new ArrayList<>();
-    private final Set<Link> streams = ConcurrentHashMap.newKeySet();
+    private final Set<Stream<?>> streams = ConcurrentHashMap.newKeySet();
+    private final Threads threads = new Threads();
 
     Nodes(String addresses, Certificates certificates) {
         this.certificates = certificates;
-        for (String address : addresses.split(",", -1)) links.add(new Link(address.trim(), certificates, Duration.ZERO));
+        for (String address : addresses.split(",", -1)) links.add(new Link(address.trim(), certificates, new ConnectionPool()));
         rota = new Rota(links.size());
     }
 
@@ -57,38 +52,53 @@ final class Nodes {
         private final Link link;
         private final Exchange exchange;
         private final Parser<T> parser;
+        private final Duration silence;
         private T first;
 
-        private Stream(Link link, Exchange exchange, Parser<T> parser) {
+        private Stream(Link link, Exchange exchange, Parser<T> parser, Duration silence) {
             this.link = link;
             this.exchange = exchange;
             this.parser = parser;
+            this.silence = silence;
         }
 
-        /** Returns null at the end. */
+        /** Returns null at the end. Fails if the answer has a longer pause than `silence`. */
         T next() throws Failure {
             T message = first;
             first = null;
-            return message != null ? message : exchange.next(parser);
+            if (message != null) return message;
+            long progress = exchange.progress();
+            Future<T> next = threads.start(exchange, () -> exchange.next(parser));
+            for (long since = System.nanoTime(); System.nanoTime() - since < silence.toNanos(); ) {
+                try {
+                    return result(exchange, next, QUIET);
+                } catch (TimeoutException notYet) {
+                    if (exchange.progress() == progress) continue;
+                    progress = exchange.progress();
+                    since = System.nanoTime();
+                }
+            }
+            throw exchange.abandon("the node has sent nothing for " + silence.getSeconds() + " seconds", null);
         }
 
         @Override
         public void close() {
             exchange.cancel();
             link.close();
-            streams.remove(link);
+            streams.remove(this);
         }
     }
 
     /** Sends a request once, and waits for the first message of its answer. */
     <T> Stream<T> stream(Retry.Turn turn, String path, Message request, Map<String, String> metadata, Parser<T> parser,
             Duration silence) throws Failure {
-        Link link = new Link(links.get(turn.node).address, certificates, silence);
-        Stream<T> stream = new Stream<>(link, new Exchange(link, path, request, metadata, 0), parser);
-        streams.add(link);
+        // This pool keeps no idle connection, and its thread ends within a second after the stream.
+        Link link = new Link(links.get(turn.node).address, certificates, new ConnectionPool(0, 1, TimeUnit.SECONDS));
+        Stream<T> stream = new Stream<>(link, new Exchange(link, path, request, metadata, 0), parser, silence);
+        streams.add(stream);
         if (rota.isClosed) link.close();
         try {
-            stream.first = await(turn, link, stream.exchange, stream::next);
+            stream.first = await(turn, link, stream.exchange, () -> stream.exchange.next(parser));
             if (stream.first == null) throw Failure.lost(link.address + ": the answer is empty");
             return stream;
         } catch (Failure failure) {
@@ -102,12 +112,12 @@ final class Nodes {
         long before = link.heard(), heard = before, since = System.nanoTime();
         // Each silent node doubles the patience, because this machine's own line may be the slow one.
         long patience = QUIET + (PATIENCE << Math.min(turn.silences, 3));
-        Future<T> answer = THREADS.submit(work);
+        Future<T> answer = threads.start(exchange, work);
         Exchange probe = null;
         try {
             for (long left; (left = turn.end - System.nanoTime()) > 0; ) {
                 try {
-                    return answer.get(Math.min(left, QUIET), TimeUnit.NANOSECONDS);
+                    return result(exchange, answer, Math.min(left, QUIET));
                 } catch (TimeoutException notYet) {
                     if (link.heard() != heard) {
                         heard = link.heard();
@@ -122,7 +132,7 @@ final class Nodes {
                         Exchange asked = new Exchange(link, "/grpc.health.v1.Health/Check", Empty.getDefaultInstance(),
                             Collections.emptyMap(), 0);
                         probe = asked;
-                        THREADS.submit(() -> asked.only(Empty.parser()));
+                        threads.start(exchange, () -> asked.only(Empty.parser()));
                     }
                 }
             }
@@ -130,20 +140,31 @@ final class Nodes {
             // A connection can hang for ever without breaking.
             if (link.heard() == before) link.hangUp();
             throw failure;
+        } finally {
+            if (probe != null) probe.cancel();
+        }
+    }
+
+    private static <T> T result(Exchange exchange, Future<T> step, long nanos) throws Failure, TimeoutException {
+        try {
+            return step.get(nanos, TimeUnit.NANOSECONDS);
         } catch (ExecutionException ended) {
             if (ended.getCause() instanceof Failure) throw (Failure) ended.getCause();
             throw exchange.abandon(ended.getCause().toString(), ended.getCause());
         } catch (InterruptedException interrupt) {
             Thread.currentThread().interrupt();
             throw exchange.abandon("the thread was interrupted", interrupt);
-        } finally {
-            if (probe != null) probe.cancel();
         }
     }
 
     void close() {
         rota.isClosed = true;
+        hangUp();
+        threads.close(this::hangUp);
+    }
+
+    private void hangUp() {
         links.forEach(Link::close);
-        streams.forEach(Link::close);
+        streams.forEach(Stream::close);
     }
 }

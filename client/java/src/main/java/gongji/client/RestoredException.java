@@ -6,6 +6,12 @@ public final class RestoredException extends LedgerException {
 
     private final long firstLost;
 
+    /** Creates an exception, as a fake of a feed throws it. */
+    public RestoredException(long firstLost) {
+        super(Kind.RESTORED, "the ledger has taken back the entries from index " + firstLost + " on");
+        this.firstLost = firstLost;
+    }
+
     RestoredException(long firstLost, Failure failure) {
         super(Kind.RESTORED, failure.getMessage(), failure);
         this.firstLost = firstLost;

@@ -5,6 +5,7 @@ import gongji.v1.AreaTerms;
 import gongji.v1.AuthoriseSpend;
 import gongji.v1.Credential;
 import gongji.v1.CredentialKind;
+import gongji.v1.CreditKind;
 import gongji.v1.Policy;
 import gongji.v1.Seal;
 import gongji.v1.Settle;
@@ -59,6 +60,8 @@ final class Seals {
             if (it.getMedType().isEmpty()) it.setMedType(usualTreatment(it.getInstitution()));
         } else if (whole.hasPayPremium() && !whole.getPayPremium().hasUseOwnAccount()) {
             whole.getPayPremiumBuilder().setUseOwnAccount(true);
+        } else if (whole.hasBookCredit() && whole.getBookCredit().getKindValue() == 0) {
+            whole.getBookCreditBuilder().setKind(CreditKind.CREDIT_KIND_CONTRIBUTION);
         } else if (whole.hasSetDirectLimits()) {
             whole.getSetDirectLimitsBuilder().setLimits(whole.getSetDirectLimits().getLimits());
         } else if (whole.getSetPolicy().hasPolicy()) {

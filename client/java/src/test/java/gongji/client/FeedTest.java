@@ -19,7 +19,7 @@ public class FeedTest {
     private final List<Long> wanted = new ArrayList<>();
 
     private Feed feed(long from, Object... script) {
-        return new Feed(new Feed.Source() {
+        return new ResumingFeed(new ResumingFeed.Source() {
             @Override
             public FeedResponse read(long next) throws Failure {
                 Object step = script[wanted.size()];

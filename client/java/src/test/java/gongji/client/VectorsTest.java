@@ -1,18 +1,19 @@
 package gongji.client;
 
+import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
 import gongji.v1.Transaction;
 import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Paths;
 import java.util.List;
 import java.util.Locale;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import okio.ByteString;
 import org.junit.Test;
 
 /** The forms that all programs must agree on. */
@@ -62,8 +63,8 @@ public class VectorsTest {
             .filter(line -> line.matches("[0-9a-f]+")).collect(Collectors.toList());
         assertEquals(4, hex.size());
         for (int i = 0; i < 2; i++) {
-            Transaction sent = Transaction.parseFrom(ByteString.decodeHex(hex.get(i)).toByteArray());
-            assertEquals(hex.get(i + 2), ByteString.of(Seals.withDefaults(sent).toByteArray()).hex());
+            Transaction sent = Transaction.parseFrom(new BigInteger(hex.get(i), 16).toByteArray());
+            assertArrayEquals(new BigInteger(hex.get(i + 2), 16).toByteArray(), Seals.withDefaults(sent).toByteArray());
         }
     }
 

@@ -1,0 +1,116 @@
+import static org.mockito.Mockito.*;
+import static org.springframework.test.web.servlet.request.MockMvcRequestBuilders.post;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import gongji.client.*;
+import gongji.client.jackson.LedgerModule;
+import gongji.v1.*;
+import java.nio.file.*;
+import java.security.*;
+import java.util.*;
+import javax.net.ssl.*;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.context.annotation.*;
+import org.springframework.http.converter.json.MappingJackson2HttpMessageConverter;
+import org.springframework.mock.web.MockHttpServletResponse;
+import org.springframework.test.web.servlet.MockMvc;
+import org.springframework.test.web.servlet.setup.MockMvcBuilders;
+import org.springframework.web.bind.annotation.*;
+
+/**
+ * Runs the pieces of Java in the pages: Page INDEX DAY PIN NUMBER PERSON.
+ *
+ * <p>library.py replaces each comment that begins with "page:" by the example that has its words.
+ */
+public class Page {
+    static void verbs(Client hospital, String day) throws Exception {
+        Transaction payment = hospital.prepare(Scenes.settle("5.00", "page").toBuilder().setBill("B-page").build());
+        Settled paid = hospital.submit(payment).getEvent(Settled.class).get();
+        // page: Refund.newBuilder
+        Scenes.expect(Answer.Outcome.DONE, forecast);
+        Scenes.expect(Answer.Outcome.DONE, hospital.submit(refund));
+    }
+
+    /** Begins behind a restore, and has enough after its first events. */
+    static class Books {
+        long next;
+        boolean wasTakenBack;
+
+        long next() {
+            return next;
+        }
+
+        void store(List<FeedEvent> events, long next) {
+            this.next = next;
+            if (!events.isEmpty()) throw new Enough();
+        }
+
+        void takeBackFrom(long index) {
+            next = index;
+            wasTakenBack = true;
+        }
+    }
+
+    static class Enough extends RuntimeException {}
+
+    static void feed(Client ledger, long past) throws Exception {
+        Books books = new Books();
+        books.next = past;
+        try {
+            // page: ledger.feed
+        } catch (Enough end) {
+            Scenes.same(true, books.wasTakenBack);
+        }
+    }
+
+    /** Spring Boot gives its mapper every bean that is a module. Here, the test does so. */
+    static void spring(Client hospital) throws Exception {
+        try (AnnotationConfigApplicationContext beans = new AnnotationConfigApplicationContext()) {
+            beans.getBeanFactory().registerSingleton("hospital", hospital);
+            beans.register(Payments.class);
+            beans.refresh();
+            ObjectMapper mapper = new ObjectMapper().registerModule(beans.getBean(LedgerModule.class));
+            MockMvc web = MockMvcBuilders.standaloneSetup(beans.getBean(Payments.class))
+                .setMessageConverters(new MappingJackson2HttpMessageConverter(mapper)).build();
+            MockHttpServletResponse found = search(web, "{\"institution\": \"H41010000001\", \"reference\": \"page\"}");
+            Scenes.same(200, found.getStatus());
+            Scenes.same("B-page", LedgerJson.parse(found.getContentAsString(), FindPaymentResponse.class).getPayments(0).getBill());
+            Scenes.same(400, search(web, "{\"hospital\": \"H41010000001\"}").getStatus());
+        }
+    }
+
+    static MockHttpServletResponse search(MockMvc web, String body) throws Exception {
+        return web.perform(post("/payments/search").contentType("application/json").content(body)).andReturn().getResponse();
+    }
+
+    static void fake() throws Exception {
+        // page: mock(
+        Transaction payment = Transaction.getDefaultInstance();
+        LedgerClient hospital = fake.actingAs(Callers.institution(Scenes.HOSPITAL));
+        Scenes.fails(LedgerException.Kind.NOT_SENT, () -> hospital.submit(payment));
+        Scenes.expect(Answer.Outcome.UNKNOWN, hospital.submit(payment));
+    }
+
+    static void device(char[] pin, Path folder) throws Exception {
+        // page: SunPKCS11")
+        Device.pays(certificates, "device");
+    }
+
+    static String person(String identityNumber) throws Exception {
+        // page: PersonKey.read
+        return person;
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        try (Client hospital = Scenes.client(Scenes.NODES, Scenes.CERTS)) {
+            verbs(hospital, arguments[1]);
+            feed(hospital, Long.parseLong(arguments[0]));
+            spring(hospital);
+        }
+        fake();
+        device(arguments[2].toCharArray(), Paths.get("authority"));
+        Scenes.same(arguments[4], person(arguments[3]));
+    }
+}
+
+// page: @RestController
