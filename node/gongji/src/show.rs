@@ -227,12 +227,12 @@ fn format_timestamp(text: &str) -> Option<String> {
 
 /// Removes the prefix of an enum value: `KINSHIP_PARENT` in the field `kinship` becomes `parent`.
 fn format_enum(name: &str, text: &str) -> String {
-    // The registration may have been revoked since, so this must not say that somebody is dead.
-    if text == "RELEASE_CAUSE_DEATH" {
-        return tr!("a death was registered");
-    }
     if let Some(chinese) = chinese_value(text) {
         return chinese.to_owned();
+    }
+    // The registration may have been revoked since, so this must not say that somebody is dead.
+    if text == "RELEASE_CAUSE_DEATH" {
+        return "a death was registered".to_owned();
     }
     // Longer prefixes come first, because one may begin with another.
     const PREFIXES: [&str; 23] = [
