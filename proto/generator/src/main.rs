@@ -90,15 +90,3 @@ fn concat_map<T>(items: impl IntoIterator<Item = T>, code: impl Fn(T) -> String)
 fn message(api: &DescriptorPool, name: &str) -> MessageDescriptor {
     api.get_message_by_name(&format!("gongji.v1.{name}")).unwrap_or_else(|| panic!("no message {name}"))
 }
-
-/// `GetOffer` becomes `get_offer`.
-fn snake_case(name: &str) -> String {
-    let mut snake = String::new();
-    for letter in name.chars() {
-        if letter.is_uppercase() && !snake.is_empty() {
-            snake.push('_');
-        }
-        snake.extend(letter.to_lowercase());
-    }
-    snake
-}

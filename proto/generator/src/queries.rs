@@ -1,6 +1,7 @@
 //! Generates the code for each query: the SDK's methods, the commands, and the node's service.
 
-use super::{concat_map, snake_case};
+use super::concat_map;
+use heck::ToSnakeCase;
 use prost_reflect::{DescriptorPool, Kind, MethodDescriptor};
 
 /// A query that takes an id, and returns a record or a list of them.
@@ -21,7 +22,7 @@ impl Lookup {
     fn of(method: MethodDescriptor) -> Lookup {
         let input = method.input();
         let output = method.output();
-        let call = snake_case(method.name());
+        let call = method.name().to_snake_case();
         let id = input.fields().find(|field| field.kind() == Kind::String);
         let part = output.fields().find(|field| field.name() != "header");
         let id = id.unwrap_or_else(|| panic!("the request of {call} has no id"));
@@ -97,7 +98,7 @@ pub fn sdk_records(api: &DescriptorPool) -> String {
                 let question = pb::{question} {{ {id}: {id}.into(), consistency: self.consistency.into() }};
                 ask!(self.{call}(question) -> {part}).found({part:?})
             }}\n",
-            snake_case(&record)
+            record.to_snake_case()
         )
     });
     format!("use super::*;\n\nimpl Client {{ {methods} }}")
@@ -189,7 +190,7 @@ pub fn commands(api: &DescriptorPool) -> String {
 /// The node's service, which answers each query with the method of `QueryCall` that has the same name.
 pub fn service(api: &DescriptorPool) -> String {
     let methods = concat_map(methods(api), |method| {
-        let call = snake_case(method.name());
+        let call = method.name().to_snake_case();
         let input = method.input();
         let output = method.output();
         let question = input.name();

@@ -1,7 +1,8 @@
 //! Generates the code for each verb and each event: the SDK's implementations, and the conversions in
 //! `node/wire`.
 
-use super::{concat_map, message, snake_case};
+use super::{concat_map, message};
+use heck::ToSnakeCase;
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
 /// The message for a `ProposeRelation` of the ledger that names insurances. More fields in the released message would
@@ -61,7 +62,7 @@ pub fn calls(api: &DescriptorPool) -> String {
         let verb = if name == ENROL_AND_PROPOSE { "ProposeRelation" } else { name };
         format!(
             "PbCall::{name}(message) => ({:?}, Read::read(message).map(Call::{verb})),\n",
-            snake_case(name)
+            name.to_snake_case()
         )
     });
     let ledger_names = || names().filter(|name| *name != ENROL_AND_PROPOSE);

@@ -13,6 +13,7 @@ use ::ledger::{
     ApplicationId, Caller, CaseId, HoldId, OfferId, PaymentId, Position, Reference, RefundId, RelationId,
     SenderKey, State,
 };
+use heck::ToSnakeCase;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use std::collections::BTreeMap;
@@ -47,7 +48,7 @@ impl Found {
         self.is_visible |= shows_cause;
         let result = wire::answer_to_proto(transaction.request, answer);
         self.record.caller = Some(wire::caller_to_proto(transaction.caller));
-        self.record.verb = snake_case(transaction.call.name());
+        self.record.verb = transaction.call.name().to_snake_case();
         self.record.outcome = result.outcome;
         self.record.reason = result.reason;
         self.record.transaction = may_watch.then(|| wire::transaction_to_proto(transaction));
@@ -170,18 +171,6 @@ impl QueryCall<'_> {
         });
         read.await.map_err(task_status)?
     }
-}
-
-/// The name of a verb in the API: `set_quota` for `SetQuota`.
-fn snake_case(name: &str) -> String {
-    let mut words = String::new();
-    for letter in name.chars() {
-        if letter.is_ascii_uppercase() && !words.is_empty() {
-            words.push('_');
-        }
-        words.push(letter.to_ascii_lowercase());
-    }
-    words
 }
 
 /// The one field of a request that selects the decisions.
