@@ -29,6 +29,7 @@ pub fn fill(transaction: &mut pb::Transaction) {
         Some(Call::PayPremium(verb)) => {
             verb.use_own_account.get_or_insert(true);
         }
+        Some(Call::BookCredit(verb)) if verb.kind == 0 => verb.set_kind(pb::CreditKind::Contribution),
         Some(Call::SetDirectLimits(verb)) => {
             verb.limits.get_or_insert_default();
         }

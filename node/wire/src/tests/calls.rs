@@ -26,7 +26,14 @@ fn the_defaults_for_senders_are_those_of_the_ledger() {
         let effective = Some(Timestamp { seconds: 1_790_994_120, nanos: 0 });
         let policy = pb::SetPolicy { effective, policy: Some(pb::Policy::default()) };
         let terms = pb::SetAreaTerms { area: "320500".into(), effective, terms: Some(Default::default()) };
+        let credit = pb::BookCredit {
+            person: person(),
+            amount: "400.00".into(),
+            reference: "C-1".into(),
+            ..Default::default()
+        };
         let calls = [
+            PbCall::BookCredit(credit),
             PbCall::SetPolicy(policy),
             PbCall::SetAreaTerms(terms),
             PbCall::Settle(settle),
