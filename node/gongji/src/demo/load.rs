@@ -83,7 +83,10 @@ pub async fn run(
         result.map_err(|error| CliError::new(Exit::Bug, tr!("a caller ended early: {error}", error)))?;
     }
     progress.finish_and_clear();
-    history.resolve(&client, &history.unknown()).await.map_err(from_testbed)?;
+    // On a busy machine, one batch of them all may outlast each attempt, and its copies would only add to the nodes' work.
+    for unknown in history.unknown().chunks(CALLERS as usize) {
+        history.resolve(&client, unknown).await.map_err(from_testbed)?;
+    }
     Ok(killed)
 }
 
