@@ -285,10 +285,11 @@ def app_java(version: Path, folder: Path) -> None:
 def schemathesis(version: Path, folder: Path) -> None:
     """Requests that schemathesis makes up from the description, with all its checks."""
     description = json.loads(document(version, folder).read_text("utf-8"))
-    # Only a desk may send this header. With any other certificate, each request would end at that check.
+    # Schemathesis sends these headers empty and expects success, and most of them need another certificate.
+    left_out = ("gongji-", "Last-Event-ID")
     for methods in description["paths"].values():
         for operation in methods.values():
-            operation["parameters"] = [one for one in operation["parameters"] if one["name"] != "gongji-on-behalf-of"]
+            operation["parameters"] = [one for one in operation["parameters"] if not one["name"].startswith(left_out)]
     (folder / "tested.json").write_text(json.dumps(description))
     command: list[str | Path] = [python().with_name("schemathesis"), "--config-file", version / "schemathesis.toml"]
     run(*command, "run", "--url", address(), "tested.json", cwd=folder)
