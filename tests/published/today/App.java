@@ -30,7 +30,7 @@ public class App {
     public static void main(String[] arguments) throws Exception {
         HttpClient.Builder http = HttpClient.newBuilder().sslContext(Pay.certificates("app", "platform"));
         ApiClient client = new ApiClient().setHttpClientBuilder(http);
-        client.updateBaseUri(arguments[0]);
+        Pay.connect(client, arguments[0]);
         new App(client).run();
     }
 

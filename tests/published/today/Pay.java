@@ -14,6 +14,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.openapitools.client.ApiClient;
+import org.openapitools.client.ApiException;
 import org.openapitools.client.api.PersonsApi;
 import org.openapitools.client.api.TransactionsApi;
 import org.openapitools.client.model.*;
@@ -21,7 +22,7 @@ import org.openapitools.client.model.*;
 public class Pay {
     public static void main(String[] arguments) throws Exception {
         ApiClient client = new ApiClient().setHttpClientBuilder(HttpClient.newBuilder().sslContext(certificates("certs", "client")));
-        client.updateBaseUri(arguments[0]);
+        connect(client, arguments[0]);
         TransactionsApi api = new TransactionsApi(client);
 
         Settle settle = new Settle().beneficiary(arguments[1]).institution("H41010000001").amount("98.60");
@@ -34,6 +35,22 @@ public class Pay {
             same(result.getEvents().get(0).getSettled().getOwn(), "98.60");
         }
         same(new PersonsApi(client).getBalances(arguments[1], null, null, null, null, null).getBalances().getTotal(), "1.40");
+    }
+
+    /** On a busy machine, the first handshake of a new JVM can take longer than a node waits for it. */
+    static void connect(ApiClient client, String address) throws ApiException {
+        client.updateBaseUri(address);
+        for (int attempt = 1; ; attempt++) {
+            try {
+                new TransactionsApi(client).newRequestId();
+                return;
+            } catch (ApiException failure) {
+                boolean wasAnswered = failure.getCode() != 0;
+                if (wasAnswered || attempt == 5) {
+                    throw failure;
+                }
+            }
+        }
     }
 
     static void same(Object found, Object wanted) {
