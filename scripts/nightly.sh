@@ -67,6 +67,7 @@ part books 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=10 GONGJI_TEST_SKIP_N
 part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 GONGJI_TEST_SKIP_NONE=1 \
   cargo test --profile nightly --workspace --test whole_country -- --nocapture
 part clients 0 env "$program" tests/clients/judge.py --seed @seed
+part builds 0 .ci/run alone doc
 part upgrade 0 scripts/upgrade.sh
 part mutants 0 tests/mutants/run.py
 part package 0 scripts/package-test.sh
