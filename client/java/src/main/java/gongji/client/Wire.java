@@ -9,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
 import java.net.SocketAddress;
+import java.net.SocketException;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -37,7 +38,14 @@ final class Wire extends Socket {
         SSLSocket tls = (SSLSocket) certificates.current().sockets.createSocket(tcp, node.getHostString(), node.getPort(), true);
         tls.setEnabledProtocols(
             Arrays.stream(tls.getSupportedProtocols()).filter(name -> name.matches("TLSv1\\.[23]")).toArray(String[]::new));
-        tls.startHandshake();
+        try {
+            tls.startHandshake();
+        } catch (IOException broken) {
+            // A node that refuses the certificate may hang up while Java still writes, and Java then never reads its alert.
+            Throwable cause = broken.getCause() == null ? broken : broken.getCause();
+            boolean wasClosedHere = greeting.isDone();
+            throw cause instanceof SocketException && !wasClosedHere ? notAccepted(cause) : broken;
+        }
         heard.incrementAndGet();
         secured = tls;
     }
@@ -47,8 +55,12 @@ final class Wire extends Socket {
         try {
             greeting.join();
         } catch (CompletionException refused) {
-            throw new IOException("the node has not accepted the connection: " + refused.getCause().getMessage(), refused.getCause());
+            throw notAccepted(refused.getCause());
         }
+    }
+
+    private static IOException notAccepted(Throwable cause) {
+        return new IOException("the node has not accepted the connection: " + cause.getMessage(), cause);
     }
 
     @Override
