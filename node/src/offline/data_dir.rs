@@ -65,8 +65,19 @@ pub struct DataDir {
     /// The directory's own id.
     pub(crate) instance: Instance,
     cluster: Mutex<Option<[u8; 16]>>,
-    /// Held open to keep the lock.
-    _lock: File,
+    _lock: DirLock,
+}
+
+/// The open lock file of a data directory.
+#[derive(Debug)]
+struct DirLock(File);
+
+impl Drop for DirLock {
+    /// Closing the file is not enough: a child process that is just being started shares it for a moment.
+    fn drop(&mut self) {
+        // After an error, the lock ends when the file is closed.
+        self.0.unlock().ok();
+    }
 }
 
 #[derive(Default)]
@@ -258,12 +269,12 @@ fn try_restrict_permissions(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn lock(path: &Path) -> Result<File, Fault> {
+fn lock(path: &Path) -> Result<DirLock, Fault> {
     let lock_path = path.join(LOCK);
     let file = File::options().create(true).truncate(false).write(true).open(&lock_path);
     let file = file.map_err(|error| Fault::io("open lock file", &lock_path, error))?;
     match file.try_lock() {
-        Ok(()) => Ok(file),
+        Ok(()) => Ok(DirLock(file)),
         Err(TryLockError::WouldBlock) => Err(Fault::InUse { path: path.to_path_buf() }),
         Err(TryLockError::Error(error)) => Err(Fault::io("lock data directory", &lock_path, error)),
     }

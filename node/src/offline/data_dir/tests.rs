@@ -16,6 +16,16 @@ fn refused(path: &Path, node: u64, expected: Expected) -> String {
 }
 
 #[test]
+fn a_closed_directory_is_free_although_a_child_process_shares_its_lock_file() {
+    let temporary = tempfile::tempdir().expect("a temporary folder");
+    let dir = new(temporary.path(), 11_000_001);
+    let _inherited = dir._lock.0.try_clone().expect("a second descriptor");
+    refused(temporary.path(), 11_000_001, Expected::Existing);
+    drop(dir);
+    DataDir::open_for(temporary.path(), 11_000_001, Expected::Existing).expect("it is free");
+}
+
+#[test]
 fn a_directory_opens_again_as_what_it_was_and_as_nothing_else() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
     let path = temporary.path().join("deep").join("node");
