@@ -259,7 +259,8 @@ fn overruled_entries_do_not_come_back() {
     let image_folder = memory();
     let (crash_host, counted) = checking_host(&script, root.path(), image_folder.path(), 1);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
-    driver.vote(SavedVote::committed(1, 1));
+    // These entries are those of the leader that has the vote, so the log notes them as synced.
+    driver.vote(SavedVote::committed(1, NODE));
     driver.append(3);
     driver.apply();
     driver.append_and_truncate(2);

@@ -167,6 +167,9 @@ impl<'a> StorageDriver<'a> {
             .map(|index| openraft::Entry { log_id: log_id(term, index), payload: EntryPayload::Blank })
             .collect();
         ready(self.log().append(entries, IOFlushed::noop())).expect("appended");
+        // Only a later leader truncates entries, and its vote is saved first.
+        let last_term = self.crash_host.promises().vote.map_or(0, |vote| vote.term);
+        self.vote(SavedVote::committed(last_term + 1, NODE));
         self.crash_host.promise(|promises| promises.is_truncated = true);
         let last = Some(log_id(term_of(from - 1), from - 1));
         ready(self.log().truncate_after(last)).expect("cut");
