@@ -388,7 +388,13 @@ impl Runs {
         until: &StoredKey,
         limit: usize,
     ) -> Result<Vec<StoredKey>, Fault> {
-        let mut changes = MergeIterator::new(&self.0, from, until)?;
+        let mut overlapping = Vec::new();
+        for run in self.0.iter() {
+            if run.may_overlap(from, until)? {
+                overlapping.push(run.clone());
+            }
+        }
+        let mut changes = MergeIterator::new(&overlapping, from, until)?;
         let mut keys = Vec::new();
         while keys.len() < limit
             && let Some((key, is_added)) = changes.next_change()?

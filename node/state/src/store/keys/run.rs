@@ -21,6 +21,8 @@ const MAGIC: &[u8; 8] = b"GJKEYS02";
 const KEY_BYTES: usize = size_of::<StoredKey>();
 pub(super) const MIN_KEY: StoredKey = [0; KEY_BYTES];
 pub(super) const MAX_KEY: StoredKey = [u8::MAX; KEY_BYTES];
+/// The first byte of a key is the number of its set.
+const SETS: usize = 1 << u8::BITS;
 const CRC_BYTES: usize = 4;
 const WRITE_BUFFER_BYTES: usize = 256 << 10;
 /// The size at which a block is closed.
@@ -119,6 +121,8 @@ pub(super) struct Run {
     /// The indexes that were read. Empty for a large run.
     indexes: Vec<OnceLock<Arc<[u8]>>>,
     filter: BloomFilter,
+    /// The last key of each set, once a range of that set was read. It is none if the run has no key of the set.
+    last_keys: [OnceLock<Option<StoredKey>>; SETS],
 }
 
 impl Run {
@@ -176,12 +180,42 @@ impl Run {
             top_index: top_index.to_vec(),
             indexes,
             filter,
+            last_keys: [const { OnceLock::new() }; SETS],
         })
     }
 
     /// False if no key of the run has this hash.
     pub(super) fn may_contain(&self, hash: &StoredKey) -> bool {
         self.hashes > 0 && self.filter.may_contain(hash)
+    }
+
+    /// False if a range begins after the run's last key in its set, and ends with that set at the latest. Rules mostly ask
+    /// for the keys of new records, which have the highest numbers.
+    pub(super) fn may_overlap(self: &Arc<Run>, from: &StoredKey, until: &StoredKey) -> Result<bool, Fault> {
+        let set = from[0];
+        let mut next_set = MIN_KEY;
+        next_set[0] = set.saturating_add(1);
+        if sort_key(until) > sort_key(&next_set) {
+            return Ok(true);
+        }
+        Ok(self.last_key(set)?.is_some_and(|last| sort_key(&last) >= sort_key(from)))
+    }
+
+    /// The last key or tombstone of a set.
+    fn last_key(self: &Arc<Run>, set: u8) -> Result<Option<StoredKey>, Fault> {
+        let cached = &self.last_keys[usize::from(set)];
+        if let Some(last) = cached.get() {
+            return Ok(*last);
+        }
+        let mut end = MAX_KEY;
+        end[0] = set;
+        let mut cursor = Cursor::at_block_of(self, &end)?;
+        let mut last = None;
+        while let Some((key, _)) = cursor.next.filter(|(key, _)| key[0] <= set) {
+            last = (key[0] == set).then_some(key);
+            cursor.advance()?;
+        }
+        Ok(*cached.get_or_init(|| last))
     }
 
     /// Reads and verifies the block or the index that an entry names.
@@ -251,9 +285,18 @@ pub(super) struct Cursor {
 impl Cursor {
     /// A cursor at the first key that is not smaller than this one.
     pub(super) fn new(run: &Arc<Run>, from: &StoredKey) -> Result<Cursor, Fault> {
-        let index_number = find_entry(&run.top_index, from);
+        let mut cursor = Cursor::at_block_of(run, from)?;
+        while cursor.next.as_ref().is_some_and(|(key, _)| sort_key(key) < sort_key(from)) {
+            cursor.advance()?;
+        }
+        Ok(cursor)
+    }
+
+    /// A cursor at the first key of the block to which this key would belong.
+    fn at_block_of(run: &Arc<Run>, key: &StoredKey) -> Result<Cursor, Fault> {
+        let index_number = find_entry(&run.top_index, key);
         let index = run.index(index_number)?;
-        let entry = index.as_ref().map_or(0, |index| find_entry(index, from));
+        let entry = index.as_ref().map_or(0, |index| find_entry(index, key));
         let mut cursor = Cursor {
             run: run.clone(),
             index,
@@ -264,9 +307,6 @@ impl Cursor {
             next: None,
         };
         cursor.advance()?;
-        while cursor.next.as_ref().is_some_and(|(key, _)| sort_key(key) < sort_key(from)) {
-            cursor.advance()?;
-        }
         Ok(cursor)
     }
 

@@ -88,6 +88,29 @@ fn keys_are_found_after_merges_and_restarts() {
 }
 
 #[test]
+fn a_range_after_the_last_key_of_its_set_reads_no_block() {
+    let dir = memory_dir();
+    let (keys, _) = open(dir.path(), 0);
+    let changes =
+        [66, 68].into_iter().flat_map(|set| (0..9_000).map(move |number| (key(set, number, 0), true)));
+    keys.write_changes(changes.collect(), &Steps::default()).expect("written");
+    // A tombstone counts as a key of its run.
+    keys.write_changes(vec![(key(68, 8_999, 0), false)], &Steps::default()).expect("written");
+    let rest = |set, number| keys.runs().range(&key(set, number, 0), &key(set + 1, 0, 0), 9);
+    assert_eq!(rest(66, 8_999).expect("whole"), [key(66, 8_999, 0)]);
+    assert_eq!(rest(68, 8_998).expect("whole"), [key(68, 8_998, 0)]);
+    assert!(rest(67, 0).expect("whole").is_empty());
+
+    for run in keys.runs().0.iter() {
+        std::fs::write(keys.run_path(run.number), []).expect("emptied");
+    }
+    assert!(rest(66, 8_999).is_err());
+    for (set, number) in [(66, 9_000), (67, 0), (68, 9_000)] {
+        assert!(rest(set, number).expect("nothing is read").is_empty());
+    }
+}
+
+#[test]
 fn damage_that_a_merge_meets_is_not_opened_again() {
     let dir = memory_dir();
     let (keys, _) = open(dir.path(), 0);
