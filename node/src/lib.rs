@@ -35,6 +35,7 @@ pub mod health;
 pub mod listener;
 mod notary;
 pub mod offline;
+mod pipeline;
 pub mod propose;
 pub mod raft;
 pub mod read;
