@@ -138,9 +138,8 @@ impl<T> Index<usize> for Chunks<T> {
             chunk.used.mark_used(offset);
             return record;
         }
-        let fetched = self.fetch(number);
-        fetched.used.mark_used(offset);
-        &fetched.records[offset]
+        self.fetch(number).used.mark_used(offset);
+        self.stored_record(number, offset)
     }
 }
 

@@ -277,6 +277,22 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
     }
 }
 
+/// Decodes at least the first `count` records of [`append_all`], and at most `max_records`.
+pub(crate) fn decode_first<T: DeserializeOwned>(
+    bytes: &[u8],
+    count: usize,
+    max_records: usize,
+) -> Result<Vec<T>, DecodeError> {
+    let Some((&VERSION, mut rest)) = bytes.split_first().filter(|_| count < max_records) else {
+        return decode_all(bytes, max_records);
+    };
+    let mut records = Vec::with_capacity(count);
+    while !rest.is_empty() && records.len() < count {
+        records.push(decode_prefix(&mut rest)?);
+    }
+    Ok(records)
+}
+
 /// Decodes the records of [`append_all`]. It fails if there are more than `max_records`, because a record of one byte may
 /// take hundreds in memory.
 pub(crate) fn decode_all<T: DeserializeOwned>(

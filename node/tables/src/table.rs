@@ -252,8 +252,8 @@ impl<K: Key, R> Table<K, R> {
             return keys.map(|_| None).collect();
         }
         let keys: Vec<K> = keys.collect();
-        // The binary search in a chunk begins in its middle.
-        self.rows.prefetch(keys.iter().map(|key| self.chunk_of(*key) * CHUNK_LEN + CHUNK_LEN / 2));
+        // The binary search in a chunk may look at any of its records.
+        self.rows.prefetch(keys.iter().map(|key| (self.chunk_of(*key) + 1) * CHUNK_LEN - 1));
         keys.into_iter().map(|key| self.find(key)).collect()
     }
 

@@ -18,7 +18,8 @@ use serde::de::DeserializeOwned;
 pub(super) struct ChunkReader<T> {
     storage: Arc<dyn Storage>,
     table: u8,
-    decode: fn(&[u8]) -> Result<Vec<T>, DecodeError>,
+    /// Decodes at least this number of records.
+    decode: fn(&[u8], usize) -> Result<Vec<T>, DecodeError>,
 }
 
 impl<T> Clone for ChunkReader<T> {
@@ -38,13 +39,13 @@ impl<T> ChunkReader<T> {
         Part::chunk_name(self.table, number)
     }
 
-    fn decode_stored(&self, bytes: &[u8]) -> Vec<T> {
-        (self.decode)(bytes).expect("storage returns the bytes that were encoded")
+    fn decode_stored(&self, bytes: &[u8], count: usize) -> Vec<T> {
+        (self.decode)(bytes, count).expect("storage returns the bytes that were encoded")
     }
 
     pub(super) fn read(&self, number: usize) -> Vec<T> {
         let parts = self.storage.read_parts(&[self.name(number)]);
-        self.decode_stored(&parts[0])
+        self.decode_stored(&parts[0], CHUNK_LEN)
     }
 }
 
@@ -75,9 +76,10 @@ impl<T> Chunks<T> {
     fn fetch_with(&self, number: usize, read: impl FnOnce(&ChunkReader<T>) -> Vec<T>) -> &FetchedChunk<T> {
         let slots = self.groups[number / CHUNKS_PER_GROUP].fetched.get_or_init(Box::default);
         slots[number % CHUNKS_PER_GROUP].get_or_init(|| {
-            let records = read(self.storage.as_ref().expect("only a table with storage evicts records"));
+            let first_records =
+                read(self.storage.as_ref().expect("only a table with storage evicts records"));
             self.fetched.insert(number);
-            Box::new(FetchedChunk { records, used: UsedBits::default() })
+            Box::new(FetchedChunk { first_records, all_records: OnceBox::new(), used: UsedBits::default() })
         })
     }
 
@@ -85,6 +87,13 @@ impl<T> Chunks<T> {
     #[cold]
     pub(super) fn fetch(&self, number: usize) -> &FetchedChunk<T> {
         self.fetch_with(number, |reader| reader.read(number))
+    }
+
+    /// A record of a full chunk as it is stored.
+    pub(super) fn stored_record(&self, number: usize, offset: usize) -> &T {
+        let fetched = self.fetch(number);
+        let read = || Box::new(self.storage.as_ref().expect("a chunk was fetched from it").read(number));
+        fetched.first_records.get(offset).unwrap_or_else(|| &fetched.all_records.get_or_init(read)[offset])
     }
 
     /// Fetches the chunks of those of these records that are not resident, in parallel.
@@ -95,12 +104,14 @@ impl<T> Chunks<T> {
         }
         let is_absent =
             |row_id: &usize| !self.is_resident(*row_id) && self.fetched(row_id / CHUNK_LEN).is_none();
-        let mut absent: Vec<usize> = row_ids.filter(is_absent).map(|row_id| row_id / CHUNK_LEN).collect();
-        absent.sort_unstable();
-        absent.dedup();
-        let names: Vec<PartName> = absent.iter().map(|number| reader.name(*number)).collect();
-        for (number, bytes) in absent.into_iter().zip(reader.storage.read_parts(&names)) {
-            self.fetch_with(number, |reader| reader.decode_stored(&bytes));
+        // Of each chunk, only the last row id is kept.
+        let mut absent: Vec<usize> = row_ids.filter(is_absent).collect();
+        absent.sort_unstable_by_key(|row_id| (row_id / CHUNK_LEN, core::cmp::Reverse(*row_id)));
+        absent.dedup_by_key(|row_id| *row_id / CHUNK_LEN);
+        let names: Vec<PartName> = absent.iter().map(|row_id| reader.name(row_id / CHUNK_LEN)).collect();
+        for (row_id, bytes) in absent.into_iter().zip(reader.storage.read_parts(&names)) {
+            let count = if self.keeps_whole_chunks { CHUNK_LEN } else { row_id % CHUNK_LEN + 1 };
+            self.fetch_with(row_id / CHUNK_LEN, |reader| reader.decode_stored(&bytes, count));
         }
     }
 
@@ -128,7 +139,7 @@ impl<T: Clone> Chunks<T> {
             let offset = remaining.trailing_zeros() as usize;
             remaining &= remaining - 1;
             let cached = self.chunk(number).and_then(|chunk| chunk.get(offset));
-            cached.unwrap_or_else(|| &self.fetch(number).records[offset]).clone()
+            cached.unwrap_or_else(|| self.stored_record(number, offset)).clone()
         };
         let records = Records::Owned((0..wanted.count_ones()).map(record).collect());
         self.resident_records =
@@ -204,7 +215,8 @@ impl<T: DeserializeOwned> Chunks<T> {
 
     /// Allows records to be evicted. The storage must have the last image.
     pub fn attach_storage(&mut self, storage: Arc<dyn Storage>, table: u8) {
-        self.storage = Some(ChunkReader { storage, table, decode: Self::decode });
+        let decode = |bytes: &[u8], count| codec::decode_first(bytes, count, CHUNK_LEN);
+        self.storage = Some(ChunkReader { storage, table, decode });
     }
 
     /// Opens a stored table lazily: loads only its last chunk, whose name gives the number of the others.

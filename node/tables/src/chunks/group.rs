@@ -97,9 +97,12 @@ impl<T> Chunk<T> {
     }
 }
 
-/// A whole chunk that was read from storage. Its records count where the chunk has none in memory.
+/// A chunk that was read from storage. Its records count where the chunk has none in memory.
 pub(super) struct FetchedChunk<T> {
-    pub(super) records: Vec<T>,
+    /// The records up to the last one that the read was for. Decoding takes longer than reading.
+    pub(super) first_records: Vec<T>,
+    /// Set by a second read, if a later record is needed.
+    pub(super) all_records: OnceBox<Vec<T>>,
     pub(super) used: UsedBits,
 }
 

@@ -62,6 +62,8 @@ fn records_that_leave_memory_come_back_as_they_were() {
         }
         for _ in 0..random_below(&mut rng, 9).min(model.len()) {
             let row_id = random_below(&mut rng, model.len());
+            // A prefetch of an earlier record leaves this one undecoded.
+            chunks.prefetch([row_id.saturating_sub(random_below(&mut rng, 3))].into_iter());
             assert_eq!(chunks[row_id], model[row_id], "round {round}, place {row_id}");
             chunks.mark_changed(row_id);
             chunks.record_mut(row_id).0 = round;
