@@ -5,12 +5,16 @@ use crate::store::manifest::Manifest;
 use crate::store::parts::END_NAME;
 use crate::store::reader::CheckpointReader;
 use ledger::codec::DecodeError;
-use ledger::state::Storage;
+use ledger::state::{KeyChange, Storage};
 use platform::fault::Fault;
 use std::sync::Arc;
 
-/// The number of parts that are loaded before their keys are written, and records are evicted.
+/// The number of parts that are loaded before their keys are taken, and records are evicted.
 const PARTS_PER_STEP: usize = 5_000;
+/// The keys are collected in memory until they take this size. The larger a run begins, the less often it is merged.
+const KEY_BUFFER_BYTES: usize = 128 << 20;
+/// The buffer takes at most the memory of the process, divided by this.
+const KEY_BUFFER_DIVISOR: usize = 16;
 
 /// A ledger before genesis whose records are on this disk.
 fn empty_ledger(disk: &Arc<CheckpointReader>) -> Box<ledger::State> {
@@ -70,12 +74,8 @@ pub(super) fn with_keys(
     let mut ledger = empty_ledger(disk);
     let keys = &disk.store.keys;
     let mut loaded = 0usize;
-    let write_keys = |ledger: &mut ledger::State| {
-        ledger.begin_keys();
-        keys.write_changes(ledger.take_keys(usize::MAX), &settings.steps)?;
-        ledger.image_stored();
-        Ok::<(), Fault>(())
-    };
+    let mut buffer = Vec::new();
+    let buffer_bytes = KEY_BUFFER_BYTES.min(settings.memory_bytes.unwrap_or(usize::MAX) / KEY_BUFFER_DIVISOR);
     let parts = disk.parts();
     let mut read_bytes = 0;
     let mut logged_percent = 0;
@@ -85,7 +85,10 @@ pub(super) fn with_keys(
         loaded += 1;
         read_bytes += u64::from(row.location.length);
         if loaded.is_multiple_of(PARTS_PER_STEP) {
-            write_keys(&mut ledger)?;
+            take_keys(&mut ledger, &mut buffer);
+            if size_of_val(&buffer[..]) >= buffer_bytes {
+                keys.write_changes(std::mem::take(&mut buffer), &settings.steps)?;
+            }
             settings.evict_until_fit(&mut ledger);
             let percent = read_bytes * 100 / parts.bytes().max(1);
             if percent > logged_percent {
@@ -96,12 +99,20 @@ pub(super) fn with_keys(
         }
         load_part(&mut ledger, disk, name, &parts.read(name, row.location)?)
     })?;
-    write_keys(&mut ledger)?;
+    take_keys(&mut ledger, &mut buffer);
+    keys.write_changes(buffer, &settings.steps)?;
     keys.mark_complete();
     keys.commit(manifest)?;
     settings.index_percent.send_replace(None);
     ledger.finish_loading();
     Ok(ledger)
+}
+
+/// Moves the new keys of a ledger into a buffer. The ledger need not find them there, because loading looks up no key.
+fn take_keys(ledger: &mut ledger::State, buffer: &mut Vec<KeyChange>) {
+    ledger.begin_keys();
+    buffer.extend(ledger.take_keys(usize::MAX));
+    ledger.image_stored();
 }
 
 fn undecodable(disk: &CheckpointReader, name: &[u8], error: &DecodeError) -> Fault {
