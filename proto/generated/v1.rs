@@ -2124,8 +2124,8 @@ impl ::prost::Name for Tick {
 /// Sets ledger time back to the time of day, after wrong clocks have moved it far ahead. Only the
 /// national agency may do this. Its request id may have any age.
 ///
-/// Decisions of the time between stay as they are, and so does everything that has expired. The call
-/// is refused with REASON_PERIOD_CLOSED if the current month has already been closed. Then wait
+/// Decisions of the time between stay as they are, and so does everything that a tick has released. The
+/// call is refused with REASON_PERIOD_CLOSED if the current month has already been closed. Then wait
 /// until that month is over.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SetTimeBack {}
