@@ -53,7 +53,7 @@ async fn settle(population: &Population, clock: &Clock, number: usize, due: Inst
     let body = wait_for(ANSWER_TIMEOUT, &message.msgid, || hospital.send(clock, &message)).await;
     let answered_at = Instant::now();
     let answer: Value = serde_json::from_slice(&body).expect("JSON");
-    assert_eq!(answer["infcode"], 0, "{answer}");
+    assert_eq!(answer["infcode"], 0, "the machine may be too slow for this rate: {answer}");
     let row = Row::from_setlinfo(&answer["output"]["setlinfo"], hospital.code(), None);
     Settlement { family, row, due, answered_at }
 }
