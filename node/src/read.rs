@@ -6,7 +6,6 @@
 use crate::pipeline::{Pipeline, Slot};
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
-use futures::{StreamExt, stream};
 use platform::fatal::FatalSignal;
 use std::sync::Arc;
 use std::time::Duration;
@@ -101,19 +100,22 @@ struct ReadIndexBatcher {
 }
 
 impl ReadIndexBatcher {
-    async fn run(self, receiver: mpsc::Receiver<IndexSender>) {
-        let pipeline = &Pipeline::adaptive(1);
-        let rounds = stream::unfold(receiver, |mut receiver| async move {
+    async fn run(self, mut receiver: mpsc::Receiver<IndexSender>) {
+        let batcher = Arc::new(self);
+        let pipeline = Pipeline::adaptive(1);
+        loop {
             let slot = pipeline.reserve().await;
             let mut waiting = Vec::new();
-            let count = receiver.recv_many(&mut waiting, MAX_WAITING_READS).await;
-            (count > 0).then_some(((waiting, slot), receiver))
-        });
-        rounds.for_each_concurrent(None, |(waiting, slot)| self.answer(waiting, slot)).await;
+            if receiver.recv_many(&mut waiting, MAX_WAITING_READS).await == 0 {
+                return;
+            }
+            // Rounds within one task would be woken in a random order, which the simulation cannot replay.
+            platform::spawn(batcher.clone().answer(waiting, slot));
+        }
     }
 
     /// Makes one round for reads that have all arrived before it.
-    async fn answer(&self, waiting: Vec<IndexSender>, slot: Slot) {
+    async fn answer(self: Arc<Self>, waiting: Vec<IndexSender>, slot: Slot) {
         let begun_at = Instant::now();
         let index = tokio::time::timeout(READ_TIMEOUT, self.fetch_read_index()).await;
         let index = index.unwrap_or(Err(ReadError::NoLeader));
