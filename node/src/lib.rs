@@ -35,7 +35,6 @@ pub mod health;
 pub mod listener;
 mod notary;
 pub mod offline;
-mod pipeline;
 pub mod propose;
 pub mod raft;
 pub mod read;
