@@ -1,8 +1,8 @@
 //! Submits the transactions of many concurrent callers over one stream.
 //!
 //! One task serves all callers. When it is idle, it sends a transaction at once. While batches are
-//! in flight, further transactions gather in the next one. When the stream breaks, the unanswered
-//! transactions are sent again to the next node, with the same bytes.
+//! in flight, further transactions gather in the next one. When the stream breaks, or its node cannot
+//! decide, the unanswered transactions are sent again to the next node, with the same bytes.
 
 use crate::connect::{Client, MAX_RESPONSE_BYTES};
 use crate::connector::ConnectionMark;
@@ -147,7 +147,7 @@ impl Job {
 enum StreamEnd {
     /// All callers are gone, and all transactions are answered.
     Finished,
-    /// The stream broke.
+    /// The stream broke, or its node cannot decide.
     Broken(Status),
     /// The stream brought no answer in time.
     Unresponsive(Status),
@@ -293,7 +293,8 @@ impl Driver {
         sent.map_err(|_| Status::unavailable("the stream accepts no more batches"))
     }
 
-    /// Answers the callers of a batch. Undecided transactions go back into the queue.
+    /// Answers the callers of a batch. Undecided transactions go back into the queue. Fails if the next
+    /// node should get them.
     fn handle_response(&mut self, response: EncodedStreamResults) -> Result<(), Status> {
         let position = self.in_flight.iter().position(|batch| batch.sequence == response.sequence);
         let Some(batch) = position.and_then(|at| self.in_flight.remove(at)) else {
@@ -307,6 +308,7 @@ impl Driver {
         let mut has_undecided = false;
         let mut retry_after = None;
         let mut is_mismatched = false;
+        let mut reason_to_leave = None;
         for (job, result) in batch.jobs.into_iter().zip(response.results) {
             let Some(mut job) = job else { continue };
             match outcome::decode(job.prepared.request, &result) {
@@ -315,6 +317,8 @@ impl Driver {
                 Some(ItemResult::Undecided(reason, delay)) => {
                     if reason == Reason::SealMissing {
                         self.client.endpoints.begin_sealing();
+                    } else if delay.is_none() {
+                        reason_to_leave = Some(reason);
                     }
                     catalogue::text(reason).en.clone_into(&mut self.last_error);
                     job.may_have_reached |= may_be_decided(reason);
@@ -332,6 +336,10 @@ impl Driver {
 
         if is_mismatched {
             return Err(Status::unknown("an answer about another transaction"));
+        }
+        // A node that is cut off from the others answers in time, so no timeout would end its stream.
+        if let Some(reason) = reason_to_leave.filter(|_| self.client.endpoints.len() > 1) {
+            return Err(status::status(reason, ""));
         }
         if has_undecided {
             self.retry_at = Some(Instant::now() + self.backoff.next_delay_at_least(retry_after));

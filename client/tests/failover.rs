@@ -1,8 +1,8 @@
 //! Failover: the client retries an overloaded node after its delay, waits a whole attempt for a live one, and
-//! leaves an unresponsive one early.
+//! leaves one early that is unresponsive or cannot decide.
 
 use crate::support::{FakeLedger, FakeNode, Reaction, impatient_client, payment};
-use client::{Client, Error, Outcome};
+use client::{Client, Error, Outcome, Reason};
 use proto::status;
 use std::sync::Arc;
 use std::time::Duration;
@@ -72,6 +72,25 @@ async fn a_node_that_stays_overloaded_is_left() {
     let client = impatient_client(&[&first.address, &second.address]).within(HOUR).attempting(HOUR);
     pay(&client, SendMode::Alone).await.expect("answered").done().expect("done");
     assert_eq!((first.calls(), second.calls()), (2, 1));
+}
+
+/// A node that is cut off from the others answers in time, and says for as long that there is no leader.
+#[tokio::test]
+async fn a_node_that_cannot_decide_is_left_at_once() {
+    for reason in [Reason::NoLeader, Reason::OutcomeUnknown, Reason::NodeStopping] {
+        for mode in MODES {
+            let ledger = Arc::new(FakeLedger::default());
+            let undecided = match mode {
+                SendMode::Alone => Reaction::Fail(status::status(reason, "")),
+                SendMode::InBatch | SendMode::BySubmitter => Reaction::Unknown(reason),
+            };
+            let first = FakeNode::start(&ledger, vec![undecided; 3]).await;
+            let second = FakeNode::start(&ledger, []).await;
+            let client = impatient_client(&[&first.address, &second.address]).within(HOUR).attempting(HOUR);
+            pay(&client, mode).await.expect("answered").done().expect("done");
+            assert_eq!((first.calls(), second.calls()), (1, 1), "{mode:?} after {reason:?}");
+        }
+    }
 }
 
 /// Without the liveness probe, the deadline would come first: HTTP/2 gives a connection up after ten seconds.
