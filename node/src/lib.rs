@@ -24,6 +24,7 @@
 //! * [`offline`] opens, audits and restores data directories.
 //! * [`listener`] accepts connections, checks certificates and limits what each client may use.
 //! * [`propose`] makes log entries under admission control, and [`read`] makes queries linearizable.
+//! * `pipeline` limits the entries and the requests for a read index that are in flight.
 //! * [`raft`] is the consensus. `docs/consensus.md` explains it.
 //! * [`trust`] has certificates and rights, and [`health`] the node's records about itself.
 //!
@@ -35,6 +36,7 @@ pub mod health;
 pub mod listener;
 mod notary;
 pub mod offline;
+mod pipeline;
 pub mod propose;
 pub mod raft;
 pub mod read;

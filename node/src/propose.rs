@@ -10,26 +10,25 @@
 //!    node does not lead, `Forwarder::forward` sends the transactions to the leader instead.
 //! 4. `answer_waiters` hands each caller the answers to its own transactions.
 //!
-//! Each lane has few entries in flight (`pipeline`). Transactions that arrive meanwhile go into the next entry.
+//! Each lane has few entries in flight (`crate::pipeline`). Transactions that arrive meanwhile go into the next entry.
 //! So a lone caller is served at once, and many callers share an entry, its sync and its messages (group
 //! commit). One refused transaction never affects the others.
 
 mod admission;
 mod lanes;
-mod pipeline;
 mod queue;
 
 pub(crate) use admission::Admission;
 pub use admission::RETRY_AFTER;
 
 use crate::health::durations::CommitTimes;
+use crate::pipeline::Slot;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
 use admission::AdmissionControl;
 use bytes::Bytes;
 use lanes::Lane;
 use ledger::{Answer, Senders, Stamp, codec, level};
-use pipeline::Slot;
 use platform::fatal::FatalSignal;
 use proto::counted::SHORT_MAX;
 use proto::status;

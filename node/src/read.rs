@@ -3,12 +3,14 @@
 //! A node may lag behind the leader. Before a linearizable read, it therefore asks the leader for a *read index*, and
 //! waits until it has applied that entry. `node/src/raft/consensus/read_index.rs` has the leader's part.
 
+use crate::pipeline::{Pipeline, Slot};
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
 use platform::fatal::FatalSignal;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::Instant;
 
 /// The required freshness of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,15 +101,28 @@ struct ReadIndexBatcher {
 
 impl ReadIndexBatcher {
     async fn run(self, mut receiver: mpsc::Receiver<IndexSender>) {
-        let mut waiting = Vec::new();
-        while receiver.recv_many(&mut waiting, MAX_WAITING_READS).await > 0 {
-            let index = tokio::time::timeout(READ_TIMEOUT, self.fetch_read_index())
-                .await
-                .unwrap_or(Err(ReadError::NoLeader));
-            for reply in waiting.drain(..) {
-                // The reader may have given up.
-                reply.send(index.clone()).ok();
+        let batcher = Arc::new(self);
+        let pipeline = Pipeline::adaptive(1);
+        loop {
+            let slot = pipeline.reserve().await;
+            let mut waiting = Vec::new();
+            if receiver.recv_many(&mut waiting, MAX_WAITING_READS).await == 0 {
+                return;
             }
+            // Rounds within one task would be woken in a random order, which the simulation cannot replay.
+            platform::spawn(batcher.clone().answer(waiting, slot));
+        }
+    }
+
+    /// Makes one round for reads that have all arrived before it.
+    async fn answer(self: Arc<Self>, waiting: Vec<IndexSender>, slot: Slot) {
+        let begun_at = Instant::now();
+        let index = tokio::time::timeout(READ_TIMEOUT, self.fetch_read_index()).await;
+        let index = index.unwrap_or(Err(ReadError::NoLeader));
+        slot.release(begun_at);
+        for reply in waiting {
+            // The reader may have given up.
+            reply.send(index.clone()).ok();
         }
     }
 

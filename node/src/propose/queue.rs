@@ -2,8 +2,8 @@
 
 use super::admission::AdmissionControl;
 use super::lanes::Lane;
-use super::pipeline::Pipeline;
 use super::{BATCH_MAX, Decision, Forwarder, LEADER_TIMEOUT, MAX_ENTRY_BYTES, ProposeError, Submitter};
+use crate::pipeline::Pipeline;
 use ledger::rules::SetPriority;
 use ledger::{Call, Transaction};
 use state::batch::SealedTransactions;
@@ -11,6 +11,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
+/// The number of a lane's entries that may always be in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7
+/// and 29.2 thousand transactions a second with 1, 2, 4 and 8.
+const USUAL_ENTRIES: usize = 2;
 /// The maximum number of bytes of transactions in one log entry, roughly.
 const MAX_GROUP_BYTES: usize = 512 << 10;
 /// The maximum number of submissions that may wait. Further ones are refused with [`ProposeError::Overloaded`].
@@ -132,7 +135,12 @@ impl Batcher {
     /// Runs until the node stops.
     pub(super) async fn run(mut self, forwarder: Arc<Forwarder>, control: AdmissionControl) {
         let lane = self.lane;
-        let pipeline = Pipeline::new(lane);
+        // Payments wait for all bulk entries in flight.
+        let pipeline = if lane == Lane::Bulk {
+            Pipeline::fixed(USUAL_ENTRIES)
+        } else {
+            Pipeline::adaptive(USUAL_ENTRIES)
+        };
         // A follower forwards the longest groups, because the leader splits them.
         let max_len = || if forwarder.consensus.leads() { control.max_entry_len(lane) } else { BATCH_MAX };
         loop {

@@ -206,6 +206,7 @@ fn no_folder_of_the_node_imports_one_above_it() {
         "listener",
         "propose",
         "read",
+        "pipeline",
         "raft",
         "trust",
         "health",
