@@ -35,9 +35,11 @@ proptest! {
     #![proptest_config(cases(3000))]
 
     #[test]
-    fn different_events_are_different_on_the_wire(seeds in any::<[u64; 2]>()) {
-        // Often, they differ in one field only.
-        let [first, second] = seeds.map(|seed| events(&mut RandomSource::narrow(seed)));
+    fn different_events_are_different_on_the_wire(seed: u64, choice: prop::sample::Index) {
+        // The first event that differs often does so in one field only.
+        let mut source = RandomSource::narrow(seed);
+        let first = events(&mut source);
+        let second = events(&mut source.with_one_change(seed, choice));
         for (one, other) in first.iter().zip(&second) {
             let written = event_to_proto(one);
             let written_other = event_to_proto(other);

@@ -12,12 +12,17 @@ pub struct RandomSource {
     rng: SmallRng,
     /// True if each type has only two values, so that equal ones are common.
     is_narrow: bool,
+    /// The number of choices so far.
+    choices: usize,
+    /// The number of the one choice that differs from what the seed gives.
+    changed_choice: Option<usize>,
 }
 
 impl RandomSource {
     /// All values are possible.
     pub fn wide(seed: u64) -> RandomSource {
-        RandomSource { rng: SmallRng::seed_from_u64(seed), is_narrow: false }
+        let rng = SmallRng::seed_from_u64(seed);
+        RandomSource { rng, is_narrow: false, choices: 0, changed_choice: None }
     }
 
     /// Each type has two values.
@@ -25,9 +30,15 @@ impl RandomSource {
         RandomSource { is_narrow: true, ..RandomSource::wide(seed) }
     }
 
+    /// A source that gives what this one has given, but for one of its choices. `seed` is the seed of this one.
+    pub fn with_one_change(&self, seed: u64, choice: prop::sample::Index) -> RandomSource {
+        let changed_choice = Some(choice.index(self.choices));
+        RandomSource { is_narrow: self.is_narrow, changed_choice, ..RandomSource::wide(seed) }
+    }
+
     fn make<T>(&mut self, make: impl FnOnce(&mut SmallRng) -> T) -> T {
         if self.is_narrow {
-            make(&mut SmallRng::seed_from_u64(self.rng.random_range(0..2)))
+            make(&mut SmallRng::seed_from_u64(self.choose(&[0, 1])))
         } else {
             make(&mut self.rng)
         }
@@ -35,7 +46,9 @@ impl RandomSource {
 
     /// One of these values.
     pub fn choose<T: Copy>(&mut self, values: &[T]) -> T {
-        *values.choose(&mut self.rng).expect("some values")
+        let shift = usize::from(self.changed_choice == Some(self.choices));
+        self.choices += 1;
+        values[(self.rng.random_range(0..values.len()) + shift) % values.len()]
     }
 }
 
@@ -269,7 +282,9 @@ impl Random for PayPremium {
 
 impl Random for ProvinceSpent {
     fn random(source: &mut RandomSource) -> ProvinceSpent {
-        let [funded, debited] = [(); 2].map(|()| Fen::random(source).into());
+        // A message has only the difference of the two sums, so each difference is made in one way.
+        let (amount, zero) = (Fen::random(source).into(), Sum::new(0));
+        let (funded, debited) = source.choose(&[(amount, zero), (zero, amount)]);
         ProvinceSpent { province: Random::random(source), funded, debited }
     }
 }
