@@ -81,11 +81,5 @@ pub fn is_among(path: &Path, bytes: Range<u64>) -> bool {
 /// # Errors
 /// There is no C compiler.
 pub fn runner(folder: &Path) -> Result<Vec<String>, String> {
-    let source = folder.join("bad_sector.c").display().to_string();
-    let library = folder.join("bad_sector.so").display().to_string();
-    if !Path::new(&library).exists() {
-        std::fs::write(&source, LIBRARY_SOURCE).expect("written");
-        program::tool("cc", &["-shared", "-fPIC", &format!("-DMARKER={MARKER:?}"), "-o", &library, &source])?;
-    }
-    Ok(vec!["env".into(), format!("LD_PRELOAD={library}")])
+    program::with_library(folder, "bad_sector", &format!("#define MARKER {MARKER:?}{LIBRARY_SOURCE}"))
 }

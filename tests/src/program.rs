@@ -64,6 +64,20 @@ pub fn without_syncs() -> Vec<String> {
     quiet.into_iter().chain(["-e", "inject=fsync,fdatasync:retval=0", "--"]).map(str::to_owned).collect()
 }
 
+/// Builds a library from C in a folder, and runs a node with its functions in place of the system's.
+///
+/// # Errors
+/// There is no C compiler.
+pub fn with_library(folder: &Path, name: &str, source: &str) -> Result<Vec<String>, String> {
+    let source_file = folder.join(format!("{name}.c")).display().to_string();
+    let library = folder.join(format!("{name}.so")).display().to_string();
+    if !Path::new(&library).exists() {
+        std::fs::write(&source_file, source).expect("written");
+        tool("cc", &["-shared", "-fPIC", "-o", &library, &source_file])?;
+    }
+    Ok(vec!["env".into(), format!("LD_PRELOAD={library}")])
+}
+
 /// Runs a node with this hard limit of open files, and a lower soft one, as for most services.
 pub fn with_file_limit(files: u64) -> Vec<String> {
     let limited = format!("ulimit -Sn 256 && ulimit -Hn {files} && exec \"$0\" \"$@\"");

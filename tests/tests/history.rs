@@ -9,6 +9,22 @@ use tests::traffic::LoadConfig;
 
 const KEEP_ENTRIES: u64 = 5;
 
+/// Stops the notary's thread when it begins. It has the lowest priority, so a busy machine gives it no time.
+const STARVED_NOTARY: &str = r#"
+#include <pthread.h>
+#include <string.h>
+#include <unistd.h>
+
+int pthread_setname_np(pthread_t thread, const char *name) {
+    while (strcmp(name, "notary") == 0) pause();
+    return 0;
+}
+"#;
+
+fn create_cluster() -> Cluster {
+    Cluster::create(Options { keep_entries: KEEP_ENTRIES, ..Options::default() })
+}
+
 /// A cluster in which a follower has come back by a snapshot.
 struct Absence {
     scenario: Scenario,
@@ -22,8 +38,11 @@ struct Absence {
 impl Absence {
     /// The follower comes back with these flags.
     async fn with_flags(seed: u64, flags: &[&str]) -> Absence {
-        let options = Options { keep_entries: KEEP_ENTRIES, ..Options::default() };
-        let mut scenario = Scenario::start(seed, options).await;
+        Absence::in_cluster(seed, create_cluster(), flags).await
+    }
+
+    async fn in_cluster(seed: u64, cluster: Cluster, flags: &[&str]) -> Absence {
+        let mut scenario = Scenario::with_cluster(seed, cluster.started().await).await;
         let absent = (scenario.cluster.leader().await + 1) % 3;
         let before = scenario.cluster.converged().await[0].applied_index;
         scenario.cluster.terminate(absent).await;
@@ -88,6 +107,20 @@ fn a_node_that_caught_up_by_a_snapshot_gets_the_whole_history() {
         cluster.start_together(&cluster.node_indexes()).await;
         assert!(stream_of(cluster, absent, last).await.from <= 1);
         scenario.check(200).await.assert_clean("a gap was filled");
+    });
+}
+
+#[test]
+fn a_gap_is_filled_on_machines_that_are_never_idle() {
+    run(async |seed| {
+        let mut cluster = create_cluster();
+        let runner = program::with_library(cluster.path(), "starved", STARVED_NOTARY).expect("a C compiler");
+        for node in &mut cluster.nodes {
+            node.runner = runner.clone();
+        }
+        let Absence { scenario, absent, last, .. } = Absence::in_cluster(seed, cluster, &[]).await;
+        wait_for_backfill(&scenario.cluster, absent).await;
+        assert!(stream_of(&scenario.cluster, absent, last).await.from <= 1);
     });
 }
 

@@ -99,6 +99,7 @@ pub(super) async fn tree_ends(
     size: u64,
     signed: u64,
 ) -> Result<pb::GetTreeResponse, Status> {
+    shared.notary.wait_for_size(size).await;
     let ends = shared.notary.ends(size, signed).await.map_err(fault_status)?;
     let (levels, consistency) = ends.map(|ends| (ends.levels, ends.consistency)).unwrap_or_default();
     let bytes = |hashes: &[TreeHash]| Bytes::copy_from_slice(hashes.as_flattened());
