@@ -90,12 +90,13 @@ metric() {
     awk -v name="$1" '$1 == name { printf "%.0f", $2 }'
 }
 
-# The scrubber begins a minute after the start of a node.
+# The scrubber begins a minute after the start of a node. Every run follows the same warm-up, in which the work of the start ends.
 step_scrub() {
-  for pause in 0 60 60 0 0 60; do
+  for pause in 0 45 45 0 0 45; do
     restart
     sleep "$pause"
-    echo "$("$size" load "$GONGJI_ADDR" "$persons" 1500 45 | tail -n 1); scrubbed: $(metric gongji_scrub_read_bytes_total) bytes"
+    "$size" load "$GONGJI_ADDR" "$persons" 1500 15 >/dev/null
+    echo "$("$size" load "$GONGJI_ADDR" "$persons" 1500 35 | tail -n 1); scrubbed: $(metric gongji_scrub_read_bytes_total) bytes"
   done
 }
 
