@@ -125,7 +125,9 @@ impl Simulation {
     }
 
     pub(super) fn is_recovered(&self) -> bool {
-        if !self.nodes().down().is_empty() {
+        // A node that is no member any more may still be starting, until it gives up the repair of its files.
+        let is_missing = |id: NodeId| self.nodes().node(id).is_none() && !self.nodes().is_lost(id);
+        if self.nodes().all().into_iter().any(is_missing) {
             return false;
         }
         let Some((leader, _)) = self.nodes().leader_node() else {
