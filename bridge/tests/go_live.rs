@@ -67,7 +67,7 @@ fn the_page_can_be_followed() {
         let facts = [
             "own payment of 1000.00: REFUSED",
             "own payment of 600.00: OK",
-            r#""amount":"300.00","unused":"100.00""#,
+            "unused quota: 100.00",
             "the books agree",
             "balance 10000, frozen 0",
         ];

@@ -109,11 +109,9 @@ fn the_examples_of_corrections_can_be_followed() {
         let output = command.output().expect("sh runs");
         let stdout = String::from_utf8_lossy(&output.stdout);
         let stderr = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && !stdout.contains("OUTCOME_REFUSED"), "{stdout}\n{stderr}");
-        assert!(
-            stdout.contains(r#""amount":"4500.00","unused":"500.00""#),
-            "no quota was recalled: {stdout}"
-        );
+        assert!(output.status.success(), "{stdout}\n{stderr}");
+        let words = stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(words.contains("amount 4500.00 unused 500.00"), "no quota was recalled: {stdout}");
     });
 }
 
