@@ -384,13 +384,22 @@ def check_device(java: list[str]) -> None:
     print("a key that cannot leave its token connects and seals", flush=True)
 
 
-def check_examples(past: int) -> None:
-    """Runs the first payment of the pages, and all their pieces of Java. A restore has taken back the index `past`."""
-    certify("demo", "national", "province/41", "platform", f"institution/{HOSPITAL}")
+def check_first_payment() -> None:
+    """Runs the first payment of the pages in the demo, with the variables that it asks to export."""
+    demo = Program(GONGJI, "demo", TMPDIR=os.getcwd())
+    exported: dict[str, str] = {}
+    while not (line := demo.line()).startswith("└"):
+        exported.update(re.findall(r"^export (\w+)=(.*)", line))
     Path("client").symlink_to(ROOT / "client")
-    said = shell(example("gongji submit"), GONGJI_CERTS="demo")
-    assert re.fullmatch(r"DONE \S+, cash 38\.60", said.splitlines()[-1]), said
+    said = shell(example("javac "), **exported)
+    assert re.fullmatch(r"DONE \S+, cash 0\.00", said.splitlines()[-1]), said
+    demo.process.send_signal(signal.SIGINT)
+    demo.process.wait()
+    print("the first example of the pages pays in the demo", flush=True)
 
+
+def check_examples(past: int) -> None:
+    """Runs the pages' other pieces of Java. A restore has taken back the index `past`."""
     program = re.sub(r"// page: (.*)", lambda mark: example(mark[1]), (HERE / "Page.java").read_text())
     Path("Page.java").write_text(program)
     Path("person.key").touch(0o600)
@@ -449,6 +458,7 @@ def main() -> None:
             for node in nodes:
                 node.process.kill()
             check_restore_and_seals(java, last)
+            check_first_payment()
             assert not unused_examples, f"no test runs these examples: {unused_examples}"
         finally:
             for process in started:

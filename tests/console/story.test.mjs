@@ -1,8 +1,10 @@
 // Starts `gongji demo`, and lives the family's story on its page, in both languages, on a phone and on a screen.
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { test } from 'node:test';
-import { open } from './browser.mjs';
+import { open, root } from './browser.mjs';
 import { startDemo } from './demo.mjs';
 
 /** The folder for pictures, if somebody wants to look. `zh.png` and `en.png` are those of `docs/story/`. */
@@ -191,6 +193,19 @@ test("the terminal's line pays again and again, and each payment is in the book 
   }
   assert.equal(await fen('.month .fact b'), owed + 4_750);
   await picture('8-own');
+  assert.deepEqual(wrong, []);
+  await close();
+});
+
+test('the page on HTTP pays from the same book, and refunds to it', async context => {
+  const { wrong, close, newest } = await begin('en', 1280);
+  const blocks = readFileSync(`${root}/docs/http.md`, 'utf8').matchAll(/```sh\n(.*?)```/gs);
+  const cwd = mkdtempSync(`${tmpdir()}/gongji-http-`);
+  context.after(() => rmSync(cwd, { recursive: true }));
+  const said = execSync(`set -eu\n${[...blocks].map(block => block[1]).join('')}`, { cwd, env: demo.env, encoding: 'utf8' });
+  assert.equal(said.match(/OUTCOME_DONE/g)?.length, 3, said);
+  assert.match(said, /"cash":"0.00"/);
+  await newest('book', 'Terminal', 'give back', '98.60');
   assert.deepEqual(wrong, []);
   await close();
 });

@@ -1,10 +1,9 @@
 //! Runs the commands of documents word for word: of the Chinese handbook, `docs/zh/`, page by page, and of
-//! the pages for programs without an SDK, `docs/http.md` and `docs/app.md`.
+//! the pages on the app, on sending transactions and on corrections.
 
 use std::net::TcpListener;
 use std::path::Path;
-use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
-use testbed::{server, setup};
+use testbed::server;
 use tests::harness::run;
 use tests::program::{self, page_commands};
 
@@ -18,42 +17,6 @@ fn port(seed: u64) -> u16 {
     let first = (0..400).map(|step| 20_000 + 30 * ((seed % 400) as u16 + step));
     let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
     first.into_iter().find(|first| (0..30).all(|next| is_free(first + next))).expect("free ports")
-}
-
-#[test]
-fn the_ledger_can_be_used_with_curl_alone() {
-    if !tests::harness::has_program("curl") {
-        return;
-    }
-    run(async |_| {
-        let folder = tempfile::tempdir().expect("a folder");
-        // As in `gongji demo`.
-        let nodes = [11, 32, 41].map(|province| province * 1_000_000 + 1).to_vec();
-        let program = program::gongji().into();
-        let data = folder.path().into();
-        let flags = Vec::new();
-        let settings = Settings {
-            program,
-            folder: data,
-            nodes,
-            voters: 3,
-            flags,
-            insecure: false,
-            ready_timeout: READY_TIMEOUT,
-        };
-        let cluster = Cluster::start(settings).await.expect("a cluster");
-        setup::register(&cluster.client(0), None, &["320500", "410100"]).await.expect("two areas");
-        let addresses = [0, 1, 2].map(|node_index| cluster.address(node_index)).join(",");
-        let mut command = server::command("timeout");
-        command.args(["100", "sh", "-eux", "-c", &page_commands("http")]).current_dir(folder.path());
-        command.env("GONGJI_ADDR", addresses).env("GONGJI_CERTS", folder.path().join("certs"));
-        let output = command.output().expect("sh runs");
-        let stdout = String::from_utf8_lossy(&output.stdout);
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        let is_bad = stdout.contains("OUTCOME_REFUSED") || stdout.contains("\"error\"");
-        assert!(output.status.success() && !is_bad, "{stdout}\n{stderr}");
-        assert_eq!(stdout.matches("OUTCOME_DONE").count(), 6, "{stdout}");
-    });
 }
 
 /// Runs a page of the app. Its comments are the output of its commands.

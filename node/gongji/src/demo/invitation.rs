@@ -16,6 +16,7 @@ pub fn print(cluster: &Cluster, family: &Family, page: &str, narrator: &Narrator
     narrator.heading(&tr!("The demo stays up until Ctrl-C. Other commands and programs reach it with:"));
     narrator.line(format!("export GONGJI_ADDR={}", roles::addresses(cluster).join(",")));
     narrator.line(format!("export GONGJI_CERTS={}", shell_word(certs)));
+    narrator.line(format!("export PATIENT={}", family.father));
 
     narrator.heading(&tr!(
         "Pay as the hospital, in another terminal. The page shows it in Jiangsu's book and in this month's clearing:"
