@@ -1,13 +1,16 @@
 #!/usr/bin/env bash
-# Runs all tests with new seeds for some hours: scripts/nightly.sh [HOURS], 8 by default.
+# Runs all tests with new seeds for some hours: scripts/nightly.sh [HOURS [PART...]], by default 8 hours and all parts.
 # The parts run one after another. Each goes on with new seeds until its time is up, or until it has failed five times. The output
-# of failed runs stays in nightly/ until the next night. The end of the output names them with the commands that replay them, and
+# of failed runs stays in nightly/ until their part runs again. The end of the output names them with the commands that replay them, and
 # the exit code is 1. Tables and counts of successful runs are added to nightly/summary.
 # If chaos has an hour or more, it runs with --strict.
 set -u
 cd "$(dirname "$0")/.."
-minutes=$((${1:-8} * 60))
-mkdir -p nightly && rm -f nightly/*.txt
+minutes=$((${1:-8} * 60)) chosen=("${@:2}")
+for name in "${chosen[@]}"; do
+  grep -q "^part $name " scripts/nightly.sh || { echo "there is no part $name" >&2; exit 2; }
+done
+mkdir -p nightly
 first=$(date +%s)
 failed=() skipped=()
 gist() { # name, output file: prints its tables and counts
@@ -25,7 +28,9 @@ gist() { # name, output file: prints its tables and counts
 # more is left) are replaced. Its words cannot contain spaces.
 part() {
   local name=$1 until=$((SECONDS + minutes * 60 * $2 / 100)) rounds=0 bad=0 seed left strict round code said
+  [[ ${#chosen[@]} -eq 0 || " ${chosen[*]} " = *" $name "* ]] || return 0
   shift 2
+  rm -f nightly/"$name"-[0-9]*.txt
   echo "== $name: $*"
   while [ "$bad" -lt 5 ] && { [ "$rounds" -eq 0 ] || [ "$SECONDS" -lt "$until" ]; }; do
     seed=$((first + 1000000 * rounds)) rounds=$((rounds + 1)) said=nightly/$name-$rounds.txt
