@@ -51,26 +51,28 @@ part() {
   done
   echo "== $name: $rounds rounds, $bad failed"
 }
+# Full optimisation pays only for simulation and chaos, which run for hours. All other parts share the build of the tests.
 cargo build --profile nightly -p gongji -p tests || exit 1
+cargo test --workspace --no-run || exit 1
 program=GONGJI_TEST_BIN=$PWD/target/nightly/gongji
-part sim 35 cargo run --profile nightly -p tests -- sim --seed @seed --seeds 100000000 --minutes $((minutes * 35 / 100)) --go-on --shrink --strict
+part sim 35 target/nightly/tests sim --seed @seed --seeds 100000000 --minutes $((minutes * 35 / 100)) --go-on --shrink --strict
 part chaos 25 env "$program" scripts/chaos.sh @seed --minutes @left @strict
 part power 10 env "$program" scripts/power.sh @seed 30
 # With a disk that only pretends to sync, the test must find lost data.
 part power-lie 0 env "$program" scripts/power.sh @seed 5 --lie
 part storage 10 env GONGJI_TEST_SEED=@seed GONGJI_TEST_IMAGES=20000 GONGJI_TEST_FLIPS=20000 \
-  cargo test --profile nightly --workspace --test system storage:: --no-fail-fast -- --nocapture
-part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=50 cargo test --profile nightly --workspace --no-fail-fast fuzz_ -- --nocapture
-part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --profile nightly --workspace --test ledger laws::long -- --nocapture
-part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --profile nightly --workspace --test system year:: -- --nocapture
+  cargo test --workspace --test system storage:: --no-fail-fast -- --nocapture
+part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=50 cargo test --workspace --no-fail-fast fuzz_ -- --nocapture
+part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --workspace --test ledger laws::long -- --nocapture
+part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --workspace --test system year:: -- --nocapture
 part hung-readers 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_HOSPITALS=2000 \
-  cargo test --profile nightly --workspace --test system hung_readers:: -- --nocapture
+  cargo test --workspace --test system hung_readers:: -- --nocapture
 part autopilot 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_MAX_PAUSE_MS=3000 \
-  cargo test --profile nightly --workspace --test system autopilot:: -- --nocapture
+  cargo test --workspace --test system autopilot:: -- --nocapture
 part books 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=10 GONGJI_TEST_SKIP_NONE=1 \
-  cargo test --profile nightly --workspace --test bridge http_chaos:: -- --nocapture
+  cargo test --workspace --test bridge http_chaos:: -- --nocapture
 part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 GONGJI_TEST_SKIP_NONE=1 \
-  cargo test --profile nightly --workspace --test whole_country -- --nocapture
+  cargo test --workspace --test whole_country -- --nocapture
 part clients 0 env "$program" tests/clients/judge.py --seed @seed
 part builds 0 .ci/run alone doc
 part upgrade 0 scripts/upgrade.sh
