@@ -24,12 +24,21 @@ gist() { # name, output file: prints its tables and counts
     *) tail -n 3 "$2" ;;
   esac
 }
+# Full optimisation pays only for simulation and chaos, which run for hours. Most other parts share the build of the tests.
+build_for() { # command: builds what it runs, before its time counts
+  case $1 in
+    *target/nightly/*) cargo build --quiet --profile nightly -p gongji -p tests ;;
+    *'cargo test'*) cargo test --quiet --workspace --no-run ;;
+  esac
+}
 # name, share of the time in percent (0: one run), command. In the command, @seed, @left (minutes) and @strict (if an hour or
 # more is left) are replaced. Its words cannot contain spaces.
 part() {
-  local name=$1 until=$((SECONDS + minutes * 60 * $2 / 100)) rounds=0 bad=0 seed left strict round code said
+  local name=$1 share=$2 rounds=0 bad=0 until seed left strict round code said
   [[ ${#chosen[@]} -eq 0 || " ${chosen[*]} " = *" $name "* ]] || return 0
   shift 2
+  build_for "$*" || exit 1
+  until=$((SECONDS + minutes * 60 * share / 100))
   rm -f nightly/"$name"-[0-9]*.txt
   echo "== $name: $*"
   while [ "$bad" -lt 5 ] && { [ "$rounds" -eq 0 ] || [ "$SECONDS" -lt "$until" ]; }; do
@@ -51,9 +60,6 @@ part() {
   done
   echo "== $name: $rounds rounds, $bad failed"
 }
-# Full optimisation pays only for simulation and chaos, which run for hours. All other parts share the build of the tests.
-cargo build --profile nightly -p gongji -p tests || exit 1
-cargo test --workspace --no-run || exit 1
 program=GONGJI_TEST_BIN=$PWD/target/nightly/gongji
 part sim 35 target/nightly/tests sim --seed @seed --seeds 100000000 --minutes $((minutes * 35 / 100)) --go-on --shrink --strict
 part chaos 25 env "$program" scripts/chaos.sh @seed --minutes @left @strict
