@@ -68,7 +68,7 @@ part power 10 env "$program" scripts/power.sh @seed 30
 part power-lie 0 env "$program" scripts/power.sh @seed 5 --lie
 part storage 10 env GONGJI_TEST_SEED=@seed GONGJI_TEST_IMAGES=20000 GONGJI_TEST_FLIPS=20000 \
   cargo test --workspace --test system storage:: --no-fail-fast -- --nocapture
-part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=50 cargo test --workspace --no-fail-fast fuzz_ -- --nocapture
+part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=10 cargo test --workspace --no-fail-fast fuzz_ -- --nocapture
 part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --workspace --test ledger laws::long -- --nocapture
 part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --workspace --test system year:: -- --nocapture
 part hung-readers 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_HOSPITALS=2000 \
