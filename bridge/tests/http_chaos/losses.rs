@@ -8,6 +8,7 @@ use super::traffic::Traffic;
 use crate::nation::prepare;
 use crate::until;
 use client::Prepared;
+use client::v1::Reason;
 use futures::future::join_all;
 use rand::RngExt;
 
@@ -100,12 +101,17 @@ async fn restore_book(site: &mut Site, before: &Account) {
 
 async fn recover(site: &mut Site, losses: &[Loss], before: Account, payment: Prepared) {
     // The bridge hears of the repeated payment while it runs, or finds it at its start.
-    site.everybody.send(payment).await.expect("the payment is done, once");
+    let receipt = site.everybody.send(payment).await.expect("the payment is done, once");
+    // Until the bridge notices the restore of the ledger, a restored book lacks the lost quota, and the others are stopped.
+    let skipped = &receipt.settled().expect("a payment").skipped;
+    let was_stopped = skipped.iter().any(|skipped| skipped.reason() == Reason::QuotaUncovered);
+    assert!(!was_stopped || losses == [Loss::Book, Loss::Ledger], "{receipt:?}");
     if site.first.is_none() {
         site.first = Some(site.run(Bridge::First).await);
     }
     let is_ledger_lost = losses.contains(&Loss::Ledger);
-    let paid = if is_ledger_lost { RESENT_FEN } else { RESENT_FEN + FORGOTTEN_FEN };
+    let resent = if was_stopped { 0 } else { RESENT_FEN };
+    let paid = if is_ledger_lost { resent } else { resent + FORGOTTEN_FEN };
     let spent = before.ledger.spent() + paid.cast_signed();
     let after = judge::await_witness(site).await;
     assert_eq!(after.ledger.spent(), spent, "{after:?}");
