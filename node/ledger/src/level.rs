@@ -186,7 +186,8 @@ pub const FUND_GUARANTEE: u16 = 6;
 /// A suspension prevents debits, imports and higher limits of direct aid (rule `suspension-person`).
 pub const SUSPENSION_BLOCKS_AGENCIES: u16 = 6;
 
-/// A recovered bill is not paid again, nor is a cancelled one under a successor's code (rule `payment-bill-once`).
+/// A recovered bill is not paid again, nor is a cancelled one under a successor's code, or after another cancellation
+/// has used its number (rule `payment-bill-once`).
 pub const BILLS_STAY_TAKEN: u16 = 6;
 
 /// A quota that a tick has released takes no money back, even after ledger time was set back (rule

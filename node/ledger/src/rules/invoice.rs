@@ -7,7 +7,7 @@
 use super::{RuleResult, ensure};
 use crate::command::{Invoice, Spend};
 use crate::decision::Refusal;
-use crate::id::{Institution, Position};
+use crate::id::{Institution, Position, Reference};
 use crate::level;
 use crate::limits::{MAX_REFERENCES, MAX_REFUNDS_EXAMINED};
 use crate::state::{Payee, PaymentNo, Spent, State};
@@ -21,10 +21,13 @@ pub(super) fn ensure_unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
 /// The payment or hold that claims the same bill, or else the payment of that bill that is cancelled at a
 /// platform or was recovered.
 pub(super) fn earlier_claim(state: &State, spend: &Spend) -> Option<Position> {
-    let invoice = spend.invoice.as_deref();
-    claims(state, spend.institution, invoice).next().or_else(|| {
+    taken_by(state, spend.institution, spend.invoice.as_deref())
+}
+
+fn taken_by(state: &State, institution: Institution, invoice: Option<&Invoice>) -> Option<Position> {
+    claims(state, institution, invoice).next().or_else(|| {
         // A late retry of a cancelled settlement must not pay the bill again (rule `reversal-cancellation`).
-        let payment = last_payments(state, spend.institution, invoice)
+        let payment = last_payments(state, institution, invoice)
             .find(|payment| state.payments[*payment].is_cancelled() || is_recovered(state, *payment))?;
         Some(state.payments.key(payment).0)
     })
@@ -104,6 +107,25 @@ pub(super) fn record_payment(
         payments.push((payment, request));
     }
     claim(state, institution, invoice, Spent::Paid(payment));
+}
+
+/// Indexes a payment under a name of its cancellation, unless that is the number of a bill that is taken. Below
+/// `level::BILLS_STAY_TAKEN`, a cancelled bill loses its number.
+pub(super) fn record_cancellation(
+    state: &mut State,
+    institution: Institution,
+    name: Reference,
+    payment: PaymentNo,
+) {
+    let invoice = Invoice { bill: Some(name), ..Invoice::default() };
+    let is_taken = if state.rule_level() >= level::BILLS_STAY_TAKEN {
+        taken_by(state, institution, Some(&invoice)).is_some()
+    } else {
+        claims(state, institution, Some(&invoice)).next().is_some()
+    };
+    if !is_taken {
+        claim(state, institution, &invoice, Spent::Paid(payment));
+    }
 }
 
 /// Records that this payment or hold claims its bill now.

@@ -6,13 +6,13 @@
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::undo_refund;
 use super::{RuleResult, Verb, invoice, owns_hold_or_payment, retention};
-use crate::command::{Caller, CancellationStep, Invoice};
+use crate::command::{Caller, CancellationStep};
 use crate::decision::{Events, Refusal};
 use crate::id::{PaymentId, Reference, RefundId};
 use crate::level;
 use crate::limits::MAX_CANCELLATIONS;
 use crate::stamp::Day;
-use crate::state::{Cancellation, Cancellations, Payee, Spent, State};
+use crate::state::{Cancellation, Cancellations, Payee, State};
 use serde::{Deserialize, Serialize};
 
 /// Records a step of a cancellation. The payment is refunded while one of its cancellations is in force, and
@@ -70,13 +70,8 @@ impl Verb for TrackCancellation {
         // From here on it must succeed.
         state.payments[payment].cancellations = Some(cancellations);
         retention::follow_cancellations(state, payment);
-        // Index the payment under the reference and the number of the cancellation, unless a bill has claimed
-        // them.
-        for bill in names {
-            let name = Invoice { bill, ..Invoice::default() };
-            if invoice::claims(state, institution, Some(&name)).next().is_none() {
-                invoice::claim(state, institution, &name, Spent::Paid(payment));
-            }
+        for name in names.into_iter().flatten() {
+            invoice::record_cancellation(state, institution, name, payment);
         }
         Ok(events)
     }

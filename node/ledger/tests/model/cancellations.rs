@@ -2,11 +2,11 @@
 
 use super::invoices::payee;
 use super::refunds::refundable;
-use super::{Model, PaymentRecord, RuleResult};
+use super::{Model, PaymentRecord, RuleResult, level};
 use ledger::command::{CancellationStep as Step, Invoice, Spend};
 use ledger::rules::TrackCancellation;
 use ledger::state::Cancellation;
-use ledger::{Caller, Position, RefundId, Refusal};
+use ledger::{Caller, Institution, Position, RefundId, Refusal};
 
 /// The most cancellations of a payment.
 const MAX_CANCELLATIONS: usize = 16;
@@ -37,8 +37,10 @@ fn after_step(old: Cancellation, params: &TrackCancellation) -> Cancellation {
 impl Model {
     /// The payments and holds that keep a bill from being paid. Cancelled and recovered ones come last.
     pub(super) fn bill_conflicts(&self, spend: &Spend) -> Vec<Position> {
-        let institution = spend.institution;
-        let invoice = spend.invoice.as_deref();
+        self.takers_of_bill(spend.institution, spend.invoice.as_deref())
+    }
+
+    fn takers_of_bill(&self, institution: Institution, invoice: Option<&Invoice>) -> Vec<Position> {
         let mut taken = self.last_payments_of_bill(institution, invoice);
         taken.retain(|id| {
             self.payments[id].cancellations.iter().any(may_be_done) || self.stays_recovered(*id)
@@ -99,7 +101,11 @@ impl Model {
         self.note_doubt(params.payment);
         let institution = payee(&payment).expect("only institutions get here");
         for name in names.map(|bill| Invoice { bill, ..Invoice::default() }) {
-            if self.bill_claims(institution, Some(&name)).is_empty() {
+            let takers = match self.rule_level {
+                level::BILLS_STAY_TAKEN.. => self.takers_of_bill(institution, Some(&name)),
+                _ => self.bill_claims(institution, Some(&name)),
+            };
+            if takers.is_empty() {
                 self.claim_bill(institution, Some(&name), params.payment.0);
             }
         }
