@@ -7,10 +7,10 @@ use bridge::call::Action;
 use bridge::settings::Settings;
 use client::Caller;
 use client::v1::transaction::Call;
-use client::v1::{ApplicationState, DeclineReason, ReplaceId};
+use client::v1::{ApplicationState, DeclineReason, Insurance, ReplaceId, TerminateInsurance, Termination};
 use country::Family;
 use std::fs;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 /// What the ledger holds of each donor at the changeover, and the part of it that is quota.
 const HELD: u64 = 50_000;
@@ -122,6 +122,31 @@ fn each_posting_has_its_call_and_a_lost_or_damaged_store_costs_nothing() {
         province.expect(&["compare"], 0, "the books agree").await;
         let log = bridge.server.stderr();
         assert!(log.contains("the store cannot be read") && !log.contains(donor), "{log}");
+    });
+}
+
+#[test]
+fn a_new_store_unfreezes_the_quota_of_a_donor_who_has_left_with_nothing_spent() {
+    run_without_databases(async |seed| {
+        let (nation, province, families) = taken_over(seed, 1).await;
+        let everybody = &nation.everybody;
+        let family = &families[0];
+        let donor = &family.donor;
+        // She spends exactly what the ledger has held at the changeover.
+        let bridge = province.run().await;
+        everybody.await_application(&everybody.apply(family, 20_000).await).await;
+        everybody.pay(family, HELD).await;
+        province.await_balance(donor, OWN, 10_000).await;
+        assert_eq!(province.book.lock().account(donor).spent, 0);
+        drop(bridge);
+
+        let terminate = TerminateInsurance { person: donor.clone(), reason: Termination::Other.into() };
+        everybody.done((Caller::province("32"), Call::TerminateInsurance(terminate))).await;
+        let mut requests = country::enrol(donor, Insurance::Employee, "410100", 0, SystemTime::now());
+        everybody.done(requests.remove(0)).await;
+        fs::remove_dir_all(&province.store).expect("removed");
+        let _bridge = province.run().await;
+        province.await_balance(donor, OWN, 0).await;
     });
 }
 

@@ -11771,7 +11771,7 @@ pub mod query_client {
             self.inner.server_streaming(req, path, codec).await
         }
         /// What the own book of a province must show for each account, as of one log index. The list has every
-        /// account of the province, and those that have left it with an amount in `spent` or an open application.
+        /// account that the province keeps or has kept.
         /// A stream whose last message lacks `last` is incomplete. For that province, the nation and auditors.
         pub async fn list_book_accounts(
             &mut self,
@@ -12642,7 +12642,7 @@ pub mod query_server {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// What the own book of a province must show for each account, as of one log index. The list has every
-        /// account of the province, and those that have left it with an amount in `spent` or an open application.
+        /// account that the province keeps or has kept.
         /// A stream whose last message lacks `last` is incomplete. For that province, the nation and auditors.
         async fn list_book_accounts(
             &self,

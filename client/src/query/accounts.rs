@@ -73,8 +73,8 @@ impl Client {
         Ok(accounts)
     }
 
-    /// Begins to list what the own book of a province ("32") must show: every account of the province, and those
-    /// that have left something in it.
+    /// Begins to list what the own book of a province ("32") must show: every account that the province keeps or
+    /// has kept.
     pub async fn book_accounts(&self, province: impl Into<String>) -> Result<BookAccounts, Error> {
         let request =
             pb::ListBookAccountsRequest { province: province.into(), consistency: self.consistency.into() };

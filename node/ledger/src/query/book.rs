@@ -58,8 +58,11 @@ pub fn is_outside(state: &State, province: Province) -> bool {
     state.provinces.get(province).is_some_and(|record| record.keeping_at(state.time()).outside)
 }
 
-/// The accounts of a province from a row of the persons on, and those that have left something in it. The page
-/// ends with the person at whom `max_records` records have been read.
+/// The accounts that a province keeps or has kept, from a row of the persons on. The page ends with the person at
+/// whom `max_records` records have been read.
+///
+/// An account that has left is listed even if all its figures are zero. A bridge that has lost its store would
+/// otherwise not learn that the book must unfreeze its last quota.
 pub fn page(state: &State, province: Province, first: usize, max_records: usize) -> Page {
     let mut reader = Reader { state, province, records_read: 0 };
     let mut page = Page { rows: Vec::new(), next: first };
@@ -101,24 +104,21 @@ impl Reader<'_> {
         }
 
         let account = record.account.unwrap_or(Account::empty(record.area));
-        let is_kept_here = was_kept_here && self.has(account.area);
-        let is_frozen_here = is_kept_here && is_outside(state, self.province);
+        let is_frozen_here = was_kept_here && self.has(account.area) && is_outside(state, self.province);
         let (available, total) = if is_frozen_here {
             (account.available, Sum::from(account.available).plus(account.reserved).plus(account.held))
         } else {
             (Fen::ZERO, Sum::ZERO)
         };
         let spent = self.net_fundings(person) - total.get() as i128; // three amounts fit
-        let applications = self.applications(person);
-        let has_left_something = spent != 0 || !applications.is_empty() || !freed_ids.is_empty();
-        (is_kept_here || has_left_something).then(|| BookAccount {
+        Some(BookAccount {
             person: state.current_id(person),
             former_ids: state.former_ids(person),
             freed_ids,
             total,
             available,
             spent,
-            applications,
+            applications: self.applications(person),
             uncovered: is_frozen_here && record.life().uncovered.is_some(),
         })
     }
