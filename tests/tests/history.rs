@@ -1,5 +1,6 @@
 //! Every node gets the history that it is set to keep. Until then, clients and `gongji recover` take it from the others.
 
+use client::{Decision, Outcome};
 use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{run, wait_for};
@@ -29,7 +30,7 @@ fn create_cluster() -> Cluster {
 struct Absence {
     scenario: Scenario,
     absent: usize,
-    /// An entry with transactions that the follower has missed.
+    /// An entry that the follower has missed, with a decision in its first place.
     missed: u64,
     /// The last entry.
     last: u64,
@@ -63,7 +64,11 @@ impl Absence {
         cluster.start_node(absent).await;
         let last = cluster.converged().await[0].applied_index;
         let entries = stream_of(cluster, cluster.others(absent)[0], last).await.entries;
-        let missed = entries.iter().find(|entry| entry.index > before + 10 && !entry.decisions.is_empty());
+        // A repeated request is no decision, so some entries have none in their first place.
+        let is_first =
+            |decision: &Decision| matches!(&decision.outcome, Outcome::Done(receipt) if receipt.place == 0);
+        let missed =
+            entries.iter().find(|entry| entry.index > before + 10 && entry.decisions.iter().any(is_first));
         Absence { absent, missed: missed.expect("an entry").index, last, scenario }
     }
 }
