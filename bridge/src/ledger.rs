@@ -163,12 +163,12 @@ impl Ledger {
         for _ in 0..=self.node_count {
             let mut node = ClusterClient::new(self.client.channel());
             if let Ok(Ok(info)) = timeout(REQUEST_TIMEOUT, node.server_info(ServerInfoRequest {})).await
-                && !info.get_ref().cluster.is_empty()
+                && !info.get_ref().ledger.is_empty()
             {
                 let info = info.into_inner();
                 return Ok(NodeInfo { ledger: info.ledger, cluster: info.cluster, time: time_of(info.time) });
             }
-            // A query moves on to a node that answers, and passes over one that has not joined yet.
+            // A query moves on to a node that answers, and passes over one that has no ledger yet.
             let client = self.client.attempting(REQUEST_TIMEOUT).within(QUERY_TIMEOUT);
             client.province(&self.province).await.map_err(ledger_error)?;
         }

@@ -151,6 +151,19 @@ fn a_new_store_unfreezes_the_quota_of_a_donor_who_has_left_with_nothing_spent() 
 }
 
 #[test]
+fn a_node_that_has_no_ledger_yet_is_not_taken_for_another_ledger() {
+    run_without_databases(async |seed| {
+        let (mut nation, province, families) = taken_over(seed, 1).await;
+        let first = format!("nodes = [{:?}, ", nation.start_node_without_ledger().await);
+        let settings = fs::read_to_string(&province.config).expect("the settings");
+        fs::write(&province.config, settings.replace("nodes = [", &first)).expect("written");
+        let _bridge = province.run().await;
+        nation.everybody.pay(&families[0], 10_000).await;
+        province.await_balance(&families[0].donor, 90_000, 30_000).await;
+    });
+}
+
+#[test]
 fn a_quota_that_a_restored_book_cannot_cover_stops_paying_until_it_can() {
     run_without_databases(async |seed| {
         let (nation, province, families) = taken_over(seed, 2).await;

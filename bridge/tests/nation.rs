@@ -3,7 +3,10 @@
 use crate::WAIT_TIMEOUT;
 use client::trust::{Job, Name};
 use client::v1::transaction::Call;
-use client::v1::{ApplicationState, DebitAccount, DebitReason, SetAccountKeeping, event};
+use client::v1::{
+    ApplicationState, DebitAccount, DebitReason, InitRequest, Member, ServerInfoRequest, SetAccountKeeping,
+    event,
+};
 use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, Receipt, RequestId, Submitter};
 use country::{Family, Plan, Request};
 use node::trust::issue::{self, Authority};
@@ -146,6 +149,23 @@ impl Nation {
         let file = self.path().join(format!("{}.backup", self.cluster.nodes[0].id));
         self.operate(&["backup", "save", "--out", &file.to_string_lossy()]);
         file
+    }
+
+    /// Starts a node that has a cluster but no ledger, like a learner before its first snapshot. Returns its address.
+    pub async fn start_node_without_ledger(&mut self) -> String {
+        let id = 32_000_099;
+        let authority = Authority::open(&self.path().join("authority")).expect("the authority");
+        issue_certificate(&authority, self.path(), &format!("certs/{id}"), "node", &[Name::Node(id)]);
+        let index = self.cluster.add_node(id);
+        self.cluster.restart(index).await.expect("the node starts");
+        // An `init` that fails at a wrong peer address leaves the node so.
+        let peer_address = self.cluster.nodes[index].console.clone();
+        let voters = vec![Member { peer_address, ..self.cluster.member(index) }];
+        let mut node = self.cluster.stub(index);
+        node.init(InitRequest { voters, ..Default::default() }).await.expect_err("no peer answers");
+        let info = node.server_info(ServerInfoRequest {}).await.expect("an answer").into_inner();
+        assert!(!info.cluster.is_empty() && info.ledger.is_empty(), "{info:?}");
+        self.cluster.address(index)
     }
 
     /// Kills all nodes, and forms a new cluster from a backup. Its nodes have the next ids, and the same addresses.
