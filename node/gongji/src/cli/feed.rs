@@ -6,7 +6,7 @@ use super::export::line::{format_caller, format_stamp};
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::json;
-use crate::remote::connect::{Connection, Nodes, connect};
+use crate::remote::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
 use crate::remote::events::EventPages;
 use crate::remote::scope::current_index;
 use crate::show::RowFormat;
@@ -65,7 +65,9 @@ pub async fn run(args: FeedArgs) -> Result<Exit> {
         RowFormat::Json => String::new(),
     };
     let mut file = match &args.out {
-        Some(path) => Some(FeedFile::open(path, source(&node, args.output).await?, args.from, &headings)?),
+        Some(path) => {
+            Some(FeedFile::open(path, source(&node, &args.nodes, args.output).await?, args.from, &headings)?)
+        }
         None => None,
     };
     let from = file.as_ref().map_or(args.from.unwrap_or(1), FeedFile::next);
@@ -112,8 +114,8 @@ fn print(text: &str) -> io::Result<()> {
 }
 
 /// The facts on which the lines of this run depend.
-async fn source(node: &Connection, format: RowFormat) -> Result<FeedSource, CliError> {
-    let cluster = node.server_info("feed").await?.cluster;
+async fn source(node: &Connection, nodes: &Nodes, format: RowFormat) -> Result<FeedSource, CliError> {
+    let cluster = node.ledger_info("feed", nodes, RESPONSE_TIMEOUT).await?.cluster;
     let reader = match &node.keyring {
         Some(keyring) => keyring.keys().pair(&Purpose::Read).names.iter().map(ToString::to_string).collect(),
         None => Vec::new(),

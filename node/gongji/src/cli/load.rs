@@ -208,7 +208,7 @@ fn show_report<R: ReadRow>(args: &LoadArgs, report: &LoadReport) -> Exit {
 async fn connect_agency(args: &LoadArgs) -> Result<Agency, CliError> {
     let scope = args.scope.scope(&args.nodes)?;
     let node = connect(&args.nodes, Purpose::Caller(scope.caller())).await?;
-    let info = node.server_info("load").await?;
+    let info = node.ledger_info("load", &args.nodes, args.deadline).await?;
     Agency::new(&args.nodes.client()?, scope, &info, args.deadline).await
 }
 

@@ -14,7 +14,7 @@ pub use results::{mark_as_forecast, refusal, result_to_json};
 
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Connection, Nodes, connect};
+use crate::remote::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
 use crate::show;
 use client::trust::Purpose;
 use client::{BATCH_MAX, Client, Error, Outcome, Prepared, RequestId, v1};
@@ -83,7 +83,8 @@ pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     let reader = std::thread::spawn(move || lines::read(input.reader, missing_ids, &sender));
     let bar = show::progress_bar("{spinner} {per_sec}  {msg}");
     let counts = OutcomeCounts::new(args.forecast);
-    let mut submission = FileSubmission { client, node, file: &args.file, ids: None, counts };
+    let SubmitArgs { nodes, file, deadline, .. } = &args;
+    let mut submission = FileSubmission { client, node, nodes, deadline: *deadline, file, ids: None, counts };
     let batch_size = usize::from(args.batch);
     let mut batch = Vec::with_capacity(batch_size);
     let submit_all = async {
@@ -163,7 +164,9 @@ pub async fn send(
 ) -> Result<Vec<Result<Outcome, Error>>, CliError> {
     let node = connect(nodes, Purpose::Read).await?;
     let client = nodes.client()?;
-    let mut submission = FileSubmission { client, node, file, ids: None, counts: OutcomeCounts::default() };
+    let counts = OutcomeCounts::default();
+    let mut submission =
+        FileSubmission { client, node, nodes, deadline: RESPONSE_TIMEOUT, file, ids: None, counts };
     let mut keys = LineKeys::default();
     let mut lines = Vec::new();
     for (number, (transaction, discriminator)) in (1..).zip(transactions) {
@@ -185,6 +188,9 @@ pub async fn send(
 struct FileSubmission<'a> {
     client: Client,
     node: Connection,
+    nodes: &'a Nodes,
+    /// The longest wait for a node that has the ledger.
+    deadline: Duration,
     file: &'a Path,
     /// The ids for lines without one. Created when the first such line is read.
     ids: Option<RequestIds>,
@@ -319,7 +325,7 @@ impl FileSubmission<'_> {
     /// The request ids for this file and this ledger.
     async fn ids(&mut self) -> Result<&mut RequestIds, CliError> {
         if self.ids.is_none() {
-            let info = self.node.server_info("submit").await?;
+            let info = self.node.ledger_info("submit", self.nodes, self.deadline).await?;
             self.ids = Some(RequestIds::begin(self.file, &self.client, &info).await?);
         }
         Ok(self.ids.as_mut().expect("the request ids were opened above"))

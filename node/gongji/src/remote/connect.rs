@@ -21,6 +21,8 @@ use tonic_health::pb::health_client::HealthClient;
 const CONNECT_STEP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout of a call.
 pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The pause between two rounds of asking nodes that have no ledger yet.
+const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The largest response to a query that returns many rows.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
@@ -115,6 +117,8 @@ pub struct Connection {
     pub channel: Channel,
     /// The certificates that were used.
     pub keyring: Option<Keyring>,
+    /// What selects one of the certificates.
+    purpose: Purpose,
 }
 
 impl Connection {
@@ -137,6 +141,40 @@ impl Connection {
     pub async fn server_info(&self, step: &str) -> Result<v1::ServerInfoResponse, CliError> {
         let response = self.cluster().server_info(v1::ServerInfoRequest {}).await;
         Ok(response.map_err(self.call_error(step))?.into_inner())
+    }
+
+    /// Like [`Connection::server_info`], but from a node that has the ledger, so that the ids of the ledger and its
+    /// cluster are in the answer. A new node has neither, and a client passes over it. So this asks the other nodes, too.
+    ///
+    /// # Errors
+    /// This node does not answer, or no node has the ledger within the deadline.
+    pub async fn ledger_info(
+        &self,
+        step: &str,
+        nodes: &Nodes,
+        deadline: Duration,
+    ) -> Result<v1::ServerInfoResponse, CliError> {
+        let info = self.server_info(step).await?;
+        if !info.ledger.is_empty() {
+            return Ok(info);
+        }
+        let first_with_ledger = async {
+            loop {
+                for address in &nodes.addresses {
+                    if let Ok(node) = connect_to_node(address, self.keyring.as_ref(), &self.purpose).await
+                        && let Ok(info) = node.server_info(step).await
+                        && !info.ledger.is_empty()
+                    {
+                        return info;
+                    }
+                }
+                tokio::time::sleep(LEDGER_POLL_INTERVAL).await;
+            }
+        };
+        tokio::time::timeout(deadline, first_with_ledger).await.map_err(|_| {
+            CliError::new(Exit::Unreachable, tr!("no node that answers has the ledger yet; nothing was sent"))
+                .next(format!("gongji status --addr {}", self.address))
+        })
     }
 
     /// Asks for the status of the cluster.
@@ -230,7 +268,7 @@ async fn open_connection(
 
     let channel = open_channel(address, connector).await?;
     let address = given.trim().trim_end_matches('/').to_owned();
-    Ok(Connection { address, channel, keyring: keyring.cloned() })
+    Ok(Connection { address, channel, keyring: keyring.cloned(), purpose: purpose.clone() })
 }
 
 /// Checks an address, looks its host up, and opens a TCP connection.

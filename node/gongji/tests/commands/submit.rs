@@ -1,8 +1,9 @@
 //! `gongji submit` of a file without request ids, interrupted in every way and sent again: nothing is booked twice.
 
-use crate::program::{CommandOutput, start_single_node, text};
-use crate::single_node::SingleNode;
+use crate::program::{CommandOutput, gongji, start_single_node, text};
+use crate::single_node::{NODE, SingleNode, address, settings};
 use client::v1::{StatusRequest, cluster_client::ClusterClient};
+use node::Node;
 use serde_json::Value;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
@@ -208,6 +209,36 @@ async fn a_file_is_sent_again_after_its_ids_were_forgotten() {
     assert_eq!(fixture.credited().await, "7.00");
     assert_eq!(fixture.send().await.iter().filter(|(_, repeated)| *repeated).count(), 3);
     assert_eq!(fixture.credited().await, "7.00");
+    fixture.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_keeps_its_ids_while_the_first_node_has_no_ledger() {
+    let fixture = Fixture::new().await;
+    let data = fixture.file.with_file_name("empty");
+    let empty = Node::start(settings(NODE + 1, &data)).await.expect("it starts");
+    let through = async |addresses: &str, deadline: &str| {
+        gongji(["submit", "--file", text(&fixture.file), "--addr", addresses, "--deadline", deadline]).await
+    };
+    fs::write(&fixture.file, credit("1.00")).expect("written");
+    fixture.submit(&fixture.file).await.done("");
+
+    through(&format!("{},{}", address(&empty), fixture.cluster.address()), "30s").await.done("");
+    assert_eq!(fixture.credited().await, "1.00");
+    let alone = through(&address(&empty), "1s").await;
+    assert!(alone.code != 0 && alone.out.is_empty() && alone.err.contains("nothing was sent"), "{alone:?}");
+
+    // Earlier versions have stored the ids without a ledger in this case.
+    let ids = fixture.file.with_file_name("day.jsonl.ids");
+    let without_ledger = |line: &str| {
+        let mut line: Value = serde_json::from_str(line).expect("JSON");
+        line["ledger"] = "".into();
+        format!("{line}\n")
+    };
+    let earlier: String = fs::read_to_string(&ids).expect("the ids").lines().map(without_ledger).collect();
+    fs::write(&ids, earlier).expect("written");
+    assert_eq!(fixture.send().await, [("OUTCOME_DONE".to_owned(), true)]);
+    empty.shutdown().await;
     fixture.cluster.node.shutdown().await;
 }
 

@@ -68,7 +68,7 @@ pub struct RequestIds {
 }
 
 impl RequestIds {
-    /// Opens or creates `FILE.ids`. `info` is a node's answer about itself.
+    /// Opens or creates `FILE.ids`. `info` is the answer of a node that has the ledger.
     ///
     /// # Errors
     /// Nothing may be sent if one of these happens: the file has only some of the lines that were
@@ -81,9 +81,9 @@ impl RequestIds {
         let index = info.applied_index;
         let mut ids = RequestIds::open(file, &info.ledger, index, ClusterClock::of(info))?;
         ids.check_lines(file).await?;
-        if ids.seeds.len() > 1 {
-            // Only the journal has the outcomes of the older seeds' ids.
-            ids.read_journal(client, index).await?;
+        if let [_, .., newest] = &ids.seeds[..] {
+            // Only the journal has the outcomes of the older seeds' ids. The node that was asked may lag behind them.
+            ids.read_journal(client, index.max(newest.index)).await?;
         }
         Ok(ids)
     }
@@ -120,7 +120,8 @@ impl RequestIds {
     fn add_stored_line(&mut self, number: usize, line: &str) -> Result<(), CliError> {
         let line: Value = serde_json::from_str(line).unwrap_or_default();
         let is_known_version = line["version"] == VERSION;
-        let is_own = line["ledger"] == self.ledger;
+        // Version 0.3.0 has stored no ledger if the node that it asked had none yet.
+        let is_own = line["ledger"] == self.ledger || line["ledger"] == "";
         if is_known_version && let Some(seed) = Seed::read(&line) {
             if is_own {
                 self.seeds.push(seed);
