@@ -191,6 +191,8 @@ impl Nation {
         let output = program::finish(restore, b"");
         assert_eq!(output.code, Some(0), "{output:?}");
         self.cluster.start_all().await.expect("the nodes start");
+        let restored = self.cluster.client_of(0).within(WAIT_TIMEOUT);
+        restored.province("32").await.expect("the restored node leads");
         for (node, member) in self.cluster.nodes.iter().zip(&members).skip(1) {
             self.operate(&["cluster", "add-learner", "--wait", member]);
             self.operate(&["cluster", "promote", &node.id.to_string()]);
