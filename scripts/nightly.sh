@@ -75,7 +75,8 @@ part hung-readers 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_HOSPITALS=2000 \
   cargo test --workspace --test system hung_readers:: -- --nocapture
 part autopilot 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_MAX_PAUSE_MS=3000 \
   cargo test --workspace --test system autopilot:: -- --nocapture
-part books 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=10 GONGJI_TEST_SKIP_NONE=1 \
+# The judge lists the accounts ten times a second, which costs more as the ledger grows. So each ledger lasts only three rounds.
+part books 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=3 GONGJI_TEST_SKIP_NONE=1 \
   cargo test --workspace --test bridge http_chaos:: -- --nocapture
 part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 GONGJI_TEST_SKIP_NONE=1 \
   cargo test --workspace --test whole_country -- --nocapture
