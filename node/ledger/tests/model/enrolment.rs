@@ -145,6 +145,7 @@ impl Model {
             let insured = self.insured_mut(person);
             insured.insurance = insurance;
             insured.area = area;
+            insured.failed_transfer = None;
             insured.recorded_areas.insurance = area;
             if account_follows && !stays_behind {
                 insured.account = Some(area);

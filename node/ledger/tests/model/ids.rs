@@ -94,7 +94,8 @@ impl Model {
     pub(super) fn with_first_ids(&self, transaction: &Transaction) -> (Caller, Call) {
         let mut caller = transaction.caller;
         let mut call = transaction.call.clone();
-        map_persons(&mut caller, &mut call, |id| self.leads_to(id));
+        let keys = self.keys(transaction);
+        map_persons(&mut caller, &mut call, |id| keys[&id]);
         (caller, call)
     }
 

@@ -32,11 +32,28 @@ impl Model {
 
     /// The person to whom an id of a request leads. For an unknown one, it is the key that an enrolment would give.
     pub fn leads_to(&self, id: Person) -> Person {
+        self.key_beside(id, &BTreeMap::new())
+    }
+
+    /// The same for each id of a transaction. Two unknown ids never get the same key.
+    pub(super) fn keys(&self, transaction: &Transaction) -> BTreeMap<Person, Person> {
+        let keys = RefCell::new(BTreeMap::new());
+        map_persons(&mut { transaction.caller }, &mut transaction.call.clone(), |id| {
+            let key = self.key_beside(id, &keys.borrow());
+            *keys.borrow_mut().entry(id).or_insert(key)
+        });
+        keys.into_inner()
+    }
+
+    fn key_beside(&self, id: Person, given: &BTreeMap<Person, Person>) -> Person {
         if let Some(holder) = self.holder(id) {
             return self.first_id(holder);
         }
         let mut key = id;
-        while self.persons.contains_key(&key) || self.aliases.contains_key(&key) {
+        while self.persons.contains_key(&key)
+            || self.aliases.contains_key(&key)
+            || given.values().any(|other| *other == key)
+        {
             key = Person(u128::from_be_bytes(key.0).wrapping_add(STAND_IN_STEP).to_be_bytes());
         }
         key
@@ -44,14 +61,9 @@ impl Model {
 
     /// The freed ids that a transaction names, by the keys that stand in for them.
     pub(super) fn stand_ins(&self, transaction: &Transaction) -> BTreeMap<Person, Person> {
-        let found = RefCell::new(BTreeMap::new());
-        map_persons(&mut { transaction.caller }, &mut transaction.call.clone(), |id| {
-            if self.holder(id).is_none() && self.leads_to(id) != id {
-                found.borrow_mut().insert(self.leads_to(id), id);
-            }
-            id
-        });
-        found.into_inner()
+        let freed =
+            self.keys(transaction).into_iter().filter(|(id, key)| self.holder(*id).is_none() && key != id);
+        freed.map(|(id, key)| (key, id)).collect()
     }
 
     /// Gives freed ids to the persons whom a transaction has enrolled under them.
