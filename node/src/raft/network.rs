@@ -273,6 +273,7 @@ mod tests {
     use super::super::transport::{GrpcRequest, GrpcResult, Transport};
     use super::*;
     use parking_lot::Mutex;
+    use prost::Message;
     use tonic::Status;
 
     /// A transport that delivers nothing, and records the traffic class of each message.
@@ -312,6 +313,28 @@ mod tests {
         }
     }
 
+    /// A connection that acknowledges one request of each stream, and loses the end of the stream.
+    struct Endless;
+
+    impl Transport for Endless {
+        fn send(
+            &self,
+            _: NodeId,
+            _: &str,
+            _: TrafficClass,
+            _: GrpcRequest,
+        ) -> BoxFuture<'static, GrpcResult> {
+            let body = codec::encode(&AppendResponseBody::Matched(None)).into();
+            let mut message = proto::v1::AppendStreamResponse { body, ..Default::default() }.encode_to_vec();
+            message.extend(crc32fast::hash(&message).to_le_bytes());
+            let framed = [&[0], &(message.len() as u32).to_be_bytes()[..], &message].concat();
+            let frame = Ok::<_, Status>(http_body::Frame::data(Bytes::from(framed)));
+            let frames = futures::stream::iter([frame]).chain(futures::stream::pending());
+            let body = tonic::body::Body::new(http_body_util::StreamBody::new(frames));
+            Box::pin(std::future::ready(Ok(tonic::codegen::http::Response::new(body))))
+        }
+    }
+
     async fn link(folder: &std::path::Path, transport: Arc<dyn Transport>) -> PeerNetwork {
         let settings = LogSettings { cache_bytes: 1 << 20, chunk_bytes: 1 << 20 };
         let log = LogStore::open(folder, 1, settings).expect("a log");
@@ -344,6 +367,18 @@ mod tests {
         drop(replies);
         assert_eq!(stuck.0.lock().len(), 1);
         assert!(lock.try_lock().is_ok(), "no other stream can begin");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_probe_ends_although_the_end_of_its_stream_is_lost() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let mut link = link(folder.path(), Arc::new(Endless)).await;
+        let probe = futures::stream::unfold(true, async |is_first| is_first.then(|| (request(), false)));
+        let option = RPCOption::new(Duration::from_secs(1));
+        let mut replies = link.stream_append(probe.boxed(), option).await.expect("a stream");
+        assert!(matches!(replies.next().await, Some(Ok(Ok(None)))), "the probe is acknowledged");
+        let end = tokio::time::timeout(Duration::from_secs(10), replies.next()).await;
+        assert!(matches!(end, Ok(Some(Err(_)))), "openraft would send this follower nothing more");
     }
 
     #[tokio::test]

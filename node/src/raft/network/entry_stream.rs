@@ -66,13 +66,15 @@ where
     window.reset();
     let input = futures::stream::once(std::future::ready(first)).chain(input).boxed();
     let input = coalesce_commits(input).fuse().boxed();
+    // openraft begins no other stream until the follower has ended this one. So the end needs an answer in time, too.
+    let end = futures::stream::once(window.clone().reserve_end()).filter_map(|()| std::future::ready(None));
     let encoder = StreamEncoder { input, pending: VecDeque::new(), is_first: true, log, window };
     let messages = futures::stream::unfold(encoder, StreamEncoder::next);
     let request = move |(position, body)| {
         let sequence = position as u64 + 1;
         AppendStreamRequest { header: header.clone(), sequence, body }
     };
-    messages.enumerate().map(request)
+    messages.enumerate().map(request).chain(end)
 }
 
 /// The state of [`encode_requests`] between two messages.

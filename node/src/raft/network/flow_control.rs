@@ -5,6 +5,7 @@
 //! link has lately acknowledged within [`TARGET_LATENCY`].
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -95,6 +96,11 @@ impl SendWindow {
             let bytes_in_flight = state.bytes_in_flight() + bytes;
             state.in_flight.push_back(SentMessage { bytes, bytes_in_flight, sent_at: Instant::now() });
         });
+    }
+
+    /// Counts the end of a stream as a message in flight, which times out unless the follower ends the stream, too.
+    pub async fn reserve_end(self: Arc<Self>) {
+        self.reserve(1).await;
     }
 
     /// Counts the oldest message as acknowledged, and adapts the window to its latency. The wait for the follower's disk,
