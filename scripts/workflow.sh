@@ -1,7 +1,11 @@
 #!/bin/sh
-# Checks the GitHub workflows with actionlint. Ends with 77 where that program cannot be had.
+# Checks that the GitHub workflow runs each part of the nightly script, and then checks it with actionlint.
+# Ends with 77 where that program cannot be had.
 set -eu
 cd "$(dirname "$0")/.."
+awk '$1 == "part" { print $2 }' scripts/nightly.sh | while read -r part; do
+  grep -qE "^ *\"(.* )?${part}[ \"]" .github/workflows/check.yml || { echo "no job of check.yml runs the part $part"; exit 1; }
+done
 PATH=$PATH:$PWD/target/actionlint/bin
 command -v actionlint >/dev/null ||
   micromamba create --yes --quiet --prefix "$PWD/target/actionlint" --channel conda-forge actionlint ||

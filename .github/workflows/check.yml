@@ -19,14 +19,24 @@ permissions:
 
 jobs:
   check:
+    name: check ${{ matrix.parts }}
+    # A job may take six hours, so the parts of the nightly script are shared among four. The job without parts runs .ci/run.
+    strategy:
+      fail-fast: false
+      matrix:
+        parts: >-
+          ${{ fromJSON((github.event_name == 'schedule' || inputs.nightly) && '[
+            "sim chaos power power-lie clients",
+            "storage fuzz laws year hung-readers autopilot books country",
+            "builds upgrade mutants oldest-rust",
+            "package package-demo install"
+          ]' || '[""]') }}
     runs-on: ubuntu-latest
     timeout-minutes: 360
     # The scripts install Debian's packages. Power cuts, full disks and network namespaces need a privileged root.
     container:
       image: rust:bookworm
       options: --privileged --init --volume /dev:/dev
-    env:
-      NIGHTLY: ${{ github.event_name == 'schedule' || inputs.nightly == true }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -46,18 +56,17 @@ jobs:
           apt-get update --quiet
           apt-get install --yes --quiet --no-install-recommends python3-venv
       - name: Check the commit
-        if: env.NIGHTLY != 'true'
+        if: matrix.parts == ''
         run: .ci/run
         timeout-minutes: 90
-      # A job may take six hours. The parts that run once, such as the upgrade, come on top of these three.
       - name: Run the nightly script
-        if: env.NIGHTLY == 'true'
+        if: matrix.parts != ''
         run: |
           .ci/run tools
-          scripts/nightly.sh 3
+          scripts/nightly.sh 4 ${{ matrix.parts }}
       - name: Keep the output of failed parts
-        if: failure() && env.NIGHTLY == 'true'
+        if: failure() && matrix.parts != ''
         uses: actions/upload-artifact@v4
         with:
-          name: nightly
+          name: nightly-${{ strategy.job-index }}
           path: nightly/
