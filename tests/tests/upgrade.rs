@@ -24,9 +24,11 @@ fn next_program() -> PathBuf {
     PathBuf::from(std::env::var_os("GONGJI_TEST_NEXT").expect("the newer program"))
 }
 
-/// A load whose clients wait for nodes that restart.
+/// A load whose clients wait for nodes that restart. All nodes apply each call on this one machine, so a larger cluster
+/// gets fewer calls. On a saturated machine, each restart would take longer than the last, because it reads the ledger.
 fn load(scenario: &Scenario, part: u64) -> Load {
-    scenario.load(part, &LoadConfig { timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() })
+    let interval = Duration::from_millis(50 * scenario.cluster.nodes.len() as u64);
+    scenario.load(part, &LoadConfig { interval, timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() })
 }
 
 /// Stops nodes one after another, and starts them with this program.
