@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Puts known bugs back into a copy of the code, and expects the tests to find each of them.
 
-One build has all the bugs of bugs.toml, and the variable GONGJI_MUTANT switches one of them on.
+One build has all the bugs of bugs.toml, and the variable MUTANT switches one of them on. Its name does not begin with
+GONGJI_, because the tests keep such variables from the nodes that they start.
 """
 
 from __future__ import annotations
@@ -26,7 +27,8 @@ PROGRAMS = {
     "sim": (["build", "--profile", "test", "--workspace", "--bin", "mutated", "--example", "pay"], "mutated"),
     "ledger": (["test", "--no-run", "--workspace", "--test", "ledger"], "ledger"),
     "state": (["test", "--no-run", "--package", "state", "--package", "gongji", "--lib"], "state"),
-    "system": (["test", "--no-run", "--workspace", "--test", "system"], "system"),
+    # With the tests of its commands, cargo builds the program `gongji` too.
+    "system": (["test", "--no-run", "--workspace", "--test", "system", "--test", "commands"], "system"),
     "in_process": (["test", "--no-run", "--workspace", "--test", "in_process"], "in_process"),
 }
 # The most seeds in which the simulation must find a bug.
@@ -49,7 +51,7 @@ def mutated(mutants: list[Mutant]) -> dict[str, str]:
     """The texts of the files that have bugs. Ends the program if an edit does not fit the code."""
     texts: dict[str, str] = {}
     for mutant in mutants:
-        switch = f'std::env::var_os("GONGJI_MUTANT").is_some_and(|name| name == "{mutant.name}")'
+        switch = f'std::env::var_os("MUTANT").is_some_and(|name| name == "{mutant.name}")'
         for file, old, new in mutant.edits:
             text = texts.get(file) or (ROOT / file).read_text()
             if text.count(old) != 1:
@@ -115,7 +117,7 @@ def build(program: str) -> str:
 
 def output(command: list[str], mutant: str) -> str:
     """The output of a program in which this bug is on."""
-    variables = {**os.environ, "GONGJI_MUTANT": mutant}
+    variables = {**os.environ, "MUTANT": mutant, "GONGJI_TEST_BIN": str(ROOT / "target/debug/gongji")}
     ran = subprocess.run(command, check=False, env=variables, capture_output=True, text=True, errors="replace")
     return ran.stdout
 
