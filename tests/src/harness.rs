@@ -22,23 +22,28 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(1_200);
 /// Runs a test beside others. Prints its seed and the command that replays it.
 pub fn run<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
     let _lock = lock_shared();
-    run_now(Box::new(|seed| Box::pin(test(seed))));
+    run_now(TEST_TIMEOUT, Box::new(|seed| Box::pin(test(seed))));
 }
 
 /// Runs a test that judges timing, while no other test runs on this machine.
 pub fn run_alone<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
-    let _lock = lock_exclusive();
-    run_now(Box::new(|seed| Box::pin(test(seed))));
+    run_alone_within(TEST_TIMEOUT, test);
 }
 
-fn run_now<'a>(test: Box<dyn FnOnce(u64) -> LocalBoxFuture<'a, ()> + 'a>) {
+/// The same with another time limit.
+pub fn run_alone_within<Fut: Future<Output = ()>>(limit: Duration, test: impl FnOnce(u64) -> Fut) {
+    let _lock = lock_exclusive();
+    run_now(limit, Box::new(|seed| Box::pin(test(seed))));
+}
+
+fn run_now<'a>(limit: Duration, test: Box<dyn FnOnce(u64) -> LocalBoxFuture<'a, ()> + 'a>) {
     let seed = seed();
     let name = test_name();
     eprintln!("seed {seed}; {}", replay_command(seed));
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let runtime = runtime.expect("a runtime needs two threads");
     let started = Instant::now();
-    let test = within(TEST_TIMEOUT, format!("{name} (seed {seed})"), test(seed));
+    let test = within(limit, format!("{name} (seed {seed})"), test(seed));
     let result = runtime.block_on(AssertUnwindSafe(test).catch_unwind());
     // A task that hangs is not waited for.
     runtime.shutdown_timeout(Duration::from_secs(1));

@@ -11,13 +11,16 @@ use testbed::checker;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::server;
 use tests::cluster::Options;
-use tests::harness::{assert_clean, number_from_env, run_alone};
+use tests::harness::{assert_clean, number_from_env, run_alone, run_alone_within};
 use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::{Load, LoadConfig};
 
 /// Calls between two restarts.
 const CALLS_BETWEEN_RESTARTS: usize = 20;
+
+/// The time limit for a whole cluster. 32 unoptimised nodes take up to 20 minutes on two slow cores.
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The newer program. `GONGJI_TEST_BIN` names the older one.
 fn next_program() -> PathBuf {
@@ -82,7 +85,7 @@ fn assert_stays_out_of_force(scenario: &Scenario, level: u32) {
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn a_cluster_is_upgraded_under_load_forth_and_back() {
     let next = next_program();
-    run_alone(async |seed| {
+    run_alone_within(CLUSTER_TIMEOUT, async |seed| {
         let nodes = number_from_env("GONGJI_TEST_NODES", 32) as usize;
         let voters = nodes.min(7);
         let options = Options { voters, learners: nodes - voters, ..Options::default() };
