@@ -11,7 +11,7 @@ use testbed::checker;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::server;
 use tests::cluster::Options;
-use tests::harness::{assert_clean, number_from_env, run_alone, run_alone_within};
+use tests::harness::{assert_clean, number_from_env, run_alone, run_alone_within, wait_for};
 use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::{Load, LoadConfig};
@@ -128,7 +128,12 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         scenario.cluster.start_node(joining).await;
         let member = scenario.cluster.member(joining);
         let member = format!("{}={},{}", member.node, member.peer_address, member.api_address);
-        let added = run_next(&scenario, 0, &["cluster", "add-learner", &member], "");
+        // On a busy machine, the leader's lease can lapse for a moment.
+        let added = wait_for(CONVERGE_TIMEOUT, "a leader's answer", async || {
+            let added = run_next(&scenario, 0, &["cluster", "add-learner", &member], "");
+            (!added.stderr.contains("has no leader now")).then_some(added)
+        })
+        .await;
         assert!(added.stderr.contains("upgrade its program first"), "{added:?}");
         assert!(added.stderr.contains("Install the newer gongji on that node"), "{added:?}");
         scenario.cluster.terminate(joining).await;
