@@ -28,7 +28,7 @@ fn next_program() -> PathBuf {
 }
 
 /// A load whose clients wait for nodes that restart. All nodes apply each call on this one machine, so a larger cluster
-/// gets fewer calls. On a saturated machine, each restart would take longer than the last, because it reads the ledger.
+/// gets fewer calls. That keeps the ledger small, which a node reads whole at its first start after an upgrade.
 fn load(scenario: &Scenario, part: u64) -> Load {
     let interval = Duration::from_millis(50 * scenario.cluster.nodes.len() as u64);
     scenario.load(part, &LoadConfig { interval, timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() })
