@@ -8,6 +8,9 @@ use std::time::Duration;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep};
 
+/// The time after which strace is killed if it has not detached.
+const DETACH_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// An strace process that changes the syncs of a node. Dropping it detaches it.
 #[derive(Debug)]
 pub struct Strace {
@@ -105,6 +108,12 @@ fn is_traced(pid: u32) -> bool {
 impl Drop for Strace {
     fn drop(&mut self) {
         testbed::server::send_signal(self.child.id(), rustix::process::Signal::INT);
+        // strace never ends if the signal comes while a traced process with several threads is dying.
+        let started = std::time::Instant::now();
+        while matches!(self.child.try_wait(), Ok(None)) && started.elapsed() < DETACH_TIMEOUT {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        self.child.kill().ok();
         self.child.wait().ok();
     }
 }
