@@ -113,6 +113,7 @@ impl Drop for Strace {
         while matches!(self.child.try_wait(), Ok(None)) && started.elapsed() < DETACH_TIMEOUT {
             std::thread::sleep(Duration::from_millis(10));
         }
+        // It has usually ended by now, and a drop has nobody to report an error to.
         self.child.kill().ok();
         self.child.wait().ok();
     }
