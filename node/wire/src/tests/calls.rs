@@ -69,6 +69,10 @@ fn make_readable(call: &mut Call) {
         Call::SetCalendar(verb) => &mut verb.year,
         Call::SetTariff(verb) => &mut verb.year,
         Call::PayPremium(verb) => &mut verb.year,
+        Call::ActivateRules(verb) => {
+            verb.level = verb.level.max(1);
+            return;
+        }
         Call::SetInsuranceStatus(verb) => {
             if matches!(verb.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased) {
                 verb.status = InsuranceStatus::Normal;
