@@ -119,7 +119,7 @@ impl Simulation {
             }
             self.heal();
             self.set_autopilot(None).await;
-            self.wait_for_recovery().await;
+            self.wait_for_catch_up().await;
         }
     }
 

@@ -64,7 +64,7 @@ impl Simulation {
         self.injector.coverage.resume();
         self.injector.with_fault(fault, node, &self.clients, &mut rng, payments).await;
         self.injector.coverage.pause();
-        self.wait_for_recovery().await;
+        self.wait_for_catch_up().await;
         liveness
     }
 

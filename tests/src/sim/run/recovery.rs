@@ -181,7 +181,14 @@ impl Simulation {
                 break;
             }
         }
+        self.wait_for_catch_up().await
+    }
 
+    /// Waits until the cluster has recovered and all nodes have applied all entries. Returns the last index.
+    ///
+    /// A node can follow the leader and still get no entries: if a fault has swallowed the first call of a
+    /// snapshot, the leader sends nothing until that call has failed.
+    pub(super) async fn wait_for_catch_up(&self) -> u64 {
         let started = Instant::now();
         loop {
             tokio::time::sleep(Duration::from_millis(150)).await;
