@@ -49,8 +49,8 @@ pub enum SchemeCommand {
         stage: Stage,
         #[command(flatten)]
         only: Provinces,
-        /// The date from which the areas are open (+08:00). Today means in one minute
-        #[arg(long, value_name = "YYYY-MM-DD", value_parser = date)]
+        /// The date from which the areas are open (+08:00). Today, or soon, means in one minute
+        #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
     },
     /// Sets the rules of the scheme from a date on
@@ -58,8 +58,8 @@ pub enum SchemeCommand {
         /// The stage of the rollout
         #[arg(value_enum)]
         stage: PolicyStage,
-        /// The date from which the rules are in force (+08:00). Today means in one minute
-        #[arg(long, value_name = "YYYY-MM-DD", value_parser = date)]
+        /// The date from which the rules are in force (+08:00). Today, or soon, means in one minute
+        #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
     },
     /// Says from a date on who keeps the accounts of a province
@@ -163,7 +163,6 @@ pub fn run(command: SchemeCommand) -> Result<Exit> {
         }
         SchemeCommand::Openings { stage, only, from } => {
             let open = only.areas()?.filter(|area| stage.opens(area));
-            let from = start_of(&from);
             open.map(|area| national("set_area_open", &json!({ "area": area, "from": from }))).collect()
         }
         SchemeCommand::Policy { stage, from } => {
@@ -172,7 +171,7 @@ pub fn run(command: SchemeCommand) -> Result<Exit> {
                 PolicyStage::Nation => Policy::NATIONAL_2026,
                 PolicyStage::SecondWallet => Policy::OCTOBER_2026,
             }));
-            vec![national("set_policy", &json!({ "effective": start_of(&from), "policy": policy }))]
+            vec![national("set_policy", &json!({ "effective": from, "policy": policy }))]
         }
         SchemeCommand::Keeping { keeper, province, from, application_seconds } => {
             let outside = keeper == AccountKeeper::Outside;
