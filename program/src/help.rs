@@ -6,11 +6,14 @@ use clap::{Arg, Command, FromArgMatches};
 use language::relayed::CLAP;
 use language::{chinese, is_chinese, tr};
 use textwrap::core::{Word, display_width};
-use textwrap::{Options, WordSeparator, WordSplitter, fill, termwidth};
+use textwrap::{Options, WordSeparator, WordSplitter, fill, termwidth, wrap};
 use unicode_linebreak::linebreaks;
 
 /// The widest line of help.
 pub const MAX_WIDTH: usize = 110;
+
+/// The widest line of an example, without its backslash. A terminal of 80 columns does not wrap it.
+const EXAMPLE_WIDTH: usize = 76;
 
 /// Parses the arguments of the process. If they ask for help or are wrong, the process ends.
 pub fn parse<T: FromArgMatches>(command: Command) -> T {
@@ -34,6 +37,20 @@ fn exit_with(error: &clap::Error) -> ! {
 
 fn width() -> usize {
     termwidth().min(MAX_WIDTH)
+}
+
+/// The section of a help page with these commands. A long one is continued with a backslash, because a pasted command
+/// would otherwise run without its last flags, such as `--dry-run`.
+pub fn examples_section<'a>(commands: impl IntoIterator<Item = &'a str>) -> String {
+    let options = Options::new(EXAMPLE_WIDTH)
+        .initial_indent("  ")
+        .subsequent_indent("    ")
+        .break_words(false)
+        .word_separator(WordSeparator::AsciiSpace)
+        .word_splitter(WordSplitter::NoHyphenation);
+    let commands: Vec<String> =
+        commands.into_iter().map(|command| wrap(command, &options).join(" \\\n")).collect();
+    format!("{}\n{}", tr!("Examples:"), commands.join("\n"))
 }
 
 /// Translates the texts of a command and of its subcommands, if the user reads Chinese.

@@ -64,8 +64,7 @@ fn with_examples(parent: &str, mut command: Command) -> Command {
     let path = format!("{parent} {}", command.get_name());
     let is_own =
         |line: &&str| line.strip_prefix(&path).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
-    let examples: Vec<&str> = EXAMPLES.lines().filter(is_own).collect();
-    let examples = format!("{}\n  {}", tr!("Examples:"), examples.join("\n  "));
+    let examples = program::help::examples_section(EXAMPLES.lines().filter(is_own));
 
     // The text before the examples is translated here, because the catalogue does not have the two together.
     let append = |help: &StyledStr| {
@@ -100,6 +99,18 @@ mod tests {
         for line in EXAMPLES.lines() {
             let matches = crate::cli::command().try_get_matches_from(line.split(' '));
             assert!(matches.is_ok(), "{line}: {matches:?}");
+        }
+    }
+
+    #[test]
+    fn every_example_can_be_pasted_from_a_terminal_of_80_columns() {
+        let program = with_all_examples(crate::cli::command());
+        for example in EXAMPLES.lines() {
+            let name = example.split(' ').nth(1).expect("a command");
+            let command = program.find_subcommand(name).expect("it exists").clone();
+            let help = command.term_width(80).render_help().to_string();
+            let joined = help.replace("\\\n    ", "");
+            assert!(joined.lines().any(|line| line.trim() == example), "{example} is not in {help}");
         }
     }
 

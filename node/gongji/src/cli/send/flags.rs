@@ -149,7 +149,7 @@ fn command(verb: &'static Verb) -> Command {
         command = command.alias(verb.name.as_str());
     }
     if let Some(example) = example(verb) {
-        command = command.after_help(format!("{}\n  {example}", tr!("Examples:")));
+        command = command.after_help(program::help::examples_section([example.as_str()]));
     }
     if !is_chinese() {
         return command;
