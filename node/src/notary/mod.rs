@@ -206,7 +206,12 @@ impl Notary {
         self.log_index(self.size())
     }
 
-    /// The position of a log entry in the tree. None before the tree is opened.
+    /// True for a log entry from before the restore with which the tree begins.
+    pub(crate) fn precedes_tree(&self, index: u64) -> bool {
+        self.first_index.get().is_some_and(|first| index < *first)
+    }
+
+    /// The position of a log entry in the tree. None before the tree is opened, and for an entry that precedes it.
     pub(crate) fn leaf_position(&self, index: u64) -> Option<u64> {
         index.checked_sub(*self.first_index.get()?)
     }

@@ -48,6 +48,10 @@ pub(super) async fn prove(
     }
     viewer.record_access(shared, &format!("decision {index}-{place}"));
 
+    if shared.notary.precedes_tree(index) {
+        let message = "this decision is older than the ledger's restore, so it has no receipt";
+        return Err(status::status(Reason::IndexCompacted, message));
+    }
     let not_proved_yet = || status::status(Reason::NotProvedYet, "");
     let size = shared.notary.leaf_position(index).ok_or_else(not_proved_yet)? + 1;
     let signed = shared.signed_head(size).await.ok_or_else(not_proved_yet)?;

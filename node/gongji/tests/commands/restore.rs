@@ -1,4 +1,4 @@
-//! Exports, watches and feeds across a restore.
+//! Exports, receipts, watches and feeds across a restore.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, populate, yuan};
 use crate::program::{
@@ -106,6 +106,25 @@ async fn a_comparison_names_what_a_book_has_spent_for_lost_payments() {
     let expected = format!("other amount spent: {DAUGHTER}, book -91.40, ledger -190.00");
     assert!(output.code == 8 && output.out.contains(&expected), "{output:?}");
     assert!(output.err.contains("the ledger was restored to log index"), "{output:?}");
+    new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nobody_waits_for_a_receipt_from_before_a_restore() {
+    let (dir, old) = start_single_node().await;
+    let folder = dir.path().join("backups");
+    std::fs::create_dir(&folder).expect("a new folder");
+    old.gongji(["backup", "save", "--out", text(&folder)]).await.done("saved ");
+    let archived = register(&old, "320100").await;
+    old.gongji(["backup", "log", "--out", text(&folder)]).await.done("");
+    old.node.shutdown().await;
+
+    let new = start(dir.path(), NODE + 1, &["restore", "--from", text(&folder)]).await;
+    let later = register(&new, "320200").await;
+    new.client.prove(later, 0).await.expect("a receipt");
+    let file = dir.path().join("receipt");
+    let output = new.gongji(["receipt", &format!("{archived}-0"), "--out", text(&file)]).await;
+    assert!(output.code != 0 && output.err.contains("older than the ledger's restore"), "{output:?}");
     new.node.shutdown().await;
 }
 
