@@ -18,12 +18,12 @@ const WORDS = {
   zh: {
     odd: /金额填写有误/, much: /驳回/, paid: '650.00 元由共济支付，父亲无需付现金', spend: '支出',
     survived: /主节点故障，[\d.]+ 秒后结算成功/, partly: '共济支付 1,300.00 元，现金支付 200.00 元', cash: '1,500.00 元全部由现金支付',
-    receipt: '下载凭证', check: '查验凭证', choose: '选择文件', holds: '凭证属实', foreign: /[a-z]{3}/i,
+    receipt: '下载凭证', check: '查验已下载的凭证', choose: '选择文件', holds: '凭证属实', foreign: /[a-z]{3}/i,
   },
   en: {
     odd: /not an amount/, much: /declines/, paid: 'Her quota pays 650.00 yuan. He needs no cash', spend: 'spend',
     survived: /The payment took [\d.]+ seconds/,
-    receipt: 'Save receipt', check: 'Check it', choose: 'Choose', holds: 'The receipt is true', foreign: /[\u4e00-\u9fff]/,
+    receipt: 'Save receipt', check: 'Check saved receipt', choose: 'Choose', holds: 'The receipt is true', foreign: /[\u4e00-\u9fff]/,
   },
 };
 /** The part of a phone's screen, and of a laptop's, that a browser leaves to the page. */
@@ -112,20 +112,21 @@ for (const [lang, width] of /** @type {['zh' | 'en', number][]} */ ([['zh', 1280
 
     // A killed node stays away for 15 seconds, so two of the four stories do without one.
     if ((lang === 'zh') === (width === 1280)) {
+      await find('fee').fill('400');
       const died = page.locator('.copies [data-state="down"]').waitFor(PATIENCE);
       // The demo takes no wish until it has seen the last node come back. On a busy machine, the gateway may give up first.
       do await press('stop');
       while (['wait', 'late', 'notDone'].includes(await said()));
       await died;
       assert.match(await text('h1'), words.survived);
-      await money('3,000.00 1,300.00 700.00');
-      await copies(4, '1,300.00');
+      await money('3,000.00 1,150.00 850.00');
+      await copies(4, '1,150.00');
       await picture('5-survived');
       for (const name of PICTURES && width === 1280 ? ['zh', 'en'] : []) {
         await page.screenshot({ path: `${PICTURES}/${name}.png`, animations: 'disabled', fullPage: true });
         await find('other').click();
       }
-      await copies(5, '1,300.00');
+      await copies(5, '1,150.00');
     }
 
     // Each story pays a fen of the closed month, which leaves some for the others.
@@ -155,6 +156,17 @@ for (const [lang, width] of /** @type {['zh' | 'en', number][]} */ ([['zh', 1280
     await close();
   });
 }
+
+test('the page shows no figure before it has read the records', async () => {
+  const { page, close } = await open(demo.page, { lang: 'en', locale: 'en-GB' });
+  // The request is never answered.
+  await page.route('**/records/*/*', () => {});
+  await Promise.all([page.waitForRequest('**/records/*/*'), page.goto(`${demo.page}/`)]);
+  const shown = await page.locator('main').innerText();
+  assert.match(shown, /Loading/);
+  assert.doesNotMatch(shown, /0\.00|paid/);
+  await close();
+});
 
 test('cash is called cash, and money goes back the way it came', async () => {
   const { page, wrong, text, close, find, press, money } = await begin('zh', 1280);
@@ -220,6 +232,16 @@ test("an item of the story is approved on the desk's own pages, and the line is 
   if (PICTURES) await desk.screenshot({ path: `${PICTURES}/desk.png` });
   await page.bringToFront();
   await page.locator('.desk', { hasText: '未付 0.00' }).waitFor(PATIENCE);
+  assert.deepEqual(wrong, []);
+  await close();
+});
+
+test('a story ends with the failure once last month is paid', async () => {
+  const { wrong, close, press, said } = await begin('en', 1280);
+  for (const step of ['bind', 'give', 'charge']) await press(step);
+  do await press('stop');
+  while (['wait', 'late', 'notDone'].includes(await said()));
+  assert.equal(await said(), 'finished');
   assert.deepEqual(wrong, []);
   await close();
 });

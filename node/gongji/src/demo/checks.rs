@@ -44,7 +44,7 @@ pub async fn verify(
     violations.extend(checker::acknowledged_once(&ops, &entries));
     narrator.check(&what, violations.is_empty(), first_violation(&violations));
     let violations = checker::real_time(&ops, &[]);
-    let what = tr!("no request stands behind one that was sent after its answer");
+    let what = tr!("each answered request comes before all that were sent after its answer");
     narrator.check(&what, violations.is_empty(), first_violation(&violations));
 
     let book = &parties.jiangsu.book;

@@ -42,7 +42,7 @@ async fn pay(parties: &Parties, owed: &ClearingLine, narrator: &mut Narrator) ->
     let refusal = office.maker.approve(text(&item["id"])).await?;
     let unpaid = line(parties, &owed.month, &owed.payer, &owed.payee).await?;
     let what = tr!(
-        "a clerk of Henan enters the {} that Zhengzhou pays to Suzhou, and cannot approve this herself",
+        "Zhengzhou in turn owes Suzhou {}: a clerk of Henan enters that payment, and cannot approve it herself",
         owed.amount
     );
     let is_held_back = refusal["error"]["reason"] == "OWN_ITEM" && unpaid.outstanding == owed.amount;
@@ -53,7 +53,7 @@ async fn pay(parties: &Parties, owed: &ClearingLine, narrator: &mut Narrator) ->
     let decisions = parties.auditor.decisions(&office.maker.name).all().await?;
     let payment = decisions.into_iter().find(|decision| decision.verb == "pay_clearing");
     let sender = payment.and_then(|payment| payment.sender).unwrap_or_default();
-    let what = tr!("a second clerk approves it: the line is paid, and the ledger names both clerks");
+    let what = tr!("a second clerk approves it: Zhengzhou's debt is paid, and the ledger names both clerks");
     let holds = paid.paid == owed.amount && sender.approver.ends_with(office.approver.login);
     narrator.check(&what, holds, format!("{item} {sender:?}"));
     Ok(())

@@ -12,8 +12,6 @@ import { money, reader, t } from './words.js';
 /** @typedef {{ key: string, values: import('./words.js').Values }} Said The headline. */
 /** @typedef {{ msgid: string, setl_id: string, fee: string }} Sent A message with which the hospital has settled. */
 
-/** The fee that the father pays while the leader dies. */
-const LATER = '100.00';
 /** The pause between two looks at the nodes, and between two at the records, in milliseconds. */
 const LOOK_MS = 400;
 /** The steps of the story. Each is the name of a button, with its place. @type {Record<string, Place>} */
@@ -40,7 +38,7 @@ let seen = {
   desk: { month: '', amount: '0.00', outstanding: '0.00', waiting: null },
   month: { month: '', owed: '0.00' },
 };
-/** The daughter whose account `seen` has. */
+/** The daughter whose account `seen` has. Empty until the first read. */
 let seenDonor = '';
 /** @type {import('./records.js').Movement[]} */
 let movements = [];
@@ -143,16 +141,18 @@ async function same() {
 
 /** The leader is killed, and he pays once more. */
 async function stop() {
+  const fee = typed('fee');
+  if (!fee) return;
   say('stopping');
   draw();
   const { leader } = await ask('stop', {});
   if (!leader) return say('wait');
   say('stopped', { leader });
   draw();
-  const paid = await settle(LATER);
+  const paid = await settle(fee);
   if (!paid) return;
   now.hasSurvived = true;
-  say('survived', { leader, amount: paid.aid, seconds: paid.seconds });
+  say(seen.desk.outstanding === '0.00' ? 'finished' : 'survived', { leader, amount: paid.aid, seconds: paid.seconds });
 }
 
 /** The hospital cancels a settlement. @param {any} paid */
@@ -339,7 +339,7 @@ function draw(hasAdvanced = false) {
 
   const { key, values } = now.said, names = Object.keys(STEPS), at = next() ? names.indexOf(next()) : names.length;
   put(first, t(key, values));
-  put(more, t(`${key}.more`, values));
+  put(more, isBusy && !seenDonor ? t('loading') : t(`${key}.more`, values));
   mark(headline, 'data-said', key);
   mark(headline, 'data-wrong', WRONG.includes(key));
   mark(steps, 'aria-label', t('steps'));
@@ -355,6 +355,7 @@ function draw(hasAdvanced = false) {
   records.till.replaceChildren(heading('his'), payments.length ? h('ul.paid', payments.map(payment)) : h('p.muted', t('noPhone')));
   Object.entries(records).forEach(([place, record]) => mark(record, 'data-shown', now.shown === place));
   mark(main, 'data-busy', isBusy);
+  mark(main, 'data-loaded', seenDonor !== '');
   /** @param {string} wanted @returns {HTMLElement | null} */
   const find = wanted => document.querySelector(`[data-key="${wanted}"]`);
   if (focused) ((!hasAdvanced && find(focused)) || find(next()))?.focus({ preventScroll: true });

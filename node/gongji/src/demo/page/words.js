@@ -4,7 +4,7 @@
 export const words = {
   zh: {
     title: '职工医保个人账户跨省共济', demo: '演示', invented: '人员、资金、江苏账簿和河南平台均为虚构；节点、桥接程序、网关和经办台均为真实运行。',
-    other: 'English', again: '重新开始', console: '控制台', yuan: '元', steps: '办理步骤',
+    other: 'English', again: '重新开始', console: '控制台', yuan: '元', steps: '办理步骤', loading: '正在加载…',
     'step.bind': '绑定', 'step.give': '冻结额度', 'step.charge': '就医结算', 'step.stop': '节点故障', 'step.submit': '清算', 'step.approve': '复核',
 
     account: '女儿的可用余额', 'account.more': '记在江苏本省账簿', quota: '为父亲冻结', 'quota.more': '经桥接程序冻结',
@@ -28,7 +28,7 @@ export const words = {
     'action.freeze': '冻结', 'action.spend': '支出', 'action.give_back': '退回', 'action.unfreeze': '解冻',
     noPhone: '父亲无需手机，也无需确认，持本人社保卡即可结算。',
     aid: '共济支付 {amount}', cash: '现金支付 {amount}', refunded: '已退费',
-    payment: '详情', receipt: '下载凭证', proof: '查验凭证', cancel: '撤销',
+    payment: '详情', receipt: '下载凭证', proof: '查验已下载的凭证', cancel: '撤销',
 
     start: '女儿在苏州参保，父亲在郑州就医',
     'start.more': '她的个人账户记在江苏本省的账簿中。她单方绑定后，父亲即可使用其中的一部分。',
@@ -44,6 +44,8 @@ export const words = {
     stopped: '{leader}主节点已停止，结算正在等待', 'stopped.more': '其余节点正在选举新的主节点，无需人工处理。',
     survived: '{leader}主节点故障，{seconds} 秒后结算成功',
     'survived.more': '{amount} 元只记账一次，计入本月清算。上月已经关账，下一步由江苏办理付款。',
+    finished: '{leader}主节点故障，{seconds} 秒后结算成功',
+    'finished.more': '{amount} 元只记账一次，计入本月清算。上月清算款已经付清，演示到此结束。',
     wait: '上一个节点尚未恢复', 'wait.more': '该节点将在 15 秒内重启，请稍后再试。',
     submitted: '陈静已提交 {amount} 元的清算付款', 'submitted.more': '两省均已确认 {month} 的金额。经第二人复核后，经办台才提交账本。',
     tooMuch: '账本不会接受该金额', 'tooMuch.more': '付款金额须大于零，且不超过未付的 {amount} 元。',
@@ -60,7 +62,7 @@ export const words = {
   en: {
     title: 'Mutual aid across provinces', demo: 'Demo',
     invented: "The people, the money, Jiangsu's book and Henan's platform are invented. The nodes, the bridge, the gateway and the desk are real.",
-    other: '中文', again: 'Start again', console: 'Console', yuan: 'yuan', steps: 'Steps',
+    other: '中文', again: 'Start again', console: 'Console', yuan: 'yuan', steps: 'Steps', loading: 'Loading…',
     'step.bind': 'Bind', 'step.give': 'Freeze', 'step.charge': 'Pay', 'step.stop': 'Failure', 'step.submit': 'Clear', 'step.approve': 'Approve',
 
     account: 'Free in her account', 'account.more': "In Jiangsu's own book", quota: 'Frozen for him', 'quota.more': 'By the bridge',
@@ -80,17 +82,17 @@ export const words = {
 
     book: "Jiangsu's book", 'book.more': 'Latest entries, all accounts', his: 'His payments', 'his.more': 'In the ledger',
     open: "This month's clearing", 'open.more': '{month}, open',
-    'column.time': 'Time', 'column.account': 'Account', 'column.action': 'Call', 'column.amount': 'Amount', 'column.frozen': 'Frozen',
+    'column.time': 'UTC+8', 'column.account': 'Account', 'column.action': 'Call', 'column.amount': 'Amount', 'column.frozen': 'Frozen',
     'column.payment': 'Payment', 'owner.hers': 'Hers', 'owner.terminal': 'Terminal', 'owner.other': 'Another',
     'action.freeze': 'freeze', 'action.spend': 'spend', 'action.give_back': 'give back', 'action.unfreeze': 'unfreeze',
     noPhone: 'He needs no phone, and confirms nothing. He shows his own card.',
     aid: '{amount} from the quota', cash: '{amount} in cash', refunded: 'Refunded',
-    payment: 'Details', receipt: 'Save receipt', proof: 'Check it', cancel: 'Cancel',
+    payment: 'Details', receipt: 'Save receipt', proof: 'Check saved receipt', cancel: 'Cancel',
 
     start: 'She is insured in Suzhou. Her father sees a doctor in Zhengzhou',
     'start.more': "Her personal account is in Jiangsu's own book. Once she has bound him, he can pay with a part of it.",
-    isBound: 'They are bound at once. Her father does nothing',
-    'isBound.more': 'Both wallets have opened by themselves. Next, she applies for a quota for him.',
+    isBound: 'They are bound at once',
+    'isBound.more': 'Her father need not confirm it. Next, she applies for a quota for him.',
     given: "Jiangsu's book has frozen {amount} yuan for him",
     'given.more': 'The bridge froze the money first, and then funded his quota in the ledger. Next, he pays at the hospital.',
     declined: 'Jiangsu declines the application', 'declined.more': 'Too little of her balance is free in the book, so nothing is frozen.',
@@ -104,11 +106,13 @@ export const words = {
     stopped: "{leader}'s node has stopped. The payment waits", 'stopped.more': 'The other nodes elect a new leader. Nobody has to step in.',
     survived: "{leader}'s node failed. The payment took {seconds} seconds",
     'survived.more': "The {amount} yuan stand once in this month's clearing. Last month is closed, and Jiangsu pays it next.",
+    finished: "{leader}'s node failed. The payment took {seconds} seconds",
+    'finished.more': "The {amount} yuan stand once in this month's clearing. Last month is paid already, so the story ends here.",
     wait: 'The last node is not back yet', 'wait.more': 'It restarts within 15 seconds. Try again then.',
     submitted: 'Chen Jing has entered a payment of {amount} yuan',
     'submitted.more': 'Both provinces have confirmed {month}. The desk holds the payment back until a second clerk approves.',
     tooMuch: 'The ledger would refuse this amount', 'tooMuch.more': 'A payment is more than zero, and at most the unpaid {amount} yuan.',
-    ownItem: 'Nobody approves her own item', 'ownItem.more': 'The desk demands four eyes, so the payment still waits for Zhao Lei.',
+    ownItem: 'Nobody approves her own item', 'ownItem.more': 'The desk needs a second clerk, so the payment still waits for Zhao Lei.',
     cleared: 'Two clerks have cleared {amount} yuan of {month}',
     'cleared.more': "The ledger names both of them. Her father's payments are cleared in the same way next month.",
     back: 'The hospital has cancelled the settlement', 'back.more': "The quota's part is back in her book, and stays frozen.",
