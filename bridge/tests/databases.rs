@@ -265,6 +265,19 @@ impl Database {
         }
     }
 
+    /// Adds users to MariaDB or MySQL, each with these rights on the whole database. The server restarts for it.
+    pub async fn add_users(&mut self, users: &[(&str, String)]) {
+        let file = self.folder.path().join("grants.sql");
+        let mut grants = fs::read_to_string(&file).expect("the grants");
+        for (user, rights) in users {
+            grants += &format!("CREATE USER IF NOT EXISTS {user} IDENTIFIED BY '{PASSWORD}';\n");
+            grants += &format!("GRANT {rights} ON book.* TO {user};\n");
+        }
+        fs::write(file, grants).expect("written");
+        self.kill();
+        self.restart().await;
+    }
+
     /// Starts PgBouncer in front of PostgreSQL, with the same certificate, and waits until it answers.
     pub async fn start_pgbouncer(&self) -> Pooler {
         let host = &self.settings.host;

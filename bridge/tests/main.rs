@@ -28,6 +28,7 @@ mod province;
 mod refunds;
 mod releases;
 mod restores;
+mod rights;
 mod service;
 mod setups;
 mod slow;
