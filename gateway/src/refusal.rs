@@ -58,7 +58,7 @@ impl Refusal {
             Refusal::NotHttp => "it is not HTTP",
             Refusal::Slow => "no whole request has come in time",
             Refusal::Broken => "its body breaks off",
-            Refusal::TooLarge => "it is larger than max_request_mib",
+            Refusal::TooLarge => "it is larger than max_request_size",
             Refusal::Connections => "max_connections are open",
             Refusal::Busy => "too many requests or files are in progress",
             Refusal::Unreadable => "it is no message of the national interface",
