@@ -22,6 +22,8 @@ const CALLS_BETWEEN_RESTARTS: usize = 20;
 /// The time limit for a whole cluster. 32 unoptimised nodes take up to 20 minutes on two slow cores.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(3_600);
 
+const MAX_NODES_WITH_DEFAULT_TIMEOUTS: usize = 9;
+
 /// The newer program. `GONGJI_TEST_BIN` names the older one.
 fn next_program() -> PathBuf {
     PathBuf::from(std::env::var_os("GONGJI_TEST_NEXT").expect("the newer program"))
@@ -32,6 +34,15 @@ fn next_program() -> PathBuf {
 fn load(scenario: &Scenario, part: u64) -> Load {
     let interval = Duration::from_millis(50 * scenario.cluster.nodes.len() as u64);
     scenario.load(part, &LoadConfig { interval, timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() })
+}
+
+/// The flags for Raft's timeouts. A leader that shares two cores with 31 other nodes cannot keep the default lease, so
+/// that elections follow one another. Small clusters keep each version's defaults.
+fn timeout_flags(nodes: usize) -> Vec<String> {
+    if nodes <= MAX_NODES_WITH_DEFAULT_TIMEOUTS {
+        return Vec::new();
+    }
+    vec!["--raft-heartbeat=2s".into(), "--raft-election=6s".into()]
 }
 
 /// Stops nodes one after another, and starts them with this program.
@@ -88,7 +99,8 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
     run_alone_within(CLUSTER_TIMEOUT, async |seed| {
         let nodes = number_from_env("GONGJI_TEST_NODES", 32) as usize;
         let voters = nodes.min(7);
-        let options = Options { voters, learners: nodes - voters, ..Options::default() };
+        let options =
+            Options { voters, learners: nodes - voters, flags: timeout_flags(nodes), ..Options::default() };
         let mut scenario = Scenario::start(seed, options).await;
         let current = scenario.cluster.settings.program.clone();
         let older = scenario.cluster.status(0).await.expect("it runs").known_rule_level;
