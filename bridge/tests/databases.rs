@@ -97,10 +97,17 @@ pub struct Pooler {
     /// The settings with which a client connects.
     pub settings: DatabaseSettings,
     process: Child,
+    log: PathBuf,
 }
 
 impl Drop for Pooler {
     fn drop(&mut self) {
+        if let Ok(Some(status)) = self.process.try_wait() {
+            eprintln!(
+                "{}PgBouncer has ended with {status}",
+                fs::read_to_string(&self.log).unwrap_or_default()
+            );
+        }
         self.process.kill().and_then(|()| self.process.wait()).expect("it is a child");
     }
 }
@@ -295,8 +302,11 @@ impl Database {
             chown_to_nobody(&path);
         }
         let process = self.command("pgbouncer", "pgbouncer.ini").spawn().expect("it is installed");
-        let pooler =
-            Pooler { settings: DatabaseSettings { port: Some(port), ..self.settings.clone() }, process };
+        let pooler = Pooler {
+            settings: DatabaseSettings { port: Some(port), ..self.settings.clone() },
+            process,
+            log: self.folder.path().join("log"),
+        };
         let started = Instant::now();
         while let Err(error) = Connection::open(&pooler.settings).await {
             assert!(started.elapsed() < WAIT_TIMEOUT, "{error}\n{}", self.log());

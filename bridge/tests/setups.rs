@@ -30,6 +30,10 @@ async fn assert_bridge_works(seed: u64, nation: &Nation, province: &Province) {
     province.await_balance(&family.donor, 9_300, 4_300).await;
 }
 
+fn without_tls(server: &DatabaseSettings) -> DatabaseSettings {
+    DatabaseSettings { ca_file: None, plain: true, ..server.clone() }
+}
+
 /// A port beside that of a server, so that the server's certificate fits. Returns it with its settings.
 async fn beside(server: &DatabaseSettings) -> (TcpListener, DatabaseSettings) {
     let listener = TcpListener::bind((server.host.as_str(), 0)).await.expect("a port");
@@ -66,8 +70,15 @@ enum Ending {
     Broken,
 }
 
+const ENDINGS: &[Ending] = &[Ending::Timeout, Ending::Dropped, Ending::Broken];
+
 /// Lets a transaction hold one row and wait for another, and gives it up. `unlimit` takes the server's own limits away.
-async fn assert_locks_are_released(direct: &Database, server: &DatabaseSettings, unlimit: &str) {
+async fn assert_locks_are_released(
+    direct: &Database,
+    server: &DatabaseSettings,
+    endings: &[Ending],
+    unlimit: &str,
+) {
     const WAITS: &str = "UPDATE locked SET touched = 1 WHERE id = 2";
     let mut other = direct.connect().await;
     other
@@ -86,8 +97,11 @@ async fn assert_locks_are_released(direct: &Database, server: &DatabaseSettings,
     blocker.begin().await.expect("a transaction");
     blocker.script("UPDATE locked SET touched = 2 WHERE id = 2").await.expect("a lock");
 
-    for ending in [Ending::Timeout, Ending::Dropped, Ending::Broken] {
-        let (mut settings, breaker) = relay(server).await;
+    for &ending in endings {
+        let (mut settings, breaker) = match ending {
+            Ending::Broken => relay(server).await,
+            Ending::Timeout | Ending::Dropped => (server.clone(), oneshot::channel().0),
+        };
         if ending == Ending::Timeout {
             settings.timeout = Some(Duration::from_secs(1));
         }
@@ -117,9 +131,9 @@ async fn assert_locks_are_released(direct: &Database, server: &DatabaseSettings,
         } else {
             let break_it = async {
                 is_waiting.await;
-                (ending == Ending::Timeout).then_some(breaker)
+                drop(breaker);
             };
-            let (outcome, _kept) = tokio::join!(bridge.query(WAITS, &[]), break_it);
+            let (outcome, ()) = tokio::join!(bridge.query(WAITS, &[]), break_it);
             assert!(outcome.is_err_and(|error| error.is_transient()), "{ending:?}");
             assert!(bridge.commit().await.is_err(), "{ending:?}");
         }
@@ -163,7 +177,7 @@ fn postgresql_stores_any_text_and_keeps_no_lock_of_a_statement_that_was_given_up
                 store_rare_characters(&DatabaseSettings { name, ..database.settings.clone() }, "json").await;
             assert_eq!(stored.is_ascii(), encoding != "UTF8", "{stored}");
         }
-        assert_locks_are_released(&database, &database.settings, POSTGRESQL_UNLIMITED).await;
+        assert_locks_are_released(&database, &database.settings, ENDINGS, POSTGRESQL_UNLIMITED).await;
     });
 }
 
@@ -176,7 +190,7 @@ fn mariadb_stores_any_text_and_keeps_no_lock_of_a_statement_that_was_given_up() 
         database.restart().await;
         database.connect().await.script("ALTER DATABASE book CHARACTER SET gbk").await.expect("changed");
         store_rare_characters(&database.settings, "MEDIUMTEXT CHARACTER SET utf8mb4").await;
-        assert_locks_are_released(&database, &database.settings, MYSQL_UNLIMITED).await;
+        assert_locks_are_released(&database, &database.settings, ENDINGS, MYSQL_UNLIMITED).await;
 
         // A relay renames the function, so that the server does not know it, as MySQL 5.7 does not.
         let (listener, settings) = beside(&database.settings).await;
@@ -194,8 +208,7 @@ fn mariadb_stores_any_text_and_keeps_no_lock_of_a_statement_that_was_given_up() 
             }
             std::io::Result::Ok(())
         });
-        let plain = DatabaseSettings { ca_file: None, plain: true, ..settings };
-        let error = Connection::open(&plain).await.err().expect("a refusal");
+        let error = Connection::open(&without_tls(&settings)).await.err().expect("a refusal");
         let said = error.to_string();
         assert!(
             error.exit == Exit::Usage && said.contains("lacks JSON_TABLE") && said.contains("by HTTP"),
@@ -211,7 +224,7 @@ fn mysql_8_works_with_the_certificates_that_it_makes_itself() {
     }
     run(async |seed| {
         let (nation, database) = tokio::join!(Nation::start(1), Database::start_mysql8());
-        assert_locks_are_released(&database, &database.settings, MYSQL_UNLIMITED).await;
+        assert_locks_are_released(&database, &database.settings, ENDINGS, MYSQL_UNLIMITED).await;
         let cipher = database.connect().await.row("SHOW STATUS LIKE 'Ssl_cipher'", &[]).await.expect("a row");
         assert_ne!(cipher.text(1), "");
         assert_bridge_works(seed, &nation, &Province::new(&nation, "32", database)).await;
@@ -226,8 +239,17 @@ fn behind_a_pooler_the_bridge_works_and_leaves_nothing_in_its_sessions() {
     run(async |seed| {
         let (nation, database) = tokio::join!(Nation::start(1), Database::start(Dialect::Postgresql));
         let pooler = database.start_pgbouncer().await;
-        // The pooler may drop the cancellation, so the server's limits stay.
-        assert_locks_are_released(&database, &pooler.settings, "SELECT 1").await;
+        for server in [&pooler.settings, &without_tls(&pooler.settings)] {
+            assert_locks_are_released(
+                &database,
+                server,
+                &[Ending::Timeout, Ending::Dropped],
+                POSTGRESQL_UNLIMITED,
+            )
+            .await;
+        }
+        // The pooler forwards no cancel request for a client that has gone, so the server's limits stay.
+        assert_locks_are_released(&database, &pooler.settings, &[Ending::Broken], "SELECT 1").await;
         let mut pooled = Connection::open(&pooler.settings).await.expect("a connection");
         let limit = pooled.row("SELECT current_setting('statement_timeout')", &[]).await.expect("a row");
         assert_eq!(limit.text(0), "1min", "a statement outside a transaction is bounded");

@@ -4,6 +4,7 @@
 mod mysql;
 mod mysql_tunnel;
 mod postgresql;
+mod postgresql_cancel;
 mod table;
 
 pub use table::{Column, Table};
@@ -12,7 +13,8 @@ use crate::error::{BridgeError, Exit, Result, with_causes};
 use crate::settings::{DatabaseSettings, Dialect, invalid_setting};
 use language::{Message, message};
 use mysql::{MysqlCanceller, MysqlDriver};
-use postgresql::{PostgresqlCanceller, PostgresqlDriver};
+use postgresql::PostgresqlDriver;
+use postgresql_cancel::PostgresqlCanceller;
 use std::fmt::Display;
 use std::time::Duration;
 

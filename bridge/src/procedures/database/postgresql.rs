@@ -3,6 +3,7 @@
 //! A pooler such as PgBouncer may give each transaction another session. So statements have no names, and all settings end
 //! with their transaction.
 
+use super::postgresql_cancel::PostgresqlCanceller;
 use super::{
     Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, other_servers,
     unsuitable_server,
@@ -17,7 +18,7 @@ use tokio::task::JoinHandle;
 use tokio_postgres::config::{SslMode, TargetSessionAttrs};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{CancelToken, Client, Config, Connection, NoTls, Socket};
+use tokio_postgres::{Client, Config, Connection, NoTls, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 pub(super) const BEGIN: &str = "START TRANSACTION ISOLATION LEVEL READ COMMITTED";
@@ -37,21 +38,6 @@ pub(super) struct PostgresqlDriver {
 impl Drop for PostgresqlDriver {
     fn drop(&mut self) {
         self.task.abort();
-    }
-}
-
-pub(super) struct PostgresqlCanceller {
-    token: Box<CancelToken>,
-    tls: Option<MakeRustlsConnect>,
-}
-
-impl PostgresqlCanceller {
-    pub(super) async fn cancel(&self) -> Result<()> {
-        let cancelled = match &self.tls {
-            Some(tls) => self.token.cancel_query(tls.clone()).await,
-            None => self.token.cancel_query(NoTls).await,
-        };
-        Ok(cancelled.map_err(failure)?)
     }
 }
 
@@ -121,7 +107,7 @@ impl PostgresqlDriver {
             None => PostgresqlDriver::new(settings, config.connect(NoTls).await.map_err(connect_error)?),
         }?;
         let token = driver.client.cancel_token().into();
-        Ok((driver, PostgresqlCanceller { token, tls }))
+        Ok((driver, PostgresqlCanceller { token, host: settings.host.clone(), port: settings.port(), tls }))
     }
 
     fn new<T: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
