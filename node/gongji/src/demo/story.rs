@@ -108,10 +108,14 @@ impl Story<'_> {
 
     async fn cancel(&mut self) -> Result<(), CliError> {
         let (_, bill) = self.settle(CANCELLED_SHARE).await?;
+        // A book that has booked neither the payment nor its refund has the same figures as one that has booked both.
+        let spent = SHARE + CANCELLED_SHARE;
+        let paid = Money::expected(spent, QUOTA - spent, QUOTA - spent);
+        let was_booked = self.await_money(paid).await? == paid;
         let cancel =
             async || self.parties.hospital.cancel(&self.family.card, &bill.setl_id).await.transpose();
         let cancelled = testbed::poll(CONVERGE_TIMEOUT, cancel).await.transpose()?;
-        let is_right = cancelled.is_some_and(|cancelled| cancelled.aid == -bill.aid);
+        let is_right = was_booked && cancelled.is_some_and(|cancelled| cancelled.aid == -bill.aid);
         let what = tr!(
             "the hospital cancels another payment of {}, and her book gets it back",
             yuan(CANCELLED_SHARE)
@@ -144,11 +148,18 @@ impl Story<'_> {
 
     /// Checks that a step had the right answer, and that the money is where it belongs once the bridge has booked it.
     async fn check(&mut self, what: &str, is_answer_right: bool, expected: Money) -> Result<(), CliError> {
-        let is_booked = async || self.money().await.ok().filter(|money| *money == expected);
-        testbed::poll(CONVERGE_TIMEOUT, is_booked).await;
-        let observed = self.money().await?;
+        let observed = self.await_money(expected).await?;
         self.narrator.check(what, is_answer_right && observed == expected, format!("{observed:?}"));
         Ok(())
+    }
+
+    /// Waits for the expected figures. If they do not come, returns the present ones.
+    async fn await_money(&self, expected: Money) -> Result<Money, CliError> {
+        let is_booked = async || self.money().await.ok().filter(|money| *money == expected);
+        match testbed::poll(CONVERGE_TIMEOUT, is_booked).await {
+            Some(money) => Ok(money),
+            None => self.money().await,
+        }
     }
 
     async fn money(&self) -> Result<Money, CliError> {

@@ -11,11 +11,12 @@ use client::{Client, Consistency, Entry, Insurance, Outcome};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use spreadsheet::yuan;
 use std::pin::pin;
+use testbed::cluster::CONVERGE_TIMEOUT;
 
 /// The number of persons that are read at once.
 const CONCURRENT_READS: usize = 32;
 
-/// Checks that all money that was paid in is in an account, or spent. The bridge must have caught up.
+/// Checks that all money that was paid in is in an account, or spent.
 pub async fn check_money(
     client: &Client,
     entries: &[Entry],
@@ -61,9 +62,14 @@ pub async fn check_money(
         in_ledger += fen(&account.available) + fen(&account.reserved);
     }
 
-    let (book_accounts, in_book) = book.totals();
-    let in_book = i128::from(in_book);
-    paid_in += book_accounts as i128 * i128::from(OPENING_BALANCE);
+    let with_book = || {
+        let (accounts, in_book) = book.totals();
+        (paid_in + accounts as i128 * i128::from(OPENING_BALANCE), i128::from(in_book))
+    };
+    // A book that has agreed with the ledger may still get a payment and its refund, one after the other.
+    let balanced =
+        async || Some(with_book()).filter(|(paid_in, in_book)| *paid_in == in_book + in_ledger + spent);
+    let (paid_in, in_book) = testbed::poll(CONVERGE_TIMEOUT, balanced).await.unwrap_or_else(with_book);
     let what = tr!(
         "{} yuan paid in = {} in the book + {} in the ledger + {} spent",
         yuan::format_grouped(paid_in),
