@@ -32,7 +32,7 @@ async fn gone_outside(seed: u64, donors: usize) -> (Nation, MemoryProvince, Vec<
 }
 
 /// The same after the take-over. Each donor has 1000.00, of which 400.00 are frozen.
-async fn taken_over(seed: u64, donors: usize) -> (Nation, MemoryProvince, Vec<Family>) {
+pub async fn taken_over(seed: u64, donors: usize) -> (Nation, MemoryProvince, Vec<Family>) {
     let (nation, province, families) = gone_outside(seed, donors).await;
     province.expect(&["take-over", "--adjust-balances"], 0, "taken over").await;
     (nation, province, families)

@@ -1,16 +1,19 @@
-//! The bridge goes on with the tables of every release before it.
+//! The bridge goes on with the tables and the store of every release before it.
 //!
-//! `tests/releases/bridge/` has an archive for each release: a stopped node, and the dumps of two provinces' databases. The
-//! ignored test at the end adds that of a new release.
+//! `tests/releases/bridge/` has two archives for each release, each with a stopped node. One has the dumps of two provinces'
+//! databases, and the other a store with its book. The ignored tests at the end add those of a new release.
 
 use crate::databases::Database;
+use crate::http::taken_over;
+use crate::memory_book::MemoryProvince;
 use crate::nation::{Nation, application, refund};
 use crate::province::{PROVINCES, Province, gongji_bridge};
-use crate::run;
+use crate::{run, run_without_databases};
 use client::v1::ApplicationState;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use tests::corruption::copy_folder;
 use tests::program;
 
@@ -30,20 +33,42 @@ fn archives() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/releases/bridge")
 }
 
+/// The releases after this one.
+fn releases_after(last_without: &str) -> Vec<&'static str> {
+    let versions = include_str!("../../CHANGELOG.md").lines().filter_map(|line| line.strip_prefix("## "));
+    let later = versions.take_while(|version| *version != last_without);
+    let released: Vec<&str> = later.filter(|version| !version.contains("unreleased")).collect();
+    assert!(!released.is_empty(), "the changelog names no release after {last_without}");
+    released
+}
+
+/// The path of a new archive, with the version of the bridge.
+fn new_archive(suffix: &str) -> PathBuf {
+    let mut command = testbed::server::command(gongji_bridge());
+    command.arg("--version");
+    let stdout = program::finish(command, b"").stdout;
+    let version = stdout.split_whitespace().nth(1).expect("a version");
+    let archive = archives().join(format!("{version}{suffix}.tar.gz"));
+    assert!(!archive.exists(), "{} is the data of a release, and never changes", archive.display());
+    archive
+}
+
 fn tar(action: &str, archive: &Path, folder: &Path) {
     let [archive, folder] = [archive, folder].map(|path| path.to_str().expect("UTF-8"));
     program::tool("tar", &[action, "--gzip", "--file", archive, "-C", folder, "."]).expect("tar");
 }
 
 /// Starts a province from the files of an archive, and lets it work.
-async fn continue_from_archive(nation: &Nation, province: &Province, files: &Path) {
+async fn continue_from_archive(nation: &Nation, province: &Province, version: &str, files: &Path) {
     let files = files.join(province.code);
     province.database.restore(&files.with_extension("sql"));
     let persons = fs::read(files.with_extension("json")).expect("the persons");
     let persons: Persons = serde_json::from_slice(&persons).expect("JSON");
-    province.fails("check", 9, "gongji-bridge init").await;
-    // The example's view has a new column, too.
-    province.succeeds("init --example-book").await;
+    if version == "0.3.0" {
+        province.fails("check", 9, "gongji-bridge init").await;
+        // The example's view has a new column, too.
+        province.succeeds("init --example-book").await;
+    }
     assert!(province.succeeds("check").await.contains("goes on at the cursor"));
 
     let _bridge = province.run().await;
@@ -77,19 +102,14 @@ async fn take_over_in_a_quiet_ledger(nation: &Nation, province: &Province) {
 #[test]
 fn the_tables_of_every_release_can_be_used() {
     run(async |_| {
-        let changelog = include_str!("../../CHANGELOG.md");
-        let versions = changelog.lines().filter_map(|line| line.strip_prefix("## "));
         // The releases up to 0.2.0 had no bridge.
-        let with_bridge = versions.take_while(|version| *version != "0.2.0");
-        let released: Vec<&str> = with_bridge.filter(|version| !version.contains("unreleased")).collect();
-        assert!(!released.is_empty(), "the changelog names no release with a bridge");
-        for version in released {
+        for version in releases_after("0.2.0") {
             let files = tempfile::tempdir().expect("a folder");
             tar("--extract", &archives().join(format!("{version}.tar.gz")), files.path());
             let nation = Nation::open(&files.path().join("node")).await;
             let provinces = PROVINCES.map(async |(code, kind)| {
                 let province = Province::new(&nation, code, Database::start(kind).await);
-                continue_from_archive(&nation, &province, files.path()).await;
+                continue_from_archive(&nation, &province, version, files.path()).await;
                 province
             });
             let provinces = futures::future::join_all(provinces).await;
@@ -99,18 +119,61 @@ fn the_tables_of_every_release_can_be_used() {
     });
 }
 
+#[test]
+fn the_store_of_every_release_can_be_used() {
+    run_without_databases(async |_| {
+        // The bridge of 0.3.0 had no store.
+        for version in releases_after("0.3.0") {
+            let files = tempfile::tempdir().expect("a folder");
+            tar("--extract", &archives().join(format!("{version}-store.tar.gz")), files.path());
+            let nation = Nation::open(&files.path().join("node")).await;
+            let province = MemoryProvince::start(&nation, Duration::ZERO).await;
+            copy_folder(&files.path().join("store"), &province.store);
+            let accounts = fs::read(files.path().join("accounts.json")).expect("the book");
+            province.book.lock().accounts = serde_json::from_slice(&accounts).expect("JSON");
+            let donor = province.book.lock().accounts.keys().next().expect("a donor").clone();
+
+            let bridge = province.run().await;
+            province.await_balance(&donor, 90_000, 30_000).await;
+            province.expect(&["compare"], 0, "the books agree").await;
+            let journal = province.book.lock().journal.clone();
+            let calls = journal.iter().map(|booked| (booked.call.amount, &booked.call.reference[..9]));
+            assert_eq!(Vec::from_iter(calls), [(3_000, "gongji:P:")], "only the open payment is booked");
+            assert!(!bridge.server.stderr().contains("the store cannot be read"));
+        }
+    });
+}
+
+/// Keeps a store with its node and its book. A payment of 70.00 is booked, and one of 30.00 is not yet.
+#[test]
+#[ignore = "writes the data of a new release"]
+fn keep_the_data_of_this_release_with_a_store() {
+    run_without_databases(async |seed| {
+        let archive = new_archive("-store");
+        let (mut nation, province, families) = taken_over(seed, 1).await;
+        let family = &families[0];
+        let bridge = province.run().await;
+        nation.everybody.pay(family, 7_000).await;
+        province.await_balance(&family.donor, 93_000, 33_000).await;
+        drop(bridge);
+        nation.everybody.pay(family, 3_000).await;
+        nation.cluster.terminate(0).await;
+
+        let files = tempfile::tempdir().expect("a folder");
+        let accounts = serde_json::to_vec(&province.book.lock().accounts).expect("JSON");
+        fs::write(files.path().join("accounts.json"), accounts).expect("written");
+        copy_folder(&province.store, &files.path().join("store"));
+        copy_folder(&nation.cluster.nodes[0].data, &files.path().join("node"));
+        tar("--create", &archive, files.path());
+    });
+}
+
 /// Keeps the tables of two provinces with their node, under the version of the bridge.
 #[test]
 #[ignore = "writes the data of a new release"]
 fn keep_the_data_of_this_release() {
     run(async |seed| {
-        let mut command = testbed::server::command(gongji_bridge());
-        command.arg("--version");
-        let stdout = program::finish(command, b"").stdout;
-        let archive =
-            archives().join(format!("{}.tar.gz", stdout.split_whitespace().nth(1).expect("a version")));
-        assert!(!archive.exists(), "{} is the data of a release, and never changes", archive.display());
-
+        let archive = new_archive("");
         let files = tempfile::tempdir().expect("a folder");
         let (mut nation, provinces) = Province::start_both(1).await;
         let families = nation.families(seed, 4, 100_000, 40_000).await;

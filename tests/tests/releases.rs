@@ -4,6 +4,7 @@
 //! is an export of the journal. The ignored test at the end adds the data of a new release.
 
 use client::Caller;
+use client::v1::RelationState;
 use serde_json::Value;
 use std::fs;
 use std::net::TcpListener;
@@ -40,23 +41,28 @@ fn export(cluster: &Cluster, file: &Path) -> Vec<String> {
     lines.map(str::to_owned).collect()
 }
 
-/// Imports an export into a new cluster, starts it, and audits it. Returns what the command printed.
-async fn import(file: &Path) -> (Cluster, String) {
-    let mut cluster = Cluster::create(SINGLE_NODE);
+/// Runs a command that makes the data directory of a new cluster's only node. Returns what it printed.
+fn found(cluster: &mut Cluster, command: &[&str]) -> String {
     let free = || TcpListener::bind("127.0.0.1:0").and_then(|port| port.local_addr()).expect("a port");
     let node = &mut cluster.nodes[0];
     node.peers = free().to_string();
     node.clients = free().to_string();
     let data = node.data.display().to_string();
     let node = format!("{}={},{}", node.id, node.peers, node.clients);
-    let file = file.to_str().expect("UTF-8");
-    let output = program::run(["ledger", "import", file, "--data-dir", &data, "--node", &node], b"");
+    let output = program::run([command, &["--data-dir", &data, "--node", &node]].concat(), b"");
     assert_eq!(output.code, Some(0), "{}", output.stderr);
+    output.stdout
+}
+
+/// Imports an export into a new cluster, starts it, and audits it. Returns what the command printed.
+async fn import(file: &Path) -> (Cluster, String) {
+    let mut cluster = Cluster::create(SINGLE_NODE);
+    let printed = found(&mut cluster, &["ledger", "import", file.to_str().expect("UTF-8")]);
     cluster.start_node(0).await;
     cluster.converged().await;
     let audit = program::run(["audit", "--addr", &cluster.address(0)], b"");
     assert_eq!(audit.code, Some(0), "{}", audit.stdout + &audit.stderr);
-    (cluster, output.stdout)
+    (cluster, printed)
 }
 
 #[test]
@@ -224,6 +230,39 @@ fn the_data_of_every_release_can_be_opened() {
             // The node goes on.
             let recorder = Recorder::new(&cluster.client(0), &History::new());
             recorder.expect_done(&Caller::National, |client| client.register_area("320900")).await;
+        }
+    });
+}
+
+/// 0.4.0 has opened the data of 0.3.0, saved a backup, ended a relation whose 600.00 return late, and archived its log. At
+/// rule level 5, no other version computes its digest for that.
+#[test]
+fn the_data_and_the_backups_of_0_4_0_at_an_older_level_can_be_opened() {
+    run(async |_| {
+        for source in ["state", "log", "backup"] {
+            let mut cluster = Cluster::create(SINGLE_NODE);
+            let files = cluster.path().join("files");
+            fs::create_dir(&files).expect("a folder");
+            tar(&["--extract", "--file"], &archive_of("late-return/0.4.0"), &files);
+            let read = |name: &str| fs::read_to_string(files.join(name)).expect("readable");
+            if source == "backup" {
+                found(&mut cluster, &["restore", "--from", files.join("backups").to_str().expect("UTF-8")]);
+            } else {
+                if source == "log" {
+                    fs::remove_dir_all(files.join("node/sm")).expect("removed");
+                }
+                fs::rename(files.join("node"), &cluster.nodes[0].data).expect("moved");
+                cluster.allow_copies(0);
+            }
+
+            cluster.start_node(0).await;
+            let status = cluster.converged().await.remove(0);
+            // The node's own log does not say which version has applied it.
+            assert_eq!(status.digest == read("expected"), source != "log", "from the {source}");
+            let relation = cluster.client(0).relation(&read("relation")).await.expect("a relation").value;
+            assert_eq!(relation.state(), RelationState::Released, "from the {source}");
+            let audit = program::run(["audit", "--addr", &cluster.address(0)], b"");
+            assert_eq!(audit.code, Some(0), "from the {source}: {}", audit.stdout + &audit.stderr);
         }
     });
 }

@@ -215,3 +215,7 @@ pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;
 
 /// Log entries have the senders of their transactions, and the ledger records them (rule `request-sender`).
 pub const SENDERS: u16 = 6;
+
+/// The end of a relation counts the donor's record as changed, even if the whole quota returns late. Only the digest
+/// shows this.
+pub const RELEASE_TOUCHES_DONOR: u16 = 6;

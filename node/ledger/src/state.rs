@@ -167,6 +167,8 @@ pub struct State {
     pub digest: [u8; 32],
     /// The parameters in force.
     pub policy: Policy,
+    /// See [`State::replay_as`]. It is not stored, and false in every running node.
+    pub(crate) replays_0_4_0: bool,
     /// Scratch space for encoding.
     pub(crate) buffer: Vec<u8>,
     /// The ledger's own record for the pending image, until it is taken.
@@ -285,6 +287,13 @@ impl State {
     /// A state before genesis.
     pub fn new() -> State {
         State::default()
+    }
+
+    /// Computes the next digests as this version of the program did, to check a log that it has archived.
+    ///
+    /// Only 0.4.0 differs from the others: it has [`level::RELEASE_TOUCHES_DONOR`] at every level.
+    pub fn replay_as(&mut self, version: &str) {
+        self.replays_0_4_0 = version == "0.4.0";
     }
 
     /// Ledger time, or 0 before genesis.

@@ -12,6 +12,7 @@ mod golden;
 mod laws;
 mod movements;
 mod reconcile;
+mod releases;
 mod report;
 mod rules;
 mod scripts;

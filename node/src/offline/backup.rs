@@ -247,6 +247,7 @@ pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
     let state = State::open(dir, StateSettings::offline())?;
     let mut reached = index;
     for (path, head) in &plan.archives {
+        state.replay_as(&head.program);
         read_archive(path, |index, bytes| {
             if index <= reached || index > plan.until {
                 return Ok(());

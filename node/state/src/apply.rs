@@ -40,6 +40,11 @@ impl State {
         Ok(answers)
     }
 
+    /// Applies the next entries as [`ledger::State::replay_as`] says.
+    pub fn replay_as(&self, version: &str) {
+        self.inner.memory.write().ledger.replay_as(version);
+    }
+
     /// Changes the ledger without a transaction, to make a large one quickly for a measurement. Afterwards, an entry
     /// must be applied, and the indexes must be built again.
     pub fn modify_unlogged<T>(&self, change: impl FnOnce(&mut ledger::State) -> T) -> T {

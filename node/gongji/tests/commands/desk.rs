@@ -10,4 +10,5 @@ mod ledger;
 mod operation;
 mod outages;
 mod process;
+mod releases;
 mod sign_in;

@@ -78,7 +78,10 @@ pub(super) fn end_relation(
     let retained = retention::follow_release(state, relation, unused);
     let at_once = if is_delayed { retained } else { unused };
     let delayed = unused.checked_sub(at_once).expect("no more is retained than was unused");
-    state.persons[donor].account_mut().unfreeze(at_once);
+    // Unfreezing zero changes no figure, but it puts the donor's record into the digest.
+    if delayed.is_zero() || state.rule_level() >= level::RELEASE_TOUCHES_DONOR || state.replays_0_4_0 {
+        state.persons[donor].account_mut().unfreeze(at_once);
+    }
     let returned =
         returned.checked_add(at_once).expect("no part of an account exceeds the sum of its credits");
 

@@ -30,7 +30,7 @@ fn every_table_is_listed_once() {
         check(*number, read, ptr::from_mut(of_mut(&mut state)).addr());
     }
     /// The fields of the state that are no tables.
-    const OTHERS: usize = 13;
+    const OTHERS: usize = 14;
     let is_field =
         |line: &&str| line.strip_prefix("    ").is_some_and(|rest| rest.starts_with(char::is_lowercase));
     let fields = format!("{state:#?}").lines().filter(is_field).count();
