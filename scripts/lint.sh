@@ -14,6 +14,8 @@ has_first || { git fetch --quiet --unshallow && has_first; } ||
   { echo "commit $first is not in this clone, so new files cannot be told from older ones"; exit 77; }
 python=() node=() shell=()
 while IFS= read -r -d '' file; do
+  # Git takes a page that has moved and changed much for a new one.
+  ! git cat-file -e "$first:${file/#web/node/console}" 2>/dev/null || continue
   case $file:$(head -n 1 "$file" | tr -d '\0') in
     *.py:* | *:'#!'*python*) python+=("$file") ;;
     *.js:* | *.mjs:* | *:'#!'*node*) node+=("$file") ;;

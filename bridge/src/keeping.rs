@@ -4,7 +4,7 @@ use crate::error::{BridgeError, Exit, Result, mask};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::v1::{Relation, RelationState};
 use client::{Outcome, Reason, Side};
-use language::message;
+use i18n::message;
 use std::time::Duration;
 use tokio::time::sleep;
 

@@ -7,10 +7,10 @@ pub use book::BookSettings;
 pub use database::{DatabaseSettings, Dialect};
 
 use crate::error::{BridgeError, Exit, Result};
-use language::{Message, message, tr};
-use program::CliError;
-use program::log::{LevelFilter, LogSettings, Targets, parse_filter};
-use program::settings::{SettingsFile, given_twice, invalid_value, value};
+use i18n::{Message, message, tr};
+use runtime::CliError;
+use runtime::log::{LevelFilter, LogSettings, Targets, parse_filter};
+use runtime::settings::{SettingsFile, given_twice, invalid_value, value};
 use serde::Deserialize;
 use std::fs;
 use std::net::SocketAddr;

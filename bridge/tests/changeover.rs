@@ -6,9 +6,9 @@ use crate::{WAIT_TIMEOUT, mistakes, run, until};
 use client::v1::transaction::Call;
 use client::v1::{self, ApplicationState, DeclineReason};
 use client::{Caller, Receipt};
-use country::Family;
 use rustix::process::Signal;
 use std::collections::BTreeSet;
+use workload::Family;
 
 /// The three families of a province. Each donor has 1000.00 in the ledger, and a quota of 400.00.
 struct Story<'a> {
@@ -75,7 +75,7 @@ impl Story<'_> {
         until("two uncovered accounts", async || bridge.metric("uncovered_accounts").await == 2.0).await;
         assert!(bridge.get("/readyz").await.contains("cover"));
         self.is_declined(poor, 100, DeclineReason::AccountBlocked).await;
-        let bill = country::settle(&poor.beneficiary, &country::hospital(poor.area), 3_000);
+        let bill = workload::settle(&poor.beneficiary, &workload::hospital(poor.area), 3_000);
         let outcome = everybody.ask(bill).await;
         assert_eq!(
             accounts(&everybody.client, province.code).await[&poor.donor].reserved,
@@ -84,7 +84,7 @@ impl Story<'_> {
         );
 
         // The refused freezes are put right: one quota ends, and the other account is opened.
-        everybody.done(country::release(&poor.donor, &poor.relation)).await;
+        everybody.done(workload::release(&poor.donor, &poor.relation)).await;
         province.await_balance(&poor.donor, 10_000, 0).await;
         province.await_row("SELECT COUNT(*) FROM gongji_accounts WHERE waiting > 0", &["1"]).await;
         province.open([&unknown.donor], 50_000).await;
@@ -180,7 +180,7 @@ impl Story<'_> {
             .fails("leave --end-relations", 8, "2 relations have ended, but the ledger still holds 20.00")
             .await;
         let reverse = v1::Reverse { original: refunded.request_id.to_string() };
-        everybody.done((Caller::institution(country::hospital(rich.area)), Call::Reverse(reverse))).await;
+        everybody.done((Caller::institution(workload::hospital(rich.area)), Call::Reverse(reverse))).await;
         province.succeeds("leave --end-relations").await;
         province.await_balance(&rich.donor, 88_000, 0).await;
         province.await_balance(&unknown.donor, 40_000, 0).await;
@@ -188,7 +188,7 @@ impl Story<'_> {
         let mut bridge = province.run().await;
         let mut rich = rich.clone();
         rich.relation = everybody.done(rich.propose()).await.relation().expect("a relation").into();
-        everybody.done(country::accept(&rich.beneficiary, &rich.relation)).await;
+        everybody.done(workload::accept(&rich.beneficiary, &rich.relation)).await;
         self.is_declined(&rich, 100, DeclineReason::Other).await;
         province.succeeds("take-over").await;
         assert_eq!(

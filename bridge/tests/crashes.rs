@@ -10,7 +10,6 @@ use bridge::settings::DatabaseSettings;
 use client::Caller;
 use client::v1::transaction::Call;
 use client::v1::{self, set_quota::Expiry};
-use country::Family;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -21,6 +20,7 @@ use std::time::{Duration, Instant, SystemTime};
 use tests::harness::{number_from_env, rng};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
+use workload::Family;
 
 /// The balance and the quota of each account at the beginning.
 const OPENING_BALANCE_FEN: u64 = 30_000;
@@ -45,13 +45,13 @@ async fn run_family(
     mut rng: StdRng,
     shared: Arc<Shared>,
 ) -> Family {
-    let hospital = country::hospital(family.area);
+    let hospital = workload::hospital(family.area);
     let at_counter = |call| (Caller::institution(&hospital), call);
     while !shared.is_over.load(Relaxed) {
         let soon = SystemTime::now() + Duration::from_millis(700);
         let expiry =
             if rng.random_bool(0.15) { Expiry::ExpiresAt(soon.into()) } else { Expiry::Never(v1::Never {}) };
-        let apply = country::set_quota(
+        let apply = workload::set_quota(
             &family.donor,
             &family.relation,
             rng.random_range(1..MAX_AMOUNT_FEN),
@@ -70,7 +70,7 @@ async fn run_family(
         }
         sleep(Duration::from_millis(rng.random_range(0..400))).await;
         let fen = rng.random_range(2..MAX_AMOUNT_FEN);
-        let settle = country::settle(&family.beneficiary, &hospital, fen);
+        let settle = workload::settle(&family.beneficiary, &hospital, fen);
         match rng.random_range(0..10) {
             0..3 => _ = everybody.ask(settle).await,
             3..6 => {
@@ -91,12 +91,12 @@ async fn run_family(
                 let hold = v1::AuthoriseSpend {
                     beneficiary,
                     institution,
-                    amount: country::yuan(fen).to_string(),
+                    amount: workload::yuan(fen).to_string(),
                     ..Default::default()
                 };
                 let Ok(held) = everybody.ask(at_counter(Call::AuthoriseSpend(hold))).await else { continue };
                 let hold = held.authorised().expect("a hold").hold.clone();
-                let amount = Some(country::yuan(fen / 2).to_string());
+                let amount = Some(workload::yuan(fen / 2).to_string());
                 match rng.random_range(0..3) {
                     0 => {
                         _ = everybody
@@ -108,7 +108,7 @@ async fn run_family(
                     _ => {}
                 }
             }
-            8 => _ = everybody.ask(country::reduce_quota(&family.donor, &family.relation, fen / 2)).await,
+            8 => _ = everybody.ask(workload::reduce_quota(&family.donor, &family.relation, fen / 2)).await,
             _ => bind_again(&everybody, &mut family).await,
         }
     }
@@ -116,9 +116,9 @@ async fn run_family(
 }
 
 async fn bind_again(everybody: &Everybody, family: &mut Family) {
-    everybody.done(country::release(&family.donor, &family.relation)).await;
+    everybody.done(workload::release(&family.donor, &family.relation)).await;
     family.relation = everybody.done(family.propose()).await.relation().expect("a relation").into();
-    everybody.done(country::accept(&family.beneficiary, &family.relation)).await;
+    everybody.done(workload::accept(&family.beneficiary, &family.relation)).await;
 }
 
 /// Connects again and again, until the database is back.
@@ -405,7 +405,7 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
         await_expiries(&everybody, &families).await;
         let in_force = world.check().await;
         for family in &families {
-            everybody.done(country::release(&family.donor, &family.relation)).await;
+            everybody.done(workload::release(&family.donor, &family.relation)).await;
         }
         assert_eq!(world.check().await, 0, "money is frozen without a quota");
         world.nation.audit();

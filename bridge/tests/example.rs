@@ -151,7 +151,7 @@ pub struct Counter {
 impl Counter {
     /// Gives the order `pay` or `credit`. Returns true if it is known to be done.
     pub async fn order(&mut self, order: &str, person: &str, fen: u64) -> bool {
-        let line = format!("{order} {person} {}\n", country::yuan(fen));
+        let line = format!("{order} {person} {}\n", workload::yuan(fen));
         self.orders.write_all(line.as_bytes()).await.expect("the counter runs");
         self.answers.next_line().await.expect("a line").expect("the counter answers") == "OK"
     }

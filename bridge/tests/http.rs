@@ -8,9 +8,9 @@ use bridge::settings::Settings;
 use client::Caller;
 use client::v1::transaction::Call;
 use client::v1::{ApplicationState, DeclineReason, Insurance, ReplaceId, TerminateInsurance, Termination};
-use country::Family;
 use std::fs;
 use std::time::{Duration, SystemTime};
+use workload::Family;
 
 /// What the ledger holds of each donor at the changeover, and the part of it that is quota.
 const HELD: u64 = 50_000;
@@ -85,7 +85,7 @@ fn each_posting_has_its_call_and_a_lost_or_damaged_store_costs_nothing() {
         let bridge = province.run().await;
         assert_eq!(everybody.await_application(&funded).await.state(), ApplicationState::Funded);
         assert_eq!(everybody.await_application(&declined).await.reason(), DeclineReason::BalanceExceeded);
-        everybody.done(country::reduce_quota(donor, &family.relation, 1_000)).await;
+        everybody.done(workload::reduce_quota(donor, &family.relation, 1_000)).await;
         province.await_balance(donor, 75_000, 24_000).await;
         let journal = province.book.lock().journal.clone();
         let calls = journal
@@ -102,7 +102,7 @@ fn each_posting_has_its_call_and_a_lost_or_damaged_store_costs_nothing() {
         drop(bridge);
 
         // The book still knows the donor by the former id only.
-        let new_id = country::person(&mut tests::harness::rng(seed, 1));
+        let new_id = workload::person(&mut tests::harness::rng(seed, 1));
         let replace = ReplaceId { person: donor.clone(), new_id, file: "SZ-1".into() };
         everybody.done((Caller::province("32"), Call::ReplaceId(replace))).await;
         everybody.pay(family, 1_000).await;
@@ -142,7 +142,7 @@ fn a_new_store_unfreezes_the_quota_of_a_donor_who_has_left_with_nothing_spent() 
 
         let terminate = TerminateInsurance { person: donor.clone(), reason: Termination::Other.into() };
         everybody.done((Caller::province("32"), Call::TerminateInsurance(terminate))).await;
-        let mut requests = country::enrol(donor, Insurance::Employee, "410100", 0, SystemTime::now());
+        let mut requests = workload::enrol(donor, Insurance::Employee, "410100", 0, SystemTime::now());
         everybody.done(requests.remove(0)).await;
         fs::remove_dir_all(&province.store).expect("removed");
         let _bridge = province.run().await;
@@ -183,7 +183,7 @@ fn a_quota_that_a_restored_book_cannot_cover_stops_paying_until_it_can() {
         province.await_balance(&other.donor, 90_000, 30_000).await;
         until("the mark", async || bridge.metric("uncovered_accounts").await == 1.0).await;
         assert!(bridge.get("/readyz").await.contains("does not cover the quotas of 1 accounts"));
-        let settle = country::settle(&poor.beneficiary, &country::hospital(poor.area), 100);
+        let settle = workload::settle(&poor.beneficiary, &workload::hospital(poor.area), 100);
         let paid = everybody.ask(settle).await;
         assert!(
             paid.is_err()
@@ -242,7 +242,7 @@ fn accounts_that_hang_delay_nobody_else_and_a_province_can_leave() {
 
 #[test]
 fn mistakes_in_the_settings_of_a_book_are_named() {
-    let example = include_str!("../../node/package/etc/gongji/bridge.example.toml");
+    let example = include_str!("../../packaging/etc/gongji/bridge.example.toml");
     let file = tempfile::NamedTempFile::new().expect("a file");
     let read = |text: String| {
         fs::write(&file, text).expect("written");

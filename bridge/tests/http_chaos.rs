@@ -18,7 +18,6 @@ use crate::run;
 use bridge::settings::Dialect;
 use client::Caller;
 use client::v1::{self, transaction::Call};
-use country::Family;
 use faults::Fault;
 use futures::future::join_all;
 use losses::Loss;
@@ -30,6 +29,7 @@ use site::Site;
 use std::time::{Instant, SystemTime};
 use tests::harness::{number_from_env, report_skipped, rng};
 use traffic::Traffic;
+use workload::Family;
 
 /// The balance and the quota of each account at the changeover.
 const OPENING_BALANCE_FEN: u64 = 30_000;

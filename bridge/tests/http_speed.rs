@@ -5,13 +5,13 @@ use crate::nation::{Everybody, Nation};
 use crate::province::Running;
 use crate::{speed, until};
 use bridge::call::Action;
-use country::Family;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 use testbed::setup;
 use tests::harness::number_from_env;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until};
+use workload::Family;
 
 /// The time that the book takes for a call.
 const CALL_TIME: Duration = Duration::from_millis(20);
@@ -103,7 +103,7 @@ fn a_slow_book_keeps_up() {
         let mut memory = Vec::new();
         for _ in 0..4 {
             let settle =
-                |family: &Family| country::settle(&family.beneficiary, &country::hospital(family.area), 1);
+                |family: &Family| workload::settle(&family.beneficiary, &workload::hospital(family.area), 1);
             let backlog = families.iter().cycle().take(payments as usize / 2).map(settle).collect();
             setup::submit(&everybody.client, None, backlog, &[]).await.expect("payments");
             let index = everybody.client.province("32").await.expect("the province").index;

@@ -8,9 +8,9 @@ use bridge::settings::Dialect;
 use client::Caller;
 use client::v1::transaction::Call;
 use client::v1::{self, ApplicationState, DeclineReason, Insurance};
-use country::Family;
 use futures::future::join_all;
 use std::time::SystemTime;
+use workload::Family;
 
 /// The families of a province. Each donor has 1000.00, and a quota of 400.00.
 struct Story<'a> {
@@ -55,12 +55,12 @@ impl Story<'_> {
         let mut family = self.bystander.clone();
         family.donor.clone_from(&self.mistaken.donor);
         let requests =
-            country::enrol(&family.donor, Insurance::Employee, family.donor_area, 0, SystemTime::now());
+            workload::enrol(&family.donor, Insurance::Employee, family.donor_area, 0, SystemTime::now());
         for request in requests.into_iter().filter(|(_, call)| !matches!(call, Call::CreditAccount(_))) {
             everybody.done(request).await;
         }
         family.relation = everybody.done(family.propose()).await.relation().expect("a relation").into();
-        everybody.done(country::accept(&family.beneficiary, &family.relation)).await;
+        everybody.done(workload::accept(&family.beneficiary, &family.relation)).await;
         family
     }
 
@@ -89,7 +89,7 @@ impl Story<'_> {
         for family in [mistaken, bystander, idle] {
             nation.everybody.pay(family, 10_000).await;
         }
-        nation.everybody.done(country::release(&idle.donor, &idle.relation)).await;
+        nation.everybody.done(workload::release(&idle.donor, &idle.relation)).await;
         province.await_balance(&mistaken.donor, 90_000, 30_000).await;
         province.await_balance(&bystander.donor, 90_000, 30_000).await;
         province.await_balance(&idle.donor, 90_000, 0).await;
@@ -145,7 +145,7 @@ impl Story<'_> {
         self.is_funded(&true_owner).await;
         await_metric(&bridge, "uncovered_accounts", 0.0).await;
         everybody.pay(mistaken, 500).await;
-        everybody.done(country::release(&self.right_id(), &mistaken.relation)).await;
+        everybody.done(workload::release(&self.right_id(), &mistaken.relation)).await;
         province.await_balance(&self.right_id(), 89_500, 0).await;
         province.await_balance(wrong_id, 70_000, 2_000).await;
         province.assert_agrees(nation, &bridge).await;

@@ -5,7 +5,7 @@ use crate::province::{Province, book};
 use crate::{run, until};
 use bridge::settings::Dialect;
 use client::v1::ApplicationState;
-use country::Family;
+use workload::Family;
 
 /// Lets `gongji_spend` do something else after its work for the donors whom the table `faults` names.
 async fn install_faults(province: &Province) {

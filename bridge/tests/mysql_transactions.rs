@@ -5,7 +5,7 @@ use crate::nation::Nation;
 use crate::province::Province;
 use crate::{run, until};
 use bridge::settings::Dialect;
-use country::Family;
+use workload::Family;
 
 const BALANCE: i64 = 100_000;
 const QUOTA: i64 = 40_000;

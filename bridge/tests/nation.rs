@@ -8,7 +8,6 @@ use client::v1::{
     event,
 };
 use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, Receipt, RequestId, Submitter};
-use country::{Family, Plan, Request};
 use node::trust::issue::{self, Authority};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,6 +17,7 @@ use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use testbed::setup;
 use tests::corruption::copy_folder;
 use tests::program;
+use workload::{Family, Plan, Request};
 
 /// An area of each province.
 pub const AREAS: [&str; 2] = ["320500", "410100"];
@@ -212,7 +212,7 @@ impl Drop for Nation {
 
 /// Gives a request a fresh id.
 pub fn prepare(request: Request) -> Prepared {
-    Prepared::new(&country::transaction(request)).expect("a fresh id")
+    Prepared::new(&workload::transaction(request)).expect("a fresh id")
 }
 
 /// The id of the application that a transaction has made.
@@ -278,7 +278,7 @@ impl Everybody {
 
     /// The donor applies for quota. Returns the application's id.
     pub async fn apply(&self, family: &Family, fen: u64) -> String {
-        application(&self.done(country::set_quota(&family.donor, &family.relation, fen, None)).await)
+        application(&self.done(workload::set_quota(&family.donor, &family.relation, fen, None)).await)
     }
 
     /// Waits for the end of an application.
@@ -303,13 +303,13 @@ impl Everybody {
 
     /// The beneficiary pays at the hospital of the own area.
     pub async fn pay(&self, family: &Family, fen: u64) -> Receipt {
-        self.done(country::settle(&family.beneficiary, &country::hospital(family.area), fen)).await
+        self.done(workload::settle(&family.beneficiary, &workload::hospital(family.area), fen)).await
     }
 }
 
 /// The hospital gives a part of a payment back.
 pub fn refund(family: &Family, paid: &Receipt, fen: u64) -> Request {
     let payment = paid.settled().expect("a payment").payment.clone();
-    let refund = client::v1::Refund { payment, amount: Some(country::yuan(fen).to_string()) };
-    (Caller::institution(country::hospital(family.area)), Call::Refund(refund))
+    let refund = client::v1::Refund { payment, amount: Some(workload::yuan(fen).to_string()) };
+    (Caller::institution(workload::hospital(family.area)), Call::Refund(refund))
 }

@@ -64,7 +64,7 @@ impl World {
             person: person.into(),
             area: "320500".into(),
             kind: kind.into(),
-            amount: country::yuan(fen).to_string(),
+            amount: workload::yuan(fen).to_string(),
             outside: true,
             ..Default::default()
         };

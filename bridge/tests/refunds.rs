@@ -7,12 +7,12 @@ use bridge::settings::Dialect;
 use client::v1::transaction::Call;
 use client::v1::{self, CancellationStep};
 use client::{Caller, Receipt};
-use country::Family;
 use futures::future::join_all;
 use std::time::SystemTime;
+use workload::Family;
 
 async fn at_hospital(nation: &Nation, family: &Family, call: Call) {
-    nation.everybody.done((Caller::institution(country::hospital(family.area)), call)).await;
+    nation.everybody.done((Caller::institution(workload::hospital(family.area)), call)).await;
 }
 
 async fn track(nation: &Nation, family: &Family, paid: &Receipt, step: CancellationStep) {
@@ -33,7 +33,7 @@ async fn undo_refunds(nation: &Nation, province: &Either, family: &Family) -> Re
 
     // The debit for the ended quota is done, and leaves the refund.
     let refunded = everybody.done(refund(family, &paid, 2_500)).await;
-    everybody.done(country::release(donor, &family.relation)).await;
+    everybody.done(workload::release(donor, &family.relation)).await;
     province.await_balance(donor, 83_500, 2_500).await;
     province.assert_agrees(nation, &bridge).await;
 

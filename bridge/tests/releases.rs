@@ -80,9 +80,9 @@ async fn continue_from_archive(nation: &Nation, province: &Province, version: &s
     province.await_balance(&persons.unknown_donor, 100_000, 40_000).await;
 
     let everybody = &nation.everybody;
-    let applied = everybody.done(country::set_quota(&persons.donor, &persons.relation, 4_000, None)).await;
+    let applied = everybody.done(workload::set_quota(&persons.donor, &persons.relation, 4_000, None)).await;
     assert_eq!(everybody.await_application(&application(&applied)).await.state(), ApplicationState::Funded);
-    everybody.done(country::settle(&persons.beneficiary, &persons.hospital, 1_000)).await;
+    everybody.done(workload::settle(&persons.beneficiary, &persons.hospital, 1_000)).await;
     province.await_balance(&persons.donor, 91_000, 40_000).await;
     province.succeeds("init").await;
     province.await_idle(&everybody.client).await;
@@ -201,7 +201,7 @@ fn keep_the_data_of_this_release() {
                 donor: family.donor.clone(),
                 relation: family.relation.clone(),
                 beneficiary: family.beneficiary.clone(),
-                hospital: country::hospital(family.area),
+                hospital: workload::hospital(family.area),
                 unknown_donor: families[index + 2].donor.clone(),
             };
             let files = files.path().join(province.code);

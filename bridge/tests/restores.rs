@@ -6,9 +6,9 @@ use crate::run;
 use client::v1::transaction::Call;
 use client::v1::{self, ApplicationState};
 use client::{Caller, Receipt};
-use country::Family;
 use std::path::Path;
 use tests::program;
+use workload::Family;
 
 /// The families of a province. Each donor has 1000.00, and a quota of 400.00.
 struct Story<'a> {
@@ -42,7 +42,7 @@ impl Story<'_> {
         everybody.await_application(&everybody.apply(paying, 1_000).await).await;
         everybody.done(refund(paying, &kept.payment, 2_000)).await;
         everybody.pay(paying, 30_000).await;
-        everybody.done(country::release(&releasing.donor, &releasing.relation)).await;
+        everybody.done(workload::release(&releasing.donor, &releasing.relation)).await;
         // The book knows the account by its old id only, so any call with the new one would wait for ever.
         let new_id = format!("00000000-0000-4000-8000-0000000000{}", province.code);
         let replace = v1::ReplaceId { person: renamed.donor.clone(), new_id, file: "case-1".into() };

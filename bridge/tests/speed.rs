@@ -4,13 +4,13 @@ use crate::nation::{Everybody, application};
 use crate::province::Province;
 use crate::run;
 use client::v1::event::Kind;
-use country::Family;
 use futures::future::join_all;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 use testbed::setup;
 use tests::harness::number_from_env;
 use tokio::time::{sleep, sleep_until};
+use workload::Family;
 
 /// The applications of a second.
 pub const RATE: u32 = 200;
@@ -41,7 +41,7 @@ pub async fn apply(everybody: &Everybody, families: &[&Family], applications: u3
         sleep_until(due.into()).await;
         (
             application(
-                &everybody.done(country::set_quota(&family.donor, &family.relation, 100, None)).await,
+                &everybody.done(workload::set_quota(&family.donor, &family.relation, 100, None)).await,
             ),
             due,
         )
@@ -82,7 +82,7 @@ fn speed() {
             drop(bridge);
 
             let pay =
-                |family: &&Family| country::settle(&family.beneficiary, &country::hospital(family.area), 1);
+                |family: &&Family| workload::settle(&family.beneficiary, &workload::hospital(family.area), 1);
             let backlog = own.iter().cycle().take(payments).map(pay).collect();
             setup::submit(&everybody.client, None, backlog, &[]).await.expect("payments");
             let started = Instant::now();

@@ -8,10 +8,10 @@ use crate::workflow::Workflow;
 use client::trust::{Job, Name, Purpose};
 use client::{Client, Keyring};
 use gateway::PersonKey;
-use language::tr;
+use i18n::tr;
 use parking_lot::RwLock;
-use program::monitor::{Counters, Probe, counters};
-use program::{CliError, Exit};
+use runtime::monitor::{Counters, Probe, counters};
+use runtime::{CliError, Exit};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -104,7 +104,7 @@ impl Desk {
 
     /// Replaces the staff and the certificates. If anything is wrong with the new settings, the former ones stay.
     pub fn reload(&self, read: impl FnOnce() -> Result<Settings, CliError>) {
-        let new = language::in_english(|| {
+        let new = i18n::in_english(|| {
             let settings = read()?;
             match self.settings.needs_restart(&settings) {
                 Some(name) => Err(invalid(format!("a change of {name} needs a restart"))),

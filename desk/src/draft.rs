@@ -10,7 +10,7 @@ use crate::verbs::Rule;
 use client::trust::Office;
 use client::{Caller, Client, Outcome, Reason, RequestId};
 use futures::{StreamExt, TryStreamExt, stream};
-use language::tr;
+use i18n::tr;
 use proto::v1::transaction::Call;
 use proto::v1::{self as pb};
 use serde::Deserialize;

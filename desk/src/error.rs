@@ -3,9 +3,9 @@
 use crate::results::reason_text;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use language::relayed::FIELD;
-use language::{in_chinese, in_english, tr};
-use program::mask::replace_secrets;
+use i18n::relayed::FIELD;
+use i18n::{in_chinese, in_english, tr};
+use runtime::mask::replace_secrets;
 use serde_json::{Value, json};
 use tonic::Code;
 use uuid::Uuid;
@@ -87,7 +87,7 @@ fn describe(name: &str, problem: &str) -> String {
     } else if problem.starts_with("is not a case number") {
         tr!("write the case number with 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
     } else {
-        let name = language::chinese(name).unwrap_or(name);
+        let name = i18n::chinese(name).unwrap_or(name);
         tr!("{name} {problem}", name, FIELD.translate(problem))
     }
 }

@@ -3,8 +3,8 @@
 use crate::error::{Error, Result};
 use axum::http::StatusCode;
 use gateway::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
-use language::tr;
-use program::text::is_blank;
+use i18n::tr;
+use runtime::text::is_blank;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use crate::Settings;
 
-const EXAMPLE: &str = include_str!("../../node/package/etc/gongji/desk.example.toml");
+const EXAMPLE: &str = include_str!("../../packaging/etc/gongji/desk.example.toml");
 
 #[test]
 fn the_example_of_the_package_shows_the_defaults() {

@@ -3,11 +3,11 @@
 use crate::staff::{Clerk, Role};
 use axum::http::HeaderName;
 use client::trust::{Office, is_login};
-use language::tr;
-use program::CliError;
-use program::log::LogSettings;
-use program::monitor::MonitorSettings;
-use program::settings::{SettingsFile, value};
+use i18n::tr;
+use runtime::CliError;
+use runtime::log::LogSettings;
+use runtime::monitor::MonitorSettings;
+use runtime::settings::{SettingsFile, value};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;

@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result};
 use client::trust::{Job, Name, Office};
-use language::tr;
+use i18n::tr;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

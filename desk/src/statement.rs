@@ -5,7 +5,7 @@ use axum::body::Body;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use client::Client;
-use language::{half, in_english, tr};
+use i18n::{half, in_english, tr};
 use ledger::Month;
 use statement::Report;
 use statement::check::CheckItem;

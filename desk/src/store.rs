@@ -7,9 +7,9 @@ use crate::item::{Item, ItemId};
 use axum::http::StatusCode;
 use client::trust::Office;
 use file::{FILE_NAME, FileResult, ItemFile};
-use language::tr;
+use i18n::tr;
 use parking_lot::Mutex;
-use program::{CliError, Exit};
+use runtime::{CliError, Exit};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -70,7 +70,7 @@ impl Store {
         let store = self.clone();
         let task = tokio::task::spawn_blocking(move || {
             let mut slot = store.file.lock();
-            let file = slot.take().map_or_else(|| language::in_english(|| store.open_file()), Ok)?;
+            let file = slot.take().map_or_else(|| i18n::in_english(|| store.open_file()), Ok)?;
             let value = work(&store, &file)?;
             *slot = Some(file);
             FileResult::Ok(value)

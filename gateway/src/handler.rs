@@ -21,10 +21,10 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use client::Client;
-use language::tr;
+use i18n::tr;
 use parking_lot::RwLock;
-use program::monitor::{PROBE_TIMEOUT, Probe};
-use program::{CliError, Exit};
+use runtime::monitor::{PROBE_TIMEOUT, Probe};
+use runtime::{CliError, Exit};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -54,7 +54,7 @@ impl Credentials {
         let certificate =
             pair.map(|(cert_file, key_file)| ServerCertificate::read(Identity { cert_file, key_file }, &[]));
         let upstream = settings.upstream_ca_file.as_deref().map(|file| tls::client_config(file, None));
-        let unusable = |why: language::Message| crate::settings::invalid(why.to_string());
+        let unusable = |why: i18n::Message| crate::settings::invalid(why.to_string());
         Ok(Credentials {
             members: Members::read(settings)?,
             certificate: certificate.transpose().map_err(unusable)?,
@@ -152,7 +152,7 @@ impl Gateway {
 
     /// Takes the institutions, secrets and certificates of the settings that `read` returns: all or none. Logs the result.
     pub fn reload(&self, read: impl FnOnce() -> Result<Settings, CliError>) {
-        let result = language::in_english(|| self.new_credentials(&read()?));
+        let result = i18n::in_english(|| self.new_credentials(&read()?));
         self.has_current_settings.store(result.is_ok(), Ordering::Relaxed);
         let credentials = match result {
             Ok(credentials) => credentials,
@@ -175,7 +175,7 @@ impl Gateway {
     /// Reads the credentials of new settings, unless these differ in something that a reload cannot change.
     fn new_credentials(&self, new: &Settings) -> Result<Credentials, CliError> {
         // These errors go only to the log, so they have no Chinese.
-        let refusal = |what: String| CliError::new(program::Exit::Usage, what);
+        let refusal = |what: String| CliError::new(runtime::Exit::Usage, what);
         if let Some(name) = self.settings.needs_restart(new) {
             return Err(refusal(format!("a change of {name} needs a restart")));
         }

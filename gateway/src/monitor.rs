@@ -3,8 +3,8 @@
 use crate::incidents;
 use crate::message::{MoneyTransaction, REVERSAL, Request};
 use crate::refusal::Refusal;
-use program::monitor::{Counters, GaugeReading, counters, encode, registry};
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use runtime::monitor::{Counters, GaugeReading, counters, encode, registry};
 use std::net::IpAddr;
 use std::time::Duration;
 

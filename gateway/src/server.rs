@@ -16,7 +16,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
-use program::monitor::{self, GaugeReading, OPEN_METRICS};
+use runtime::monitor::{self, GaugeReading, OPEN_METRICS};
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::pin::pin;

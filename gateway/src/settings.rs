@@ -4,11 +4,11 @@ use crate::message::{Charset, Quirks};
 use crate::person::PersonKey;
 use crate::signature::{FAMILIES, Family, Key};
 use axum::http::Uri;
-use language::tr;
-use program::CliError;
-use program::log::LogSettings;
-use program::monitor::MonitorSettings;
-use program::settings::{SettingsFile, given_twice, value};
+use i18n::tr;
+use runtime::CliError;
+use runtime::log::LogSettings;
+use runtime::monitor::MonitorSettings;
+use runtime::settings::{SettingsFile, given_twice, value};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::fs;
@@ -299,7 +299,7 @@ mod tests {
 
     #[test]
     fn the_example_of_the_package_shows_the_defaults() {
-        let example = include_str!("../../node/package/etc/gongji/gateway.example.toml");
+        let example = include_str!("../../packaging/etc/gongji/gateway.example.toml");
         let is_setting = |rest: &&str| rest.starts_with(|letter: char| letter.is_ascii_lowercase());
         let all = example.lines().map(|line| line.strip_prefix('#').filter(is_setting).unwrap_or(line));
         let settings = Settings::parse(&all.collect::<Vec<_>>().join("\n")).expect("settings");

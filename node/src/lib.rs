@@ -1,4 +1,4 @@
-//! A node of the ledger. Each province runs one, with the program in `node/gongji/`.
+//! A node of the ledger. Each province runs one, with the program in `cli/`.
 //!
 //! A payment passes these modules in order:
 //!
@@ -28,7 +28,7 @@
 //! * [`raft`] is the consensus. `docs/consensus.md` explains it.
 //! * [`trust`] has certificates and rights, and [`health`] the node's records about itself.
 //!
-//! The crates [`state`], [`wire`] and [`platform`] lie below all of them.
+//! The crates [`state`], [`wire`] and [`host`] lie below all of them.
 
 pub mod autopilot;
 pub mod console;
@@ -46,6 +46,6 @@ mod shared;
 pub mod tasks;
 pub mod trust;
 
-pub use {platform, state, wire};
+pub use {host, state, wire};
 
 pub use server::{Node, Settings};

@@ -27,9 +27,9 @@ use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
 use admission::AdmissionControl;
 use bytes::Bytes;
+use host::fatal::FatalSignal;
 use lanes::Lane;
 use ledger::{Answer, Senders, Stamp, codec, level};
-use platform::fatal::FatalSignal;
 use proto::counted::SHORT_MAX;
 use proto::status;
 use proto::v1::Reason;
@@ -294,7 +294,7 @@ impl Forwarder {
         let Group { lane, content, submitter, waiters } = group;
         let stamp = if self.consensus.leads() { self.consensus.stamp().await } else { None };
         let Some(stamp) = stamp else {
-            platform::spawn(async move {
+            host::spawn(async move {
                 let was_in_log = false;
                 answer_waiters(waiters, self.forward(&content, lane, submitter, was_in_log).await);
                 slot.release(begun_at);
@@ -320,7 +320,7 @@ impl Forwarder {
             }
         };
 
-        platform::spawn(async move {
+        host::spawn(async move {
             let decision = match proposal.await {
                 Ok(Ok(answers)) => {
                     self.commit_times.add(proposed_at);

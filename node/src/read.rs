@@ -6,7 +6,7 @@
 use crate::pipeline::{Pipeline, Slot};
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
-use platform::fatal::FatalSignal;
+use host::fatal::FatalSignal;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -110,7 +110,7 @@ impl ReadIndexBatcher {
                 return;
             }
             // Rounds within one task would be woken in a random order, which the simulation cannot replay.
-            platform::spawn(batcher.clone().answer(waiting, slot));
+            host::spawn(batcher.clone().answer(waiting, slot));
         }
     }
 

@@ -29,11 +29,11 @@ use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
 use client::trust::Keyring;
 use futures::future::BoxFuture;
+use host::Task;
+use host::clock::Clock;
+use host::fatal::FatalSignal;
+use host::fault::Fault;
 use parking_lot::Mutex;
-use platform::Task;
-use platform::clock::Clock;
-use platform::fatal::FatalSignal;
-use platform::fault::Fault;
 use port::{Connections, Ports};
 use proto::v1::peer_server::PeerServer;
 use recovery::Storage;
@@ -144,8 +144,7 @@ impl Node {
         let (started, has_started) = oneshot::channel::<()>();
         let keyring = starting.pool.certificate().map(|certificate| certificate.keyring());
         let connections = ports.accept(&settings, keyring, &admin_log);
-        let serving =
-            platform::spawn(connections.serve_start(starting.clone(), admin_log.clone(), has_started));
+        let serving = host::spawn(connections.serve_start(starting.clone(), admin_log.clone(), has_started));
 
         let console = settings.console.clone();
         let node = async {
@@ -160,7 +159,7 @@ impl Node {
         let node = node.await;
         drop(started);
         let connections = serving.await?;
-        platform::blocking(move || starting.files.lend_state(None)).await?;
+        host::blocking(move || starting.files.lend_state(None)).await?;
 
         let mut node = node?;
         node.serve(connections, console, admin_log);
@@ -409,7 +408,7 @@ impl Node {
         trail::sign(&self.shared).await;
         self.shared.consensus.shutdown().await;
         let state = self.shared.state.clone();
-        let checkpoint = platform::blocking(move || {
+        let checkpoint = host::blocking(move || {
             let result = state.checkpoint();
             state.close();
             result
@@ -431,7 +430,7 @@ impl Node {
             let state = self.shared.state.clone();
             // Waits for a checkpoint that is being written, because its thread must not run into
             // the next start.
-            let closed = platform::blocking(move || state.close()).await;
+            let closed = host::blocking(move || state.close()).await;
             if let Err(error) = closed {
                 tracing::warn!(%error, "the state was not closed");
             }
@@ -476,7 +475,7 @@ async fn open_data_dir(
         salvage::finish_rewrite(&dir.join("log"))?;
         Ok::<_, Fault>(data_dir)
     };
-    let data_dir = platform::blocking(open).await??;
+    let data_dir = host::blocking(open).await??;
     let pool = connect(ConnectionPool::new(node, data_dir.instance, data_dir.cluster()));
     for (moved, member) in &settings.moved {
         pool.override_address(*moved, member.clone());
@@ -487,7 +486,7 @@ async fn open_data_dir(
         progress,
         addresses,
         commit: settings.commit,
-        started: platform::clock::now(),
+        started: host::clock::now(),
     };
     Ok((data_dir, Arc::new(starting)))
 }

@@ -1,11 +1,11 @@
 //! A client that records every call in the history, and the fixture of a workload.
 
 use client::{Call, Caller, Client, Error, Outcome, Verb};
-use country::{Family, Plan, Request, transaction};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use testbed::history::{Expect, History, OpId};
 use testbed::setup::{create_families, register};
+use workload::{Family, Plan, Request, transaction};
 
 /// Areas in provinces with wide and with narrow kinship.
 pub const AREAS: [&str; 4] = ["320500", "410100", "440100", "130100"];

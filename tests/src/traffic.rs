@@ -4,10 +4,6 @@
 use crate::recorder::{FAMILIES, Fixture, Recorder};
 use client::v1::transaction::Call;
 use client::{Client, Outcome, Reason};
-use country::{
-    Family, Kind, Mix, Request, Traffic, TrafficProfile, accept, propose, reduce_quota, release, set_quota,
-    yuan,
-};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use std::sync::Arc;
@@ -16,6 +12,10 @@ use std::time::{Duration, SystemTime};
 use testbed::history::{Expect, History, OpId};
 use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
+use workload::{
+    Family, Kind, Mix, Request, Traffic, TrafficProfile, accept, propose, reduce_quota, release, set_quota,
+    yuan,
+};
 
 /// The shortest timeout of callers that wait for an answer.
 const LONG_TIMEOUT: Duration = Duration::from_secs(15);

@@ -41,7 +41,7 @@ async fn raw_call(address: &str, method: &str, message: &impl Message, deadline:
 
 fn transaction() -> Transaction {
     let area = v1::RegisterArea { area: "320500".into() };
-    country::transaction((Caller::National, Call::RegisterArea(area)))
+    workload::transaction((Caller::National, Call::RegisterArea(area)))
 }
 
 /// Submits transactions with many deadlines. Returns the number of unknown outcomes.

@@ -5,7 +5,6 @@ use client::v1::cluster_client::ClusterClient;
 use client::v1::ledger_client::LedgerClient;
 use client::v1::{BackupRequest, ReadLogRequest, Role, ServerInfoRequest, WatchRequest};
 use client::{Caller, Client};
-use country::{hospital, yuan};
 use futures::future::join_all;
 use proto::v1::PeerHeader;
 use std::future::Future;
@@ -18,6 +17,7 @@ use tests::harness::run_alone;
 use tests::program;
 use tests::scenario::Scenario;
 use tonic::Code;
+use workload::{hospital, yuan};
 
 /// The limit of open files of many services.
 const FILE_LIMIT: u64 = 1_024;

@@ -53,7 +53,7 @@ async fn channel(address: &str) -> Channel {
 }
 
 fn transaction_of(call: Call) -> Transaction {
-    country::transaction((Caller::institution(HOSPITAL), call))
+    workload::transaction((Caller::institution(HOSPITAL), call))
 }
 
 fn settle(beneficiary: &str, institution: &str, amount: &str) -> Transaction {

@@ -3,7 +3,6 @@
 
 use client::RequestId;
 use client::v1::{self, InitRequest};
-use country::hospital;
 use rustix::fs::{Mode, OFlags};
 use rustix::process::Signal;
 use serde_json::Value;
@@ -17,6 +16,7 @@ use tests::harness::{run, wait_for};
 use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
+use workload::hospital;
 
 /// Checks that an error names the problem, its location and the next command, and shows no internals.
 #[track_caller]

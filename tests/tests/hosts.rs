@@ -3,7 +3,6 @@
 //! be lost, and every node must catch up. The test also measures the bytes of a payment on the network.
 
 use client::v1::{NodeStatus, Role};
-use country::{Kind, Mix, Plan, Traffic, TrafficProfile};
 use futures::future::join_all;
 use std::ops::Range;
 use std::path::Path;
@@ -18,6 +17,7 @@ use tests::program;
 use tests::recorder::{AREAS, Recorder};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
+use workload::{Kind, Mix, Plan, Traffic, TrafficProfile};
 
 /// The timeout of a call, and of each of its attempts.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);

@@ -8,7 +8,6 @@ use client::trust::{Keyring, Name, NodeConnector, Purpose};
 use client::v1::query_client::QueryClient;
 use client::v1::{FeedRequest, ListMovementsRequest, Reason, ReconcileRequest, reconcile_request};
 use client::{Caller, Client, Keeper, Outcome};
-use country::{Family, hospital, month_of, yuan};
 use h2::RecvStream;
 use h2::client::SendRequest;
 use node::trust::issue::{self, Authority, DAY, from_now};
@@ -24,6 +23,7 @@ use tests::program;
 use tests::recorder::Fixture;
 use tonic::Status;
 use tonic::codegen::http::{Request, Response, StatusCode};
+use workload::{Family, hospital, month_of, yuan};
 
 const NODE: u64 = 32_000_001;
 /// The most memory that the node may have at any time.
@@ -210,7 +210,7 @@ fn hospitals_that_read_nothing_leave_room_for_everybody_else() {
         let busy = hospital(family.area);
         let operator = certificates.issue("operator", &["operator"]);
         let backups = back_up("save", &address, &operator).await;
-        let today = || node::wire::format_day(node::platform::clock::now().day());
+        let today = || node::wire::format_day(node::host::clock::now().day());
         let day = today();
         for _ in 0..BATCHES {
             pay(&everybody, family, BATCH_PAYMENTS).await;

@@ -2,7 +2,6 @@
 
 use client::v1::{Fitness, Insurance, NodeStatus, StatusRequest, Warning};
 use client::{Caller, Client};
-use country::yuan;
 use std::fs::File;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::history::History;
@@ -14,6 +13,7 @@ use tests::scenario::{Scenario, stream_of};
 use tests::traffic::LoadConfig;
 use tests::{bad_sector, program};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use workload::yuan;
 
 const AREA: &str = "320500";
 const PERSON: &str = "0a000000-0000-4000-8000-00000000000d";

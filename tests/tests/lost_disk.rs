@@ -3,7 +3,6 @@
 
 use client::v1::{HandOverRequest, Insurance, ServerInfoRequest};
 use client::{Caller, Client, Receipt};
-use country::yuan;
 use proto::v1::peer_client::PeerClient;
 use proto::v1::{NodeStatusRequest, PeerHeader, Promise};
 use std::fs;
@@ -16,6 +15,7 @@ use tests::corruption::copy_folder;
 use tests::harness::{run, wait_for};
 use tests::program;
 use tests::recorder::Recorder;
+use workload::yuan;
 
 const AREA: &str = "320500";
 const PERSON: &str = "0a000000-0000-4000-8000-00000000000d";

@@ -4,7 +4,6 @@ use client::v1::consistency::Level;
 use client::v1::query_client::QueryClient;
 use client::v1::{Consistency as ProtoConsistency, GetPersonRequest};
 use client::{Caller, Client, Consistency, Error, Outcome, Prepared, Reason, Receipt};
-use country::{hospital, yuan};
 use futures::future::join_all;
 use std::net::SocketAddr;
 use testbed::cluster::CONVERGE_TIMEOUT;
@@ -15,6 +14,7 @@ use tests::recorder::{AREAS, Recorder};
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
 use tonic::transport::Endpoint;
+use workload::{hospital, yuan};
 
 /// Three voters and a learner.
 fn with_learner() -> Options {

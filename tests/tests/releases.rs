@@ -149,7 +149,7 @@ fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
             let output = program::run([command, &["--addr", &address]].concat(), input.as_bytes());
             (output.code, output.stdout + &output.stderr)
         };
-        let hospital = country::hospital("410100");
+        let hospital = workload::hospital("410100");
         let number = "豫医保罚〔2026〕3号";
         let suspend = format!(
             r#"{{"caller":{{"national":{{}}}},"suspend":{{"party":{{"institution":"{hospital}"}},"reason":"SUSPENSION_REASON_OTHER","file":"{number}"}}}}"#

@@ -188,7 +188,7 @@ fn new_fields_are_kept_from_the_upgrade_on() {
         install_under_load(&mut scenario, 0, 0..3, &next_program()).await;
         let family = scenario.fixture.families[0].clone();
         let agency = family.area;
-        let shop = country::hospital(family.area);
+        let shop = workload::hospital(family.area);
         let person = uuid::Uuid::now_v7();
         let settle = |request: &RequestId, till: u32| {
             format!(

@@ -5,7 +5,7 @@ use crate::call::{Action, fen, signed_fen};
 use crate::error::{Result, unreadable};
 use crate::ledger::time_of;
 use client::v1::{BookAccount, PostingKind};
-use language::message;
+use i18n::message;
 use serde::{Deserialize, Serialize};
 use std::time::SystemTime;
 

@@ -11,7 +11,7 @@ use hyper::header::{ACCEPT, CONTENT_TYPE};
 use hyper::{Request, StatusCode};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use language::{Message, message};
+use i18n::{Message, message};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;

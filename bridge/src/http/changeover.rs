@@ -11,7 +11,7 @@ use crate::error::{BridgeError, Exit, Result};
 use crate::keeping::{AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, release, wait_for_keeping};
 use crate::request::DEBIT_WINDOW;
 use futures::{StreamExt, TryStreamExt, stream};
-use language::{message, tr};
+use i18n::{message, tr};
 use proto::amount::format_signed;
 use std::time::Duration;
 use tokio::time::sleep;

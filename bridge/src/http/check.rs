@@ -10,7 +10,7 @@ use crate::settings::{BookSettings, Settings};
 use client::RequestId;
 use client::v1::DeclineReason;
 use futures::future::join_all;
-use language::{Message, message, tr};
+use i18n::{Message, message, tr};
 use std::process::Stdio;
 
 /// The least balance of a test account, in fen.

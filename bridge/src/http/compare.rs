@@ -17,7 +17,7 @@ use crate::ledger::ledger_error;
 use client::Feed;
 use client::v1::DeclineReason;
 use futures::StreamExt;
-use language::{message, tr};
+use i18n::{message, tr};
 use proto::amount::format_signed;
 use std::time::Duration;
 use tokio::time::sleep;

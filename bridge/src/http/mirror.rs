@@ -9,7 +9,7 @@ use crate::ledger::{Ledger, ledger_error, time_of};
 use client::FeedPage;
 use client::v1::event::Kind;
 use client::v1::{FeedEvent, JoinUndone};
-use language::message;
+use i18n::message;
 use std::time::{Duration, Instant};
 
 /// The interval of commits while a list arrives.

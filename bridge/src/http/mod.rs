@@ -33,7 +33,7 @@ use crate::settings::{BookSettings, Settings};
 use bridge::Bridge;
 use changeover::Balances;
 use check::TestAccount;
-use language::message;
+use i18n::message;
 use store::Store;
 
 /// The error for a command or an option that only a book with procedures has.

@@ -7,7 +7,7 @@ use super::account::{LedgerAccount, Target};
 use super::parties::Reported;
 use super::version::Position;
 use crate::error::{BridgeError, Exit, Result};
-use language::message;
+use i18n::message;
 use redb::{Database, DatabaseError, ReadableTable, StorageError, Table, TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

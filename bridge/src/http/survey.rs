@@ -6,7 +6,7 @@ use super::parties::{Obstacle, Reported};
 use super::store::{Record, Scan, Store, TakeOver};
 use crate::error::{BridgeError, Exit, Result};
 use futures::{Stream, StreamExt, stream};
-use language::message;
+use i18n::message;
 use proto::amount::format_signed;
 use std::pin::pin;
 use std::time::Duration;

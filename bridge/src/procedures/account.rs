@@ -5,7 +5,7 @@
 use super::words::words;
 use crate::call::{Action, reason_of, reason_word};
 use client::v1::DeclineReason;
-use language::message;
+use i18n::message;
 
 words! {
     /// The reason why a call has had no answer of the book.

@@ -8,7 +8,7 @@ use super::plan::Phase;
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::LedgerStatus;
 use crate::settings::Dialect;
-use language::message;
+use i18n::message;
 use std::time::SystemTime;
 
 /// The version of the tables, and of `gongji_call`.

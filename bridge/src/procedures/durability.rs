@@ -3,7 +3,7 @@
 use super::database::Connection;
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Dialect;
-use language::{Message, message, tr};
+use i18n::{Message, message, tr};
 use std::collections::BTreeMap;
 
 fn may_lose_freeze(next: Message) -> BridgeError {

@@ -12,7 +12,7 @@ use crate::call::{Action, UNKNOWN_PERSON};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{check_ledger, ledger_error};
 use crate::settings::{DatabaseSettings, Dialect, Settings};
-use language::{message, tr};
+use i18n::{message, tr};
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt;

@@ -39,7 +39,7 @@ use crate::service::{self, print};
 use crate::settings::{DatabaseSettings, Settings};
 use changeover::StartingPoint;
 use database::Connection;
-use language::{message, tr};
+use i18n::{message, tr};
 use std::time::Duration;
 
 /// The timeout of the statements of `init`, which may index and fill large tables.

@@ -297,7 +297,7 @@ pub async fn settle(site: &mut Site) {
 pub async fn finish(site: &mut Site) {
     for family in site.families.iter().chain([&site.witness]) {
         if let Some(relation) = active_relation(&site.everybody, family).await {
-            site.everybody.done(country::release(&family.donor, &relation)).await;
+            site.everybody.done(workload::release(&family.donor, &relation)).await;
         }
     }
     let accounts = await_debited(site).await;

@@ -76,8 +76,8 @@ async fn spend_after_copy(site: &mut Site, losses: &[Loss]) -> Prepared {
     }
     site.fund_witness(QUOTA_FEN).await;
     site.proxy.disturb(&Mishap::ALL, MISHAP_RATIO);
-    let hospital = country::hospital(site.witness.area);
-    let payment = prepare(country::settle(&site.witness.beneficiary, &hospital, RESENT_FEN));
+    let hospital = workload::hospital(site.witness.area);
+    let payment = prepare(workload::settle(&site.witness.beneficiary, &hospital, RESENT_FEN));
     site.everybody.send(payment.clone()).await.expect("a payment");
     site.everybody.pay(&site.witness, FORGOTTEN_FEN).await;
     judge::await_witness(site).await;
@@ -117,8 +117,8 @@ async fn recover(site: &mut Site, losses: &[Loss], before: Account, payment: Pre
     assert_eq!(after.ledger.spent(), spent, "{after:?}");
     assert_eq!(after.is_uncovered, !is_ledger_lost, "{after:?}");
     if after.is_uncovered {
-        let hospital = country::hospital(site.witness.area);
-        let outcome = site.everybody.ask(country::settle(&site.witness.beneficiary, &hospital, 100)).await;
+        let hospital = workload::hospital(site.witness.area);
+        let outcome = site.everybody.ask(workload::settle(&site.witness.beneficiary, &hospital, 100)).await;
         let account = site.books.ledger().await[&site.witness.donor];
         assert_eq!(account.spent(), spent, "an uncovered quota has paid: {outcome:?}");
         site.contribute(&site.witness.donor, CONTRIBUTION_FEN).await;

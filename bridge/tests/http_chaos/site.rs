@@ -8,7 +8,6 @@ use crate::nation::{Everybody, Nation, application};
 use crate::province::{Running, gongji_bridge};
 use crate::until;
 use client::v1::ApplicationState;
-use country::Family;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::io::ErrorKind;
@@ -17,6 +16,7 @@ use std::sync::Arc;
 use testbed::server::Server;
 use tests::program;
 use tokio::sync::Mutex;
+use workload::Family;
 
 /// The time after which an application lapses. Some do so during a fault.
 const APPLICATION_SECONDS: u32 = 4;
@@ -186,7 +186,7 @@ impl Site {
     pub async fn fund_witness(&self, fen: u64) {
         let Family { donor, relation, .. } = &self.witness;
         until(&format!("a quota of the witness in {}", self.code), async || {
-            let made = self.everybody.done(country::set_quota(donor, relation, fen, None)).await;
+            let made = self.everybody.done(workload::set_quota(donor, relation, fen, None)).await;
             self.everybody.await_application(&application(&made)).await.state() == ApplicationState::Funded
         })
         .await;

@@ -6,7 +6,6 @@ use crate::nation::{Everybody, prepare, refund};
 use client::v1::transaction::Call;
 use client::v1::{self, set_quota::Expiry};
 use client::{Caller, Kinship, Prepared};
-use country::Family;
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -17,6 +16,7 @@ use std::time::{Duration, SystemTime};
 use tests::harness::rng;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
+use workload::Family;
 
 /// The largest amount of an application or a payment. Accounts often have less.
 const MAX_AMOUNT_FEN: u64 = 8_000;
@@ -116,7 +116,7 @@ impl Household {
                 0..3 => _ = self.pay(fen).await,
                 3..6 => self.pay_and_refund(fen).await,
                 6..8 => self.hold(fen).await,
-                8 => _ = self.everybody.ask(country::reduce_quota(donor, relation, fen / 2)).await,
+                8 => _ = self.everybody.ask(workload::reduce_quota(donor, relation, fen / 2)).await,
                 _ => self.part().await,
             }
         }
@@ -134,7 +134,7 @@ impl Household {
     }
 
     async fn part(&self) {
-        _ = self.everybody.ask(country::release(&self.family.donor, &self.family.relation)).await;
+        _ = self.everybody.ask(workload::release(&self.family.donor, &self.family.relation)).await;
     }
 
     async fn apply(&mut self) {
@@ -145,16 +145,16 @@ impl Household {
         };
         let fen = self.rng.random_range(1..MAX_AMOUNT_FEN);
         let Family { donor, relation, .. } = &self.family;
-        _ = self.everybody.ask(country::set_quota(donor, relation, fen, Some(expiry))).await;
+        _ = self.everybody.ask(workload::set_quota(donor, relation, fen, Some(expiry))).await;
     }
 
     async fn at_hospital(&self, call: Call) -> Option<client::Receipt> {
-        self.everybody.ask((Caller::institution(country::hospital(self.family.area)), call)).await.ok()
+        self.everybody.ask((Caller::institution(workload::hospital(self.family.area)), call)).await.ok()
     }
 
     async fn pay(&self, fen: u64) -> Option<client::Receipt> {
         let payment =
-            prepare(country::settle(&self.family.beneficiary, &country::hospital(self.family.area), fen));
+            prepare(workload::settle(&self.family.beneficiary, &workload::hospital(self.family.area), fen));
         self.shared.payments.lock().push(payment.clone());
         self.everybody.send(payment).await.ok()
     }
@@ -175,13 +175,13 @@ impl Household {
     async fn hold(&mut self, fen: u64) {
         let authorise = v1::AuthoriseSpend {
             beneficiary: self.family.beneficiary.clone(),
-            institution: country::hospital(self.family.area),
-            amount: country::yuan(fen).to_string(),
+            institution: workload::hospital(self.family.area),
+            amount: workload::yuan(fen).to_string(),
             ..Default::default()
         };
         let Some(held) = self.at_hospital(Call::AuthoriseSpend(authorise)).await else { return };
         let hold = held.authorised().expect("a hold").hold.clone();
-        let amount = Some(country::yuan(fen / 2).to_string());
+        let amount = Some(workload::yuan(fen / 2).to_string());
         let end = match self.rng.random_range(0..3) {
             0 => Call::ConfirmSpend(v1::ConfirmSpend { hold, amount }),
             1 => Call::VoidSpend(v1::VoidSpend { hold }),

@@ -59,17 +59,17 @@ impl Family {
         habit: Habit,
         mut rng: StdRng,
     ) -> Family {
-        let donor = country::person(&mut rng);
+        let donor = workload::person(&mut rng);
         let now = SystemTime::now();
         let requests = [
-            country::enrol(&donor, Insurance::Employee, home.area, OPENING_BALANCE_FEN.cast_unsigned(), now),
-            country::enrol(&patient.person, Insurance::Resident, away.area, 0, now),
+            workload::enrol(&donor, Insurance::Employee, home.area, OPENING_BALANCE_FEN.cast_unsigned(), now),
+            workload::enrol(&patient.person, Insurance::Resident, away.area, 0, now),
         ];
         for request in requests.concat() {
             everybody.done(request).await;
         }
         home.province.open([&donor], OPENING_BALANCE_FEN).await;
-        let hospital = country::hospital(away.area);
+        let hospital = workload::hospital(away.area);
         let till_rng = StdRng::from_rng(&mut rng);
         let mut family = Family {
             donor,
@@ -83,20 +83,20 @@ impl Family {
             rng,
         };
         family.bind().await;
-        everybody.done(country::set_quota(&family.donor, &family.relation, OPENING_QUOTA_FEN, None)).await;
+        everybody.done(workload::set_quota(&family.donor, &family.relation, OPENING_QUOTA_FEN, None)).await;
         family
     }
 
     async fn bind(&mut self) {
-        let proposed = self.everybody.done(country::propose(&self.donor, &self.donor, &self.patient)).await;
+        let proposed = self.everybody.done(workload::propose(&self.donor, &self.donor, &self.patient)).await;
         self.relation = proposed.relation().expect("a relation").into();
-        self.everybody.done(country::accept(&self.patient, &self.relation)).await;
+        self.everybody.done(workload::accept(&self.patient, &self.relation)).await;
     }
 
     /// Applies for enough quota for the bills of a round. Returns the application's id.
     async fn apply(&mut self) -> Result<String, Reason> {
         let fen = self.rng.random_range(4 * MAX_SHARE_FEN..5 * MAX_SHARE_FEN).cast_unsigned();
-        let applied = self.everybody.ask(country::set_quota(&self.donor, &self.relation, fen, None)).await?;
+        let applied = self.everybody.ask(workload::set_quota(&self.donor, &self.relation, fen, None)).await?;
         Ok(application(&applied))
     }
 
@@ -135,7 +135,7 @@ impl Family {
         let reversed = self.till.settle().await;
         let cancelled = self.till.settle().await;
         let kept = self.till.settle().await;
-        self.everybody.done(country::release(&self.donor, &self.relation)).await;
+        self.everybody.done(workload::release(&self.donor, &self.relation)).await;
 
         self.till.reverse_settlement(reversed).await;
         self.till.cancel(cancelled, Unanswered::Repeat).await;

@@ -56,7 +56,7 @@ async fn assert_donor_agrees(client: &Client, site: &Site, family: &Family) {
 pub async fn assert_books_agree(nation: &Nation, sites: &[Site], families: &[Family], release: &Release) {
     let client = &nation.everybody.client;
     for family in families {
-        nation.everybody.done(country::release(&family.donor, &family.relation)).await;
+        nation.everybody.done(workload::release(&family.donor, &family.relation)).await;
         assert_bills_agree(client, &family.till).await;
     }
     for site in sites {

@@ -36,7 +36,7 @@ pub struct Platform(Arc<Mutex<Book>>);
 /// An amount as a number of JSON.
 pub fn yuan(fen: i64) -> Value {
     let sign = if fen < 0 { "-" } else { "" };
-    format!("{sign}{}", country::yuan(fen.unsigned_abs())).parse().expect("a number")
+    format!("{sign}{}", workload::yuan(fen.unsigned_abs())).parse().expect("a number")
 }
 
 /// An amount of a message in fen.

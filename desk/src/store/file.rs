@@ -52,10 +52,10 @@ impl ItemFile {
         if let Some(owner) = transaction.open_table(OWNER)?.insert((), (FORMAT, office))? {
             let (format, owner) = owner.value();
             if format != FORMAT {
-                return Err(language::tr!("a later version of the program has written it").into());
+                return Err(i18n::tr!("a later version of the program has written it").into());
             }
             if owner != office {
-                return Err(language::tr!("it has the items of the office {owner}", owner).into());
+                return Err(i18n::tr!("it has the items of the office {owner}", owner).into());
             }
         }
         transaction.open_table(ITEMS)?;

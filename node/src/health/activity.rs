@@ -3,10 +3,10 @@
 //! The ledger keeps payments in the order of time, so they are counted when somebody asks. Each is
 //! counted once, however many consoles are open. Without a console, they cost nothing.
 
+use host::fault::Fault;
 use ledger::state::PaymentRecord;
 use ledger::{Province, Stamp, Sum};
 use parking_lot::Mutex;
-use platform::fault::Fault;
 use state::State;
 use std::collections::BTreeMap;
 

@@ -16,10 +16,10 @@ pub(crate) use signed_end::SECRET_FILE;
 pub use signed_end::{SignedEnd, end_files, latest_end_file};
 
 use client::proof::tree::{TreeHash, sha256};
+use host::clock;
+use host::fault::Fault;
 use looks::Looks;
 use parking_lot::Mutex;
-use platform::clock;
-use platform::fault::Fault;
 use serde_json::{Value, json};
 use signed_end::{ENDS_FOLDER, EarlierEnd, check_earlier_end, read_secret};
 use state::files;
@@ -220,7 +220,7 @@ fn day_file(folder: &Path, day: &str) -> PathBuf {
 }
 
 fn sync(path: &Path) -> std::io::Result<()> {
-    platform::sync_data(&File::open(path)?, path)
+    host::sync_data(&File::open(path)?, path)
 }
 
 /// Reads the file of a day that may get more lines. One with unreadable sectors is kept as evidence, and a copy takes

@@ -1,7 +1,7 @@
 //! The latencies of calls and of commits, for consoles and monitoring.
 
+use host::clock::duration_histogram;
 use parking_lot::Mutex;
-use platform::clock::duration_histogram;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue, LabelValueEncoder};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;

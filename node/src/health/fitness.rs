@@ -4,8 +4,8 @@
 //! that is pending and makes no progress for five seconds. `tasks::progress` takes the samples. Nothing here waits for
 //! the state or for a disk.
 
+use host::NodeId;
 use parking_lot::Mutex;
-use platform::NodeId;
 use proto::v1::{Fitness, Margin};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64};

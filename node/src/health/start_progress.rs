@@ -1,7 +1,7 @@
 //! The progress of a node's start, for its status, its metrics and systemd.
 
+use host::NodeId;
 use parking_lot::Mutex;
-use platform::NodeId;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use tokio::sync::watch;

@@ -7,8 +7,8 @@
 
 use crate::listener::{Budget, Origin, Permit};
 use client::trust::{Holder, Keys, random_secret};
+use host::clock;
 use parking_lot::Mutex;
-use platform::clock;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

@@ -10,7 +10,7 @@
 use super::tree_files::Extension;
 use super::{Notary, entry};
 use client::proof::tree::{self, TreeHash};
-use platform::fault::Fault;
+use host::fault::Fault;
 use state::JournalPage;
 use std::sync::Arc;
 
@@ -79,7 +79,7 @@ impl Notary {
             tree::continues((size + entries, &root), (anchor.size, &anchor.root), &proof.consistency)
                 .then_some(extension)
         };
-        let Some(extension) = platform::blocking(verify).await? else { return Ok(false) };
+        let Some(extension) = host::blocking(verify).await? else { return Ok(false) };
         let filled = self.with_tree(move |tree, notary| {
             let written = tree.files.fill(&extension).and_then(|()| tree.files.sync());
             written.map(Some).map_err(|error| Fault::io("write tree", &notary.dir, error))

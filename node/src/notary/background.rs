@@ -1,7 +1,7 @@
 //! Runs work at the lowest priority, until a caller waits for it.
 
 use futures::FutureExt;
-use platform::{TaskError, Worker};
+use host::{TaskError, Worker};
 use std::io;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -16,7 +16,7 @@ impl Background {
         let mut is_lowered = false;
         let work = move |job: Job| {
             if !is_lowered {
-                platform::lower_priority();
+                host::lower_priority();
                 is_lowered = true;
             }
             job();
@@ -53,7 +53,7 @@ impl Background {
                 () = urgent => {}
             }
         }
-        platform::blocking(move || work()).await
+        host::blocking(move || work()).await
     }
 }
 

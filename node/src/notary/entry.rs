@@ -3,8 +3,8 @@
 
 use client::proof::EntryLeaf;
 use client::proof::tree::{self, TreeHash, leaf_hash};
+use host::fault::Fault;
 use ledger::{Answer, Caller, Stamp, Transaction};
-use platform::fault::Fault;
 use state::batch::SealedTransactions;
 use state::{JournalPage, JournalRecord};
 

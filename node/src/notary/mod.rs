@@ -39,9 +39,9 @@ use background::Background;
 use client::proof::tree::{self, TreeHash};
 use client::proof::{EntryLeaf, SignedHead, TreeHead, WitnessKey, WitnessSecret, origin};
 use evidence::Evidence;
+use host::clock;
+use host::fault::Fault;
 use parking_lot::Mutex;
-use platform::clock;
-use platform::fault::Fault;
 use state::{JournalRecord, State, files};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -192,7 +192,7 @@ impl Notary {
     pub(crate) async fn close(self: &Arc<Self>) {
         let notary = self.clone();
         // If this fails, the next step fails, too.
-        platform::blocking(move || *notary.tree.lock() = None).await.ok();
+        host::blocking(move || *notary.tree.lock() = None).await.ok();
         self.size.send_replace(0);
     }
 
@@ -313,7 +313,7 @@ impl Notary {
             Some(tree) => work(tree, &notary),
             None => Ok(None),
         };
-        platform::blocking(job).await?
+        host::blocking(job).await?
     }
 
     /// Adds a page of the journal to the tree. Returns the missing entries, if other nodes must be asked
@@ -323,7 +323,7 @@ impl Notary {
         cluster: [u8; 16],
     ) -> Result<Option<MissingLeaves>, Fault> {
         let notary = self.clone();
-        let extent = platform::blocking(move || notary.ensure_open(cluster)).await??;
+        let extent = host::blocking(move || notary.ensure_open(cluster)).await??;
         let TreeExtent { first_index, size, signed } = extent;
 
         let state = self.state.clone();
@@ -403,7 +403,7 @@ impl Notary {
                 return Ok(None);
             }
             match notary.sign_new(tree, size) {
-                Err(Fault::Io { step: READ_STEP, source, .. }) if platform::is_unreadable(&source) => {
+                Err(Fault::Io { step: READ_STEP, source, .. }) if host::is_unreadable(&source) => {
                     notary.rebuild(tree, files::UNREADABLE).map(|()| None)
                 }
                 signed => Ok(Some(OwnHead { signed: signed?, key })),
@@ -488,7 +488,7 @@ impl Notary {
                     return Ok(Some(Inclusion::InHole));
                 }
                 Err(error) if error.kind() == ErrorKind::NotFound => MISSING_HASHES,
-                Err(error) if platform::is_unreadable(&error) => files::UNREADABLE,
+                Err(error) if host::is_unreadable(&error) => files::UNREADABLE,
                 Err(error) => return Err(Fault::io(READ_STEP, &notary.dir, error)),
             };
             notary.rebuild(tree, damage).map(|()| None)
@@ -505,7 +505,7 @@ impl Notary {
     ) -> Result<Option<Vec<TreeHash>>, Fault> {
         self.with_tree(move |tree, notary| match tree::consistency_path(&tree.files, old, size) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-            Err(error) if platform::is_unreadable(&error) => {
+            Err(error) if host::is_unreadable(&error) => {
                 notary.rebuild(tree, files::UNREADABLE).map(|()| None)
             }
             path => path.map(Some).map_err(|error| Fault::io(READ_STEP, &notary.dir, error)),

@@ -2,7 +2,7 @@
 
 use super::tree_files::{Tile, TileCheck};
 use super::{MISSING_HASHES, Notary, READ_STEP, SECRET_FILE, SIGNED_HEAD_FILE, WRONG_HASH};
-use platform::fault::Fault;
+use host::fault::Fault;
 use state::files;
 use std::path::Path;
 use std::sync::Arc;

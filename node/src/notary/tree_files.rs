@@ -65,7 +65,7 @@ impl Level {
 
     fn read(&self, first: u64, count: usize) -> io::Result<Vec<TreeHash>> {
         let mut bytes = vec![0; count * HASH_BYTES as usize];
-        platform::read_exact_at(&self.file, &self.path, &mut bytes, first * HASH_BYTES)?;
+        host::read_exact_at(&self.file, &self.path, &mut bytes, first * HASH_BYTES)?;
         let hashes: Vec<TreeHash> = bytes.as_chunks().0.to_vec();
         if hashes.contains(&[0; 32]) {
             let message = "this node does not have the oldest log entries";
@@ -178,7 +178,7 @@ impl TreeFiles {
         match is_intact {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(TileCheck::InHole),
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(TileCheck::Damaged),
-            Err(error) if platform::is_unreadable(&error) => Ok(TileCheck::Damaged),
+            Err(error) if host::is_unreadable(&error) => Ok(TileCheck::Damaged),
             Err(error) => Err(error),
             Ok(true) => Ok(TileCheck::Intact(HASH_BYTES * count as u64)),
             Ok(false) => Ok(TileCheck::Damaged),
@@ -205,9 +205,9 @@ impl TreeFiles {
     /// Makes all hashes durable.
     pub(super) fn sync(&self) -> io::Result<()> {
         for level in self.levels.iter().filter(|level| level.count > 0) {
-            platform::sync_data(&level.file, &level.path)?;
+            host::sync_data(&level.file, &level.path)?;
         }
-        platform::sync_all(&File::open(&self.dir)?, &self.dir)
+        host::sync_all(&File::open(&self.dir)?, &self.dir)
     }
 }
 

@@ -3,7 +3,7 @@
 
 use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
-use platform::fault::Fault;
+use host::fault::Fault;
 use proto::v1 as pb;
 use state::{DiskCheck, State, StateSettings};
 use std::path::Path;

@@ -54,9 +54,9 @@ use crate::raft::log::{LogSettings, LogStore};
 use crate::raft::types::founding_membership;
 use crate::raft::{Member, NodeId};
 use bytes::Bytes;
+use host::clock;
+use host::fault::Fault;
 use ledger::Stamp;
-use platform::clock;
-use platform::fault::Fault;
 use state::backup::{
     ArchiveHead, BackupHead, archive_head, backup_head, missing_base_fault, read_archive, restore_backup,
 };

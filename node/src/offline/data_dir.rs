@@ -11,8 +11,8 @@
 //! is opened only if the operator says so, and then the node does not vote until it has caught up.
 
 use crate::raft::types::Instance;
+use host::fault::Fault;
 use parking_lot::Mutex;
-use platform::fault::Fault;
 use state::files;
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -85,7 +85,7 @@ struct Version {
     format: u64,
     node: u64,
     instance: Instance,
-    /// The id of the file when this was written: see [`platform::file_id`].
+    /// The id of the file when this was written: see [`host::file_id`].
     recorded_file_id: String,
     /// The id of the file from which this was read. It differs in a copy.
     actual_file_id: String,
@@ -111,7 +111,7 @@ impl DataDir {
             // The mark is written first, because later starts cannot see that the directory is a copy. It is
             // written even if the file id is unchanged, which is the case after a whole disk was reverted.
             files::replace(&path.join(COPIED), b"")?;
-        } else if !platform::is_same_file(&version.recorded_file_id, &version.actual_file_id) {
+        } else if !host::is_same_file(&version.recorded_file_id, &version.actual_file_id) {
             return Err(copied_fault(path, node));
         }
         dir.rewrite_version()?;
@@ -137,7 +137,7 @@ impl DataDir {
             files::sync_dir(parent)?;
         }
         restrict_permissions(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
-        let instance = platform::random_id();
+        let instance = host::random_id();
         let cluster = Mutex::new(None);
         Ok(DataDir { path: path.to_path_buf(), node, instance, cluster, _lock: lock })
     }
@@ -217,7 +217,7 @@ impl DataDir {
         files::replace_with(&self.path.join(VERSION), |file| {
             let instance = Uuid::from_bytes(self.instance).simple();
             let mut text = format!("format {FORMAT}\nnode {}\ninstance {instance}\n", self.node);
-            text += &format!("file {}\n", platform::file_id(file)?);
+            text += &format!("file {}\n", host::file_id(file)?);
             if let Some(cluster) = cluster {
                 text += &format!("cluster {}\n", Uuid::from_bytes(cluster));
             }
@@ -285,7 +285,7 @@ fn read_with_file_id(path: &Path) -> io::Result<(Vec<u8>, String)> {
     let mut file = File::open(path)?;
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;
-    Ok((bytes, platform::file_id(&file)?))
+    Ok((bytes, host::file_id(&file)?))
 }
 
 fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
@@ -296,7 +296,7 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     let (bytes, actual_file_id) = match read_with_file_id(path) {
         Ok(read) => read,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) if platform::is_unreadable(&error) => return Err(damaged(files::UNREADABLE)),
+        Err(error) if host::is_unreadable(&error) => return Err(damaged(files::UNREADABLE)),
         Err(error) => return Err(Fault::io("read VERSION", path, error)),
     };
 

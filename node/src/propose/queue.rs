@@ -220,9 +220,9 @@ impl Batcher {
 mod tests {
     use super::*;
     use Submitter::{Local, Peer};
+    use host::clock;
     use ledger::rules::Tick;
     use ledger::{Caller, Stamp};
-    use platform::clock;
 
     /// Queues submissions, each given as `(submitter, number of transactions)`, and returns the resulting groups. The
     /// callers whose numbers are in `abandoned` have given up.

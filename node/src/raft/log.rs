@@ -31,15 +31,15 @@ use super::entry_format::entry_size;
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
 use group_commit::GroupCommit;
+use host::SyncCallback;
+use host::clock::duration_histogram;
+use host::fault::Fault;
 use ledger::codec;
 use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{EntryPayload, LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
 use page_cache::PageCacheAdvisor;
 use parking_lot::{Mutex, RwLock};
-use platform::SyncCallback;
-use platform::clock::duration_histogram;
-use platform::fault::Fault;
 use progress::LogProgress;
 use prometheus_client::metrics::histogram::Histogram;
 use raft_log::api::raft_log_writer::RaftLogWriter;
@@ -217,7 +217,7 @@ impl LogStore {
                 Some(number) => io::Error::from_raw_os_error(number),
                 None => io::Error::new(e.kind(), e.to_string()),
             };
-            let is_unreadable = platform::is_unreadable(&copy);
+            let is_unreadable = host::is_unreadable(&copy);
             let source = if is_unreadable { io::Error::new(io::ErrorKind::InvalidData, copy) } else { copy };
             *self.fault.lock() = Some(fault_of(&self.folder, source));
         })
@@ -250,7 +250,7 @@ impl LogStore {
             Some(group) => group.take_along(on_flushed),
             None => on_flushed,
         };
-        platform::sync_log(
+        host::sync_log(
             &self.folder,
             |synced| write(log, synced),
             || Ok(()),
@@ -407,9 +407,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
         // The new copy is synced beside the log, but it must not replace the old one before the log has the vote.
         let copy = self.vote_copy.clone();
-        let staged = platform::blocking(move || copy.stage(vote)).await?.map_err(io::Error::other)?;
+        let staged = host::blocking(move || copy.stage(vote)).await?.map_err(io::Error::other)?;
         synced.await.map_err(io::Error::other)??;
-        platform::blocking(move || staged.commit()).await?.map_err(io::Error::other)?;
+        host::blocking(move || staged.commit()).await?.map_err(io::Error::other)?;
 
         self.progress.unsynced_vote.send_replace(None);
         *self.progress.vote_sync_time.lock() = started.elapsed();
@@ -505,7 +505,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                     tracing::error!(%error, "the log's purge was not synced");
                 }
             };
-            platform::sync_log(&self.folder, |synced| write(log, synced), remove, Box::new(on_flushed))?;
+            host::sync_log(&self.folder, |synced| write(log, synced), remove, Box::new(on_flushed))?;
         }
         Ok(())
     }

@@ -17,8 +17,8 @@ use super::log::salvage::{NewLog, Run, Salvage};
 use super::transport::ConnectionPool;
 use super::types::{Member, NodeId, StoredMembership};
 use crate::health::start_progress::{Phase, StartProgress};
+use host::fault::Fault;
 use peers::{Loan, PeerLog, Refusal};
-use platform::fault::Fault;
 use state::{Applied, LogId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -258,8 +258,7 @@ impl<'a> LogRepair<'a> {
                 continue;
             }
             let log = self.log.clone();
-            self.borrowed
-                .push(platform::blocking(move || log.store_borrowed(run.previous, run.entries)).await??);
+            self.borrowed.push(host::blocking(move || log.store_borrowed(run.previous, run.entries)).await??);
         }
         Ok(())
     }

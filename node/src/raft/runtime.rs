@@ -1,11 +1,11 @@
-//! The async runtime for openraft: tokio, with tasks and random numbers from [`platform`].
+//! The async runtime for openraft: tokio, with tasks and random numbers from [`host`].
 
 use futures::FutureExt;
+use host::{Task, TaskError};
 use openraft::OptionalSend;
 use openraft::impls::TokioRuntime;
 use openraft::rt::AsyncRuntime;
 use openraft::rt::deterministic_rng::DeterministicRng;
-use platform::{Task, TaskError};
 use std::future::Future;
 use std::io;
 use std::time::Duration;
@@ -34,7 +34,7 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        platform::spawn(future)
+        host::spawn(future)
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {
@@ -69,7 +69,7 @@ impl AsyncRuntime for Runtime {
     /// Creates a generator for election timeouts, which are rarely needed.
     fn thread_rng() -> Self::ThreadLocalRng {
         let rng = async { Seeded::thread_rng() };
-        Seeded::scope(platform::random(), rng)
+        Seeded::scope(host::random(), rng)
             .now_or_never()
             .expect("the future has no await, so it is ready at once")
     }
@@ -95,6 +95,6 @@ impl AsyncRuntime for Runtime {
         F: FnOnce() -> T + Send + 'static,
         T: Send + 'static,
     {
-        Ok(platform::blocking(work).await?)
+        Ok(host::blocking(work).await?)
     }
 }

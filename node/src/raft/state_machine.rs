@@ -3,10 +3,10 @@
 use super::transport::ConnectionPool;
 use super::types::{self, MembershipRecord, RaftLogId, SnapshotMeta, StoredMembership, TypeConfig};
 use futures::{Stream, TryStreamExt};
+use host::fault::Fault;
 use ledger::codec;
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
-use platform::fault::Fault;
 use state::batch::Answers;
 use state::{Entry, Snapshot, State};
 use std::io;
@@ -66,7 +66,7 @@ pub(super) fn to_raft_snapshot(snapshot: Snapshot) -> io::Result<RaftSnapshot> {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Fault> + Send + 'static,
 ) -> io::Result<T> {
-    platform::blocking(work).await?.map_err(io::Error::other)
+    host::blocking(work).await?.map_err(io::Error::other)
 }
 
 /// Builds a snapshot while further entries are applied.

@@ -11,7 +11,7 @@ use state::batch::{Answers, Batch};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-pub use platform::NodeId;
+pub use host::NodeId;
 
 /// openraft's type configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,7 +10,7 @@ use crate::shared::Addresses;
 use client::trust::{Audience, Keyring};
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::future::pending;
 use std::io;
 use std::net::SocketAddr;

@@ -14,7 +14,7 @@ use crate::raft::salvage::{self, NewLog, Salvage};
 use crate::raft::{Member, NodeId, load_members, members_of};
 use crate::service::peer::fetch_parts;
 use crate::service::starting::StartingNode;
-use platform::fault::Fault;
+use host::fault::Fault;
 use proto::status;
 use proto::v1::Reason;
 use state::{Applied, Snapshot, State, StateSettings};
@@ -130,7 +130,7 @@ impl Opener {
         work: impl FnOnce(&Opener) -> Result<T, Fault> + Send + 'static,
     ) -> Result<T, Fault> {
         let opener = self.clone();
-        platform::blocking(move || work(&opener)).await?
+        host::blocking(move || work(&opener)).await?
     }
 
     /// Opens the state, and lends it to the peers.

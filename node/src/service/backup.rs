@@ -6,8 +6,8 @@ use super::{check_free_space, fault_status, task_status};
 use crate::listener::{Budget, Origin, Permit};
 use crate::shared::Shared;
 use futures::stream::BoxStream;
+use host::clock;
 use parking_lot::Mutex;
-use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::State;
@@ -54,7 +54,7 @@ async fn send_backup(
     let node = shared.pool.node();
     // The work continues even if its client has gone, so it holds the permit.
     let open = move || write_backup(&state, since, cluster, node).map(|backup| (Box::new(backup), permit));
-    let mut opening = pin!(platform::blocking(open));
+    let mut opening = pin!(host::blocking(open));
     let (mut backup, _permit) = loop {
         match timeout(KEEP_ALIVE_INTERVAL, &mut opening).await {
             Ok(opened) => break opened.map_err(task_status)??,
@@ -63,7 +63,7 @@ async fn send_backup(
     };
     let total_bytes = backup.bytes();
     loop {
-        let read = platform::blocking(move || backup.next_chunk().map(|chunk| (backup, chunk)));
+        let read = host::blocking(move || backup.next_chunk().map(|chunk| (backup, chunk)));
         let chunk;
         (backup, chunk) = read.await.map_err(task_status)?.map_err(fault_status)?;
         let Some(chunk) = chunk else { break };

@@ -77,7 +77,7 @@ where
         produce(AnswerSender { messages: sender.clone(), budget: budget.clone(), origin, kind, buffer });
     let receiver = Arc::new(Mutex::new(receiver));
     let unread = Arc::downgrade(&receiver);
-    platform::spawn(async move {
+    host::spawn(async move {
         let _permit = permit;
         let Err(status) = produced.await else { return };
         if status::reason_of(&status) != Some(Reason::AnswerLate) {

@@ -92,8 +92,8 @@ use crate::shared::Shared;
 use crate::trust::seal::SealCheck;
 use ::ledger::rules::ActivateRules;
 use ::ledger::{Call, Caller, Transaction, needs_signature};
-use platform::TaskError;
-use platform::fault::Fault;
+use host::TaskError;
+use host::fault::Fault;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::batch::SealedTransactions;
@@ -227,7 +227,7 @@ impl Shared {
         convert: impl FnOnce(&State, JournalPage) -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
         let state = self.state.clone();
-        let read = platform::blocking(move || {
+        let read = host::blocking(move || {
             let page = state.journal_read(from, max_bytes).map_err(fault_status)?;
             if let Some((_, missing)) = page.missing {
                 let oldest = (missing + 1).to_string();

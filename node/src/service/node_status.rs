@@ -9,7 +9,7 @@ use crate::raft::{Member, NodeId};
 use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
 use crate::tasks::survey;
 use crate::trust::identity::province_code;
-use platform::clock;
+use host::clock;
 use proto::v1 as pb;
 use state::DIGEST_HISTORY_LEN;
 use std::collections::{BTreeMap, BTreeSet};

@@ -27,8 +27,8 @@ use crate::trust::identity::Identity;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::BoxStream;
+use host::clock;
 use ledger::{Senders, codec};
-use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use receive_snapshot::receive_path;
@@ -312,7 +312,7 @@ impl pb::peer_server::Peer for PeerService {
         let sender = self.check_member(&identity, request.header.as_ref())?;
         let state = self.shared.state.clone();
         let max_bytes = request.most_bytes.min(MAX_RESPONSE_BYTES) as usize;
-        let records = platform::blocking(move || state.journal_bytes_for_peer(request.from, max_bytes))
+        let records = host::blocking(move || state.journal_bytes_for_peer(request.from, max_bytes))
             .await
             .map_err(task_status)?;
         Ok(Response::new(pb::GetRecordsResponse {
@@ -330,7 +330,7 @@ impl pb::peer_server::Peer for PeerService {
         let consensus = self.shared.consensus.clone();
         let term = consensus.term();
         let is_confirmed = consensus.leads() && consensus.read_index().await.is_ok();
-        let described = platform::blocking(move || consensus.describe_log()).await.map_err(task_status)?;
+        let described = host::blocking(move || consensus.describe_log()).await.map_err(task_status)?;
         let leads = is_confirmed && self.shared.consensus.leads() && self.shared.consensus.term() == term;
         Ok(Response::new(pb::DescribeLogResponse { header: Some(sender.reply_header), leads, ..described }))
     }
@@ -340,7 +340,7 @@ impl pb::peer_server::Peer for PeerService {
         let sender = self.check_member(&identity, request.header.as_ref())?;
         let consensus = self.shared.consensus.clone();
         let read = move || consensus.lend_entries(request.first..=request.last);
-        let lent = platform::blocking(read).await.map_err(task_status)?;
+        let lent = host::blocking(read).await.map_err(task_status)?;
         Ok(Response::new(pb::GetEntriesResponse { header: Some(sender.reply_header), ..lent }))
     }
 

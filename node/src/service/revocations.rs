@@ -24,7 +24,7 @@ impl Shared {
         let shared = self.clone();
         let address = self.pool.resolve(node, member).peer;
         let request = pb::RevocationListsRequest { header: Some(self.pool.header(node, member)) };
-        platform::spawn(async move {
+        host::spawn(async move {
             let fetch = async {
                 let client = shared.pool.client_at(node, address, TrafficClass::Control);
                 let client = client.map_err(|error| error.to_string())?;
@@ -33,7 +33,7 @@ impl Shared {
                 let response = response.map_err(|elapsed| elapsed.to_string())?;
                 let lists = response.map_err(|status| status.message().to_owned())?.into_inner().lists;
 
-                let stored = platform::blocking(move || certificate.store_newer_lists(&lists)).await;
+                let stored = host::blocking(move || certificate.store_newer_lists(&lists)).await;
                 stored.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
             };
             match fetch.await {

@@ -6,7 +6,7 @@
 mod sources;
 
 use crate::shared::{Shared, until_stop};
-use platform::fault::Fault;
+use host::fault::Fault;
 use sources::Sources;
 use state::{Gap, WantedGap};
 use std::sync::Arc;
@@ -115,14 +115,14 @@ impl Backfill<'_> {
     /// Writes one file with the first entries of a range. Returns false if no node has sent any.
     async fn fill_file(&mut self, sources: &mut Sources<'_>, range: Gap) -> Result<bool, Fault> {
         let state = self.shared.state.clone();
-        let mut writer = platform::blocking(move || state.begin_backfill(range.first)).await??;
+        let mut writer = host::blocking(move || state.begin_backfill(range.first)).await??;
         let mut bytes = 0;
         loop {
             let started = Instant::now();
             let rest = Gap { first: writer.next_index(), ..range };
             let Some(records) = sources.fetch(rest, writer.room().clamp(1, PAGE_BYTES)).await? else { break };
             let page_bytes = records.stored_bytes();
-            writer = platform::blocking(move || writer.append(&records).map(|()| writer)).await??;
+            writer = host::blocking(move || writer.append(&records).map(|()| writer)).await??;
             bytes += page_bytes;
             self.shared.backfilled_bytes.fetch_add(page_bytes, Ordering::Relaxed);
             sleep(rest_after(page_bytes, started.elapsed())).await;
@@ -132,7 +132,7 @@ impl Backfill<'_> {
         }
 
         let next = writer.next_index();
-        platform::blocking(move || writer.finish()).await??;
+        host::blocking(move || writer.finish()).await??;
         if next == range.first {
             return Ok(false);
         }
@@ -152,7 +152,7 @@ fn has_free_space(shared: &Shared) -> bool {
     let is_short = |disk: rustix::fs::StatVfs| {
         disk.f_bavail < (RESERVED_BYTES / disk.f_frsize.max(1)).min(disk.f_blocks / 10)
     };
-    platform::is_simulated() || !rustix::fs::statvfs(shared.state.dir()).is_ok_and(is_short)
+    host::is_simulated() || !rustix::fs::statvfs(shared.state.dir()).is_ok_and(is_short)
 }
 
 impl Shared {

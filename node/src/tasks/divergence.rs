@@ -5,8 +5,8 @@
 //! another digest, this node is wrong.
 
 use crate::shared::{Shared, StatusDetail};
+use host::fault::Fault;
 use ledger::Stamp;
-use platform::fault::Fault;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -14,7 +14,7 @@ use crate::shared::{Shared, until_stop};
 use bytes::Bytes;
 use client::proof::tree::TreeHash;
 use client::proof::{SignedHead, WitnessKey, WitnessPolicy};
-use platform::fault::Fault;
+use host::fault::Fault;
 use proto::v1 as pb;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -8,8 +8,8 @@
 
 use crate::offline::data_dir::{DataDir, replacement_hint};
 use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
-use platform::cause;
-use platform::fault::Fault;
+use host::cause;
+use host::fault::Fault;
 use proto::status;
 use proto::v1::Reason;
 use std::convert::Infallible;
@@ -90,7 +90,7 @@ async fn catch_up(shared: &Arc<Shared>) {
 async fn with_data_dir(shared: &Arc<Shared>, change: fn(&DataDir) -> Result<(), Fault>) {
     let cloned = shared.clone();
     let change = move || cloned.data_dir.lock().as_ref().map_or(Ok(()), change);
-    if let Err(fault) = platform::blocking(change).await.unwrap_or_else(|error| Err(error.into())) {
+    if let Err(fault) = host::blocking(change).await.unwrap_or_else(|error| Err(error.into())) {
         tracing::warn!(%fault, "the data directory is not marked");
     }
 }

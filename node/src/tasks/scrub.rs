@@ -7,8 +7,8 @@ use crate::health::fitness;
 use crate::health::scrub_status::ScrubTarget;
 use crate::raft::save_members;
 use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail, until_stop};
-use platform::clock;
-use platform::fault::Fault;
+use host::clock;
+use host::fault::Fault;
 use state::{RepairRequest, ScrubStep, StateScrub};
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -50,9 +50,9 @@ async fn scrub_periodically(shared: &Arc<Shared>, round: Duration) -> Infallible
     loop {
         let started = Instant::now();
         let cloned = shared.clone();
-        let mut targets = platform::blocking(move || all_targets(&cloned)).await.unwrap_or_default();
+        let mut targets = host::blocking(move || all_targets(&cloned)).await.unwrap_or_default();
         // The round begins anywhere, so that a node that is often restarted still gets to all files.
-        let first = platform::random() as usize % targets.len().max(1);
+        let first = host::random() as usize % targets.len().max(1);
         targets.rotate_left(first);
 
         let total = targets.iter().map(|(_, bytes)| bytes).sum::<u64>().max(1);
@@ -202,7 +202,7 @@ impl<'a> Scrubber<'a> {
                         let state = state.clone();
                         let target = target.clone();
                         let damage = damage.clone();
-                        platform::blocking(move || state.stop_for_rebuild(&target, damage)).await?;
+                        host::blocking(move || state.stop_for_rebuild(&target, damage)).await?;
                     }
                     return Err(damage);
                 }
@@ -266,7 +266,7 @@ impl<'a> Scrubber<'a> {
         let damage = loop {
             let consensus = self.shared.consensus.clone();
             let file = path.to_path_buf();
-            match platform::blocking(move || consensus.check_log(&file, offset)).await? {
+            match host::blocking(move || consensus.check_log(&file, offset)).await? {
                 Ok(Some(next)) => {
                     self.throttle(next - offset).await;
                     offset = next;
@@ -296,7 +296,7 @@ impl<'a> Scrubber<'a> {
     /// Writes `VERSION`, `VOTE` and `MEMBERS` again if they are damaged or outdated.
     async fn scrub_identity(&mut self) -> Result<(), Fault> {
         let shared = self.shared.clone();
-        platform::blocking(move || repair_identity_files(&shared)).await?
+        host::blocking(move || repair_identity_files(&shared)).await?
     }
 }
 
@@ -323,5 +323,5 @@ async fn on_disk<T: Send + 'static>(
     work: impl FnOnce(&mut StateScrub) -> Result<T, Fault> + Send + 'static,
 ) -> Result<T, Fault> {
     let scrub = scrub.clone();
-    platform::blocking(move || work(&mut scrub.lock())).await?
+    host::blocking(move || work(&mut scrub.lock())).await?
 }

@@ -38,7 +38,7 @@ impl Shared {
                 *shared.surveys.last.lock() = survey;
                 drop(guard);
             };
-            if let Err(ended) = platform::blocking(take).await {
+            if let Err(ended) = host::blocking(take).await {
                 tracing::warn!(%ended, "the status of this node is not up to date");
             }
         };

@@ -4,9 +4,9 @@
 //! puts a tick into the log, and each node removes what has expired when it applies the tick.
 
 use crate::shared::Shared;
+use host::clock::unsigned_transaction;
 use ledger::rules::Tick;
 use ledger::{Call, Caller, Outcome, Reference, Sender, Stamp, State};
-use platform::clock::unsigned_transaction;
 use state::batch::SealedTransactions;
 use std::sync::Arc;
 use std::time::Duration;

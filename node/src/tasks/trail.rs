@@ -2,7 +2,7 @@
 
 use crate::shared::{Shared, until_stop};
 use client::proof::origin;
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -33,7 +33,7 @@ pub(crate) async fn sign(shared: &Shared) -> Duration {
         return KEY_INTERVAL;
     };
     let node = shared.pool.node();
-    let signed = platform::blocking(move || log.sign_end(&origin(&wire::cluster_to_proto(cluster)), node));
+    let signed = host::blocking(move || log.sign_end(&origin(&wire::cluster_to_proto(cluster)), node));
     match signed.await.unwrap_or_else(|error| Err(Fault::from(error))) {
         Ok(true) => SIGN_INTERVAL,
         Ok(false) => KEY_INTERVAL,

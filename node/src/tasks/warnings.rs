@@ -5,7 +5,7 @@
 use crate::health::last_survey::RaisedWarning;
 use crate::raft::clocks;
 use crate::shared::Shared;
-use platform::cause;
+use host::cause;
 use proto::v1::Warning;
 use std::time::Duration;
 

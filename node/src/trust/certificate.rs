@@ -8,9 +8,9 @@
 use bytes::Bytes;
 use client::proof::tree::sha256;
 use client::trust::{CertificateRefused, Holder, Keyring, Keys, Name, NodeConnector, Purpose};
+use host::NodeId;
+use host::fault::Fault;
 use parking_lot::Mutex;
-use platform::NodeId;
-use platform::fault::Fault;
 use state::files;
 use std::collections::{BTreeMap, HashMap};
 use std::fs;

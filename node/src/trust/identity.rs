@@ -8,9 +8,9 @@
 
 use client::trust::Name::{Agency, Auditor, Institution, National, Operator, Platform, Province};
 use client::trust::{Holder, Job, Name, Office};
+use host::NodeId;
+use host::clock;
 use ledger::{Caller, Transaction};
-use platform::NodeId;
-use platform::clock;
 use proto::status;
 use proto::v1::Reason;
 use std::fmt;

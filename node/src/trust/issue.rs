@@ -6,7 +6,7 @@
 
 use client::proof::tree::sha256;
 use client::trust::Name;
-use platform::clock;
+use host::clock;
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, DnType, ExtendedKeyUsagePurpose,
     IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData,

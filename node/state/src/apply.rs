@@ -6,9 +6,9 @@ use crate::batch::{Answers, Batch};
 use crate::inner::Inner;
 use crate::settings::MemoryPressure;
 use crate::{Entry, JournalRecord, State};
+use host::fault::Fault;
 use ledger::rules::ActivateRules;
 use ledger::{At, Call, Transaction};
-use platform::fault::Fault;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -101,7 +101,7 @@ impl Inner {
     /// True if applying must slow down, so that the running checkpoint can catch up and free memory.
     fn needs_backpressure(&self) -> bool {
         let pressure = *self.memory_pressure.lock();
-        pressure == MemoryPressure::Critical && self.writing.is_locked() && !platform::is_simulated()
+        pressure == MemoryPressure::Critical && self.writing.is_locked() && !host::is_simulated()
     }
 }
 

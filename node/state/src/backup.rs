@@ -17,10 +17,10 @@ use crate::recovery::{build_generation, create_folders, make_current};
 use crate::snapshot::source::PartSource;
 use crate::store::parts::END_NAME;
 use crate::{Applied, LogId, Snapshot, StateSettings, files, snapshot};
+use host::fault::Fault;
 use ledger::Stamp;
 use ledger::digest::Digest;
 use ledger::state::LEDGER_TABLE;
-use platform::fault::Fault;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fs::File;
@@ -143,7 +143,7 @@ impl BackupStream {
         if !snapshot.path.is_dir() {
             return BackupStream::with_header(&snapshot.path, encode_header(BACKUP_MAGIC, &to_json(&head)));
         }
-        let path = snapshot.path.with_extension(format!("{:x}.tmp", platform::random()));
+        let path = snapshot.path.with_extension(format!("{:x}.tmp", host::random()));
         let opened = match base_index(snapshot, since) {
             None => BackupStream::write_full(snapshot, &head, &path),
             Some(base) => BackupStream::write_changes(snapshot, base, head, &path),

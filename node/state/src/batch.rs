@@ -196,7 +196,7 @@ mod tests {
     #[test]
     fn senders_stay_with_their_transactions_and_take_few_bytes() {
         let sender = |name| Sender::named(Reference::new(name).expect("a name"));
-        let tick = platform::clock::unsigned_transaction(Stamp(1), Caller::Node, Call::Tick(Tick));
+        let tick = host::clock::unsigned_transaction(Stamp(1), Caller::Node, Call::Tick(Tick));
         let ticks = |count| SealedTransactions::from(vec![tick.clone(); count]);
         let mut content = ticks(1);
         content.append(ticks(2).sent_by(sender("gateway/41")));

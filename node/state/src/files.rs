@@ -2,7 +2,7 @@
 
 pub(crate) mod container;
 
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
@@ -15,9 +15,7 @@ pub(crate) const SECTOR_BYTES: usize = 4 << 10;
 
 /// Syncs a folder. Without this, new and renamed files may be lost in a power failure.
 pub fn sync_dir(dir: &Path) -> Result<(), Fault> {
-    File::open(dir)
-        .and_then(|file| platform::sync_all(&file, dir))
-        .map_err(|e| Fault::io("sync folder", dir, e))
+    File::open(dir).and_then(|file| host::sync_all(&file, dir)).map_err(|e| Fault::io("sync folder", dir, e))
 }
 
 /// Creates a folder, and makes its entry in the parent durable.
@@ -57,7 +55,7 @@ fn create_synced<T: AsRef<[u8]>>(path: &Path, text: impl FnOnce(&File) -> io::Re
     let mut file = File::create(path)?;
     let text = text(&file)?;
     file.write_all(text.as_ref())?;
-    platform::sync_all(&file, path)
+    host::sync_all(&file, path)
 }
 
 /// Writes bytes over damaged ones, durably. Other bytes of an unreadable block become zeros, which their readers
@@ -65,7 +63,7 @@ fn create_synced<T: AsRef<[u8]>>(path: &Path, text: impl FnOnce(&File) -> io::Re
 pub fn overwrite(path: &Path, offset: u64, bytes: &[u8]) -> Result<(), Fault> {
     let last = offset + (bytes.len() as u64).saturating_sub(1);
     let written = change_in_place(path, &[offset, last], |file| file.write_all_at(bytes, offset));
-    written.and_then(|file| platform::sync_data(&file, path)).map_err(|e| Fault::io("write file", path, e))
+    written.and_then(|file| host::sync_data(&file, path)).map_err(|e| Fault::io("write file", path, e))
 }
 
 /// Changes a file. If the system cannot read a block at one of the `edges` of the change, that block is discarded, and
@@ -77,9 +75,9 @@ pub(crate) fn change_in_place(
 ) -> io::Result<File> {
     let file = File::options().read(true).write(true).open(path)?;
     match change(&file) {
-        Err(error) if platform::is_unreadable(&error) => {
+        Err(error) if host::is_unreadable(&error) => {
             for edge in edges {
-                platform::discard_if_unreadable(&file, path, *edge)?;
+                host::discard_if_unreadable(&file, path, *edge)?;
             }
             change(&file)?;
         }
@@ -116,10 +114,10 @@ pub fn hard_link(file: &Path, link: &Path) -> Result<(), Fault> {
 /// A file with an unreadable sector has lost its content, and reads as empty. No reader accepts that, so each deals
 /// with it as with any other damage.
 pub fn read(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
-    match platform::check_readable(path, 0..u64::MAX).and_then(|()| fs::read(path)) {
+    match host::check_readable(path, 0..u64::MAX).and_then(|()| fs::read(path)) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) if platform::is_unreadable(&error) => {
+        Err(error) if host::is_unreadable(&error) => {
             tracing::warn!(path = %path.display(), %error, "{UNREADABLE}");
             Ok(Some(Vec::new()))
         }
@@ -139,7 +137,7 @@ pub struct SalvagedFile {
 /// question marks.
 pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
     match fs::read(path) {
-        Err(error) if platform::is_unreadable(&error) => {}
+        Err(error) if host::is_unreadable(&error) => {}
         read => return read.map(|bytes| SalvagedFile { bytes, has_lost_bytes: false }),
     }
     let file = File::open(path)?;
@@ -147,7 +145,7 @@ pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
     let mut has_lost_bytes = false;
     for (number, sector) in bytes.chunks_mut(SECTOR_BYTES).enumerate() {
         match file.read_exact_at(sector, (number * SECTOR_BYTES) as u64) {
-            Err(error) if platform::is_unreadable(&error) => {
+            Err(error) if host::is_unreadable(&error) => {
                 sector.fill(b'?');
                 sector[sector.len() - 1] = b'\n';
                 has_lost_bytes = true;
@@ -160,7 +158,7 @@ pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
 
 /// The fault for a read that has failed. An unreadable sector is damage, for which `damaged` makes the fault.
 pub fn read_fault(path: &Path, error: io::Error, damaged: impl FnOnce(&str) -> Fault) -> Fault {
-    if platform::is_unreadable(&error) { damaged(UNREADABLE) } else { Fault::io("read file", path, error) }
+    if host::is_unreadable(&error) { damaged(UNREADABLE) } else { Fault::io("read file", path, error) }
 }
 
 /// Removes a file, if it exists.
@@ -193,7 +191,7 @@ pub fn sync_tree(dir: &Path) -> Result<(), Fault> {
     for (_, path) in list(dir)? {
         let synced = fs::symlink_metadata(&path).and_then(|metadata| {
             if !metadata.is_dir() {
-                platform::sync_data(&File::open(&path)?, &path)?;
+                host::sync_data(&File::open(&path)?, &path)?;
             }
             Ok(metadata)
         });

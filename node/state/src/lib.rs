@@ -73,13 +73,13 @@ pub use store::parts::{Parts, verify_part};
 
 use batch::Batch;
 use checkpoint::checkpoint_on_request;
+use host::Worker;
+use host::clock::duration_histogram;
+use host::fault::Fault;
 use inner::{CheckpointState, EntryDigest, Inner, Memory};
 use journal::Journal;
 use ledger::Stamp;
 use parking_lot::{Mutex, RwLock};
-use platform::Worker;
-use platform::clock::duration_histogram;
-use platform::fault::Fault;
 use poison::{Poison, Progress};
 use prometheus_client::metrics::histogram::Histogram;
 use recovery::Generation;

@@ -1,8 +1,8 @@
 //! Poisons a state with its first fault, turns panics into faults, and detects a checkpoint that has stalled.
 
+use host::TaskError;
+use host::fault::Fault;
 use parking_lot::Mutex;
-use platform::TaskError;
-use platform::fault::Fault;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;

@@ -9,9 +9,9 @@ pub(crate) mod view;
 
 use crate::inner::Memory;
 use crate::{Applied, State};
+use host::fault::Fault;
 use ledger::{At, Outcome, Stamp, Transaction};
 use parking_lot::{RwLockReadGuard, RwLockWriteGuard};
-use platform::fault::Fault;
 use std::ops::Deref;
 
 /// A read lock on the ledger at the applied index.

@@ -18,7 +18,7 @@ use crate::store::Store;
 use crate::store::manifest::Manifest;
 use crate::store::reader::CheckpointReader;
 use crate::{Applied, StateSettings, Steps, files};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -279,7 +279,7 @@ fn open_with_watchdog(
         let progress = progress.clone();
         let settings = settings.clone();
         let poison = poison.clone();
-        platform::start_thread("open-state", move || {
+        host::start_thread("open-state", move || {
             open_generation(&folder, number, &settings, &poison, &progress)
         })
     };

@@ -11,11 +11,11 @@
 
 pub(crate) mod scrub;
 
+use host::clock;
+use host::fault::Fault;
 use ledger::Stamp;
 use ledger::digest::Digest;
 use parking_lot::Mutex;
-use platform::clock;
-use platform::fault::Fault;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 

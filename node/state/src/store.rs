@@ -31,11 +31,11 @@ use crate::store::keys::KeyStore;
 use crate::store::manifest::Manifest;
 use crate::store::parts::{END_NAME, PAGES_MAGIC, Page, Parts, Summary, file_name};
 use crate::{Applied, Steps};
+use host::fault::Fault;
+use host::{KvChange, KvStore, KvVisitor};
 use ledger::codec;
 use ledger::state::LEDGER_TABLE;
 use parking_lot::RwLock;
-use platform::fault::Fault;
-use platform::{KvChange, KvStore, KvVisitor};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -104,7 +104,7 @@ impl Store {
             files::make_dir(&dir.join(folder))?;
         }
         let index_dir = dir.join("index");
-        let index = platform::open_kv_store(&index_dir, || SledStore::open(&index_dir, cache_bytes))?;
+        let index = host::open_kv_store(&index_dir, || SledStore::open(&index_dir, cache_bytes))?;
         let keys = KeyStore::open(&dir.join("keys"))?;
         let parts = Arc::new(Parts::empty(dir, REBUILD_HINT)).into();
         Ok(Store {
@@ -340,7 +340,7 @@ impl KvStore for SledStore {
 
 fn sled_read_fault(step: &'static str, dir: &Path, error: sled::Error) -> Fault {
     match error {
-        sled::Error::Io(e) if platform::is_unreadable(&e) => {
+        sled::Error::Io(e) if host::is_unreadable(&e) => {
             Fault::corrupt(dir.display(), files::UNREADABLE, REBUILD_HINT)
         }
         other => sled_fault(step, dir, other),

@@ -8,7 +8,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
 use ledger::rules::Tick;
 use node::Node;
-use node::platform::clock;
+use node::host::clock;
 use node::propose::ProposeError;
 use proto::v1::ledger_client::LedgerClient;
 use proto::v1::{self as pb, Outcome, Reason};

@@ -2,7 +2,7 @@
 
 use client::{Call, Caller, Client, Outcome, Receipt, RequestId, Verb};
 use node::console::ConsoleSettings;
-use node::platform::clock::Clock;
+use node::host::clock::Clock;
 use node::raft::consensus::RaftSettings;
 use node::raft::log::LogSettings;
 use node::state::StateSettings;
@@ -134,7 +134,7 @@ impl SingleNode {
 
 /// Sets a clock to a time of day, in milliseconds since 1970.
 pub fn set(clock: &Clock, ms: u64) {
-    clock.set_offset_ms(ms as i64 - node::platform::clock::now().0 as i64);
+    clock.set_offset_ms(ms as i64 - node::host::clock::now().0 as i64);
 }
 
 /// Sends a call, and returns its outcome.

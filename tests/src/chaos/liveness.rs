@@ -5,13 +5,13 @@ use super::fault::Fault;
 use super::nemesis::{FaultResult, Nemesis};
 use crate::recorder::Recorder;
 use client::Client;
-use country::{Family, credit, pharmacy, settle, transaction};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 use testbed::history::Expect;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
+use workload::{Family, credit, pharmacy, settle, transaction};
 
 /// The maximum time for a payment. It is several times as long as a cluster needs, because the
 /// machine may be busy.

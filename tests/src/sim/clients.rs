@@ -11,7 +11,6 @@ use crate::sim::trace::Trace;
 use crate::sim::workload::{Workload, to_ledger_transaction};
 use client::v1::{self, transaction::Call};
 use client::{Error, Outcome};
-use country::Request;
 use ledger::{Stamp, Transaction};
 use node::propose::ProposeError;
 use node::raft::NodeId;
@@ -26,6 +25,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
 use testbed::checker::ReadTime;
 use testbed::history::{Attempt, Expect, Op};
+use workload::Request;
 
 /// The timeout of most calls.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);

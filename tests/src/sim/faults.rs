@@ -252,7 +252,7 @@ impl FaultInjector {
         note!(self.trace, "the clock of node {node} drifts by {ms_per_step} ms in 100");
 
         let this = self.clone();
-        node::platform::spawn(async move {
+        node::host::spawn(async move {
             for step in 1..=steps {
                 if this.is_over.load(Ordering::Relaxed) {
                     return;

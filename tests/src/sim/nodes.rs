@@ -16,8 +16,8 @@ use crate::sim::scheduler::{MachineId, Scheduler};
 use crate::sim::trace::Trace;
 use ledger::Stamp;
 use node::console::ConsoleSettings;
+use node::host::clock::Clock;
 use node::offline::data_dir::Expected;
-use node::platform::clock::Clock;
 use node::raft::consensus::Role;
 use node::raft::{Instance, Member, NodeId};
 use node::{Node, Settings};
@@ -41,7 +41,7 @@ const MAX_LAG_ENTRIES: u64 = 30;
 #[derive(Debug)]
 pub enum NodeEvent {
     /// A node stopped by itself, for this reason.
-    Stopped(NodeId, MachineId, node::platform::fault::Fault),
+    Stopped(NodeId, MachineId, node::host::fault::Fault),
 }
 
 /// A node over all of its restarts.

@@ -232,24 +232,24 @@ async fn simulate(
 
     // 1. Form the cluster, and create the fixture.
     simulation.disable_random_faults();
-    node::platform::spawn(simulation.clone().supervise(events, power_cuts));
-    node::platform::spawn(simulation.clone().observe());
+    node::host::spawn(simulation.clone().supervise(events, power_cuts));
+    node::host::spawn(simulation.clone().observe());
     simulation.form().await;
     clients.create_ledger(&mut rng(seed, stream::SETUP), &config, CLUSTER_ID).await;
     simulation.start_autopilot().await;
 
     // 2. Run the workload under faults.
     for number in 0..WATCHERS {
-        node::platform::spawn(simulation.clone().watch(number));
+        node::host::spawn(simulation.clone().watch(number));
     }
     let mut client_tasks = Vec::new();
     for number in 0..config.clients as u64 {
         let client = clients.clone().run_client(rng(seed, stream::client(number)), config.think_time);
-        client_tasks.push(node::platform::spawn(client));
+        client_tasks.push(node::host::spawn(client));
     }
     if config.has_lasting_faults {
         let lasting = injector.clone().run_lasting(clients.clone(), rng(seed, stream::LASTING_FAULTS));
-        client_tasks.push(node::platform::spawn(lasting));
+        client_tasks.push(node::host::spawn(lasting));
     }
     note!(trace, "the fault phase begins");
     net.set_config(config.network);

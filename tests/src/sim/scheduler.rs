@@ -8,7 +8,7 @@
 //! with [`yield_round`].
 
 use futures::future::BoxFuture;
-use node::platform::{self, SimulatedMachine};
+use node::host::{self, SimulatedMachine};
 use parking_lot::Mutex;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
@@ -178,8 +178,8 @@ pub fn run<T: Send + 'static>(
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     let runtime = runtime.expect("a runtime");
     let entered = runtime.enter();
-    let entered_host = platform::enter(host.clone());
-    let mut main = platform::spawn(main);
+    let entered_host = host::enter(host.clone());
+    let mut main = host::spawn(main);
     drop(entered_host);
     let mut executor = Executor {
         scheduler: scheduler.clone(),
@@ -248,7 +248,7 @@ impl Executor {
             inner.polls += 1;
             inner.current = Some(task);
         }
-        let entered_host = platform::enter(job.host.clone());
+        let entered_host = host::enter(job.host.clone());
         let polled = job.task.as_mut().poll(&mut Context::from_waker(waker));
         self.scheduler.inner.lock().current = None;
         if polled == Poll::Ready(()) {
@@ -296,7 +296,7 @@ impl Executor {
 
     fn drop_job(&mut self, task: u64) {
         if let Some((job, _)) = self.jobs.remove(&task) {
-            let entered_host = platform::enter(job.host.clone());
+            let entered_host = host::enter(job.host.clone());
             drop(job);
             drop(entered_host);
         }

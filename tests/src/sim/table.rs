@@ -2,8 +2,8 @@
 //! Every sync writes the whole store to one file, so it is for small states only.
 
 use ledger::codec;
-use node::platform::fault::Fault;
-use node::platform::{self, KvChange, KvStore, KvVisitor};
+use node::host::fault::Fault;
+use node::host::{self, KvChange, KvStore, KvVisitor};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -46,9 +46,9 @@ impl MemoryStore {
         let temporary = self.folder.join("rows.tmp");
         let mut file = File::create(&temporary)?;
         file.write_all(bytes)?;
-        platform::sync_all(&file, &temporary)?;
+        host::sync_all(&file, &temporary)?;
         fs::rename(&temporary, path)?;
-        platform::sync_all(&File::open(&self.folder)?, &self.folder)
+        host::sync_all(&File::open(&self.folder)?, &self.folder)
     }
 }
 

@@ -3,11 +3,11 @@
 
 use crate::read_values::ReadValue;
 use client::v1;
-use country::{Family, Kind, Mix, Plan, Request, Traffic, TrafficProfile};
 use ledger::{Answer, Outcome, Policy, Stamp, Transaction};
 use node::wire;
 use rand::RngExt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use workload::{Family, Kind, Mix, Plan, Request, Traffic, TrafficProfile};
 
 const AREAS: [&str; 4] = ["320500", "410100", "370100", "340100"];
 /// The number of families. It is small, so that their transactions conflict.
@@ -67,14 +67,14 @@ impl Workload {
     /// The transaction of a request, with a new id.
     pub fn transaction(&mut self, now: Stamp, request: Request) -> v1::Transaction {
         self.issued += 1;
-        country::numbered_transaction(request, system_time(now), self.issued)
+        workload::numbered_transaction(request, system_time(now), self.issued)
     }
 
     /// Creates the ledger, its areas and its people. The areas open later.
     pub fn begin(&self, policy: &Policy, cluster: [u8; 16], now: Stamp, opening: Stamp) -> Vec<Request> {
         let cluster = wire::cluster_to_proto(cluster);
         let policy = Some(wire::policy_to_proto(policy));
-        let genesis = country::begin(v1::Genesis { cluster, policy }, &AREAS, system_time(opening));
+        let genesis = workload::begin(v1::Genesis { cluster, policy }, &AREAS, system_time(opening));
         let people =
             self.traffic.families.iter().flat_map(|family| family.enrol(CREDIT_FEN, system_time(now)));
         genesis.into_iter().chain(people).collect()
@@ -104,7 +104,7 @@ impl Workload {
     /// A small payment at a pharmacy.
     pub fn payment(&mut self, now: Stamp) -> v1::Transaction {
         let Family { beneficiary, area, .. } = &self.traffic.families[0];
-        let request = country::settle(beneficiary, &country::pharmacy(area), 1);
+        let request = workload::settle(beneficiary, &workload::pharmacy(area), 1);
         self.transaction(now, request)
     }
 

@@ -4,9 +4,9 @@ use crate::replay::content_digest;
 use crate::storage::crash_host::{FaultFreeHost, Promises, SavedVote};
 use crate::storage::driver::{self, NODE, Storage, apply, log_settings, ready, state_settings};
 use crate::storage::script::Script;
+use node::host;
+use node::host::fault::Fault;
 use node::offline::data_dir::{DataDir, Expected};
-use node::platform;
-use node::platform::fault::Fault;
 use node::raft::log::LogStore;
 use node::state::{State, StateSettings};
 use openraft::storage::RaftLogStorage;
@@ -79,7 +79,7 @@ pub fn check(
     promises: &Promises,
     is_intact: bool,
 ) -> Result<CheckedStorage, CheckError> {
-    let _host = platform::enter(Arc::new(FaultFreeHost::default()));
+    let _host = host::enter(Arc::new(FaultFreeHost::default()));
     let storage = open(path).map_err(|fault| CheckError::fault(&fault))?;
     let fault = storage.state.fault();
     // Records and keys are read on demand, and a reader that meets corrupt data unwinds.

@@ -3,8 +3,8 @@
 use crate::storage::crash_host::{CrashHost, FaultFreeHost, SavedVote};
 use crate::storage::script::Script;
 use futures::FutureExt;
+use node::host;
 use node::offline::data_dir::{DataDir, Expected};
-use node::platform;
 use node::raft::log::{LogSettings, LogStore};
 use node::raft::types::TypeConfig;
 use node::state::{Entry, LogId, State, StateSettings};
@@ -49,7 +49,7 @@ pub struct Storage {
 /// The paths that are synced when a log is opened, in order.
 pub fn paths_synced_by_log_open(root: &Path) -> Vec<PathBuf> {
     let host = Arc::new(FaultFreeHost::default());
-    let _host = platform::enter(host.clone());
+    let _host = host::enter(host.clone());
     LogStore::open(&root.join("log"), NODE, log_settings()).expect("the log opens");
     std::mem::take(&mut host.0.lock())
 }
@@ -73,7 +73,7 @@ pub fn term_of(index: u64) -> u64 {
 }
 
 /// Applies an entry of the script to a state.
-pub fn apply(script: &Script, state: &State, index: u64) -> Result<(), node::platform::fault::Fault> {
+pub fn apply(script: &Script, state: &State, index: u64) -> Result<(), node::host::fault::Fault> {
     let log = LogId { term: term_of(index), node: NODE, index };
     state.apply(Entry { log, membership: None, batch: script.step(index).batch.clone() }).map(drop)
 }
@@ -103,7 +103,7 @@ impl<'a> StorageDriver<'a> {
     }
 
     fn open(&mut self) {
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         let dir = DataDir::open_for(&self.root, NODE, Expected::New).expect("the directory opens");
         dir.set_cluster(CLUSTER_ID).expect("it belongs to the cluster");
         let state = State::open(&self.root, state_settings()).expect("the state opens");
@@ -123,7 +123,7 @@ impl<'a> StorageDriver<'a> {
     pub fn restart(&mut self) {
         self.storage = None;
         self.open();
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         let script = self.script;
         for index in self.state().applied().index() + 1..self.next {
             apply(script, self.state(), index).expect("applied");
@@ -132,7 +132,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Saves a vote.
     pub fn vote(&mut self, vote: SavedVote) {
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         self.crash_host.promise(|promises| promises.pending_vote = Some(vote));
         let saved = if vote.is_committed {
             VoteOf::<TypeConfig>::new_committed(vote.term, vote.candidate)
@@ -148,7 +148,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Appends the next entries of the script.
     pub fn append(&mut self, count: u64) {
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         let from = self.next;
         let until = (self.next + count).min(self.script.last() + 1);
         self.crash_host.promise(|promises| promises.written = until - 1);
@@ -159,7 +159,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Appends entries of a leader that is soon replaced, and truncates them again.
     pub fn append_and_truncate(&mut self, count: u64) {
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         let from = self.next;
         self.crash_host.promise(|promises| promises.conflict = Some(from));
         let term = term_of(from - 1);
@@ -182,7 +182,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Applies all appended entries.
     pub fn apply(&mut self) {
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         let last = self.next - 1;
         ready(self.log().save_committed(Some(log_id(term_of(last), last)))).expect("noted");
         self.crash_host.promise(|promises| promises.applied = last);
@@ -194,7 +194,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Writes a checkpoint.
     pub fn checkpoint(&mut self) {
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         self.state().checkpoint().expect("written");
         let index = self.next - 1;
         self.crash_host.promise(|promises| promises.checkpoint = index);
@@ -202,7 +202,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Writes a snapshot, and purges the log except for `keep` entries.
     pub fn snapshot(&mut self, keep: u64) {
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         let written = self.state().build_snapshot().expect("written").applied.index();
         self.crash_host.promise(|promises| promises.checkpoint = written);
         self.purge(written.saturating_sub(keep));
@@ -221,7 +221,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Installs a snapshot of another node.
     pub fn install(&mut self, file: &Path, index: u64) {
-        let _host = platform::enter(self.crash_host.clone());
+        let _host = host::enter(self.crash_host.clone());
         let part = self.state().receive_path("a-snapshot");
         let bytes = std::fs::read(file).expect("a snapshot");
         let (first, rest) = bytes.split_at(bytes.len() / 2);

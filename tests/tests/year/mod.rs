@@ -16,7 +16,7 @@ mod statements;
 use client::Client;
 use history::{Entry, History};
 use node::console::ConsoleSettings;
-use node::platform::clock::{Clock, now};
+use node::host::clock::{Clock, now};
 use node::raft::consensus::RaftSettings;
 use node::raft::log::LogSettings;
 use node::state::StateSettings;

@@ -49,20 +49,8 @@ fn code(line: &str) -> &str {
 
 /// Source files of the node and of its program whose code contains a word.
 fn sources_naming(word: &str) -> Vec<String> {
-    [
-        "files/src",
-        "gongji/src",
-        "load/src",
-        "platform/src",
-        "provinces/src",
-        "spreadsheet/src",
-        "src",
-        "state/src",
-        "statement/src",
-        "wire/src",
-    ]
-    .map(|folder| naming(&format!("node/{folder}"), word))
-    .concat()
+    let crates = "cli lib/files lib/load lib/provinces lib/spreadsheet lib/statement node node/host node/state node/wire";
+    crates.split(' ').flat_map(|folder| naming(&format!("{folder}/src"), word)).collect()
 }
 
 /// Files whose code contains a word.
@@ -116,17 +104,17 @@ fn the_contract_depends_on_data_crates_only() {
 #[test]
 fn each_external_crate_is_used_in_one_place() {
     assert_eq!(sources_naming("sled::"), ["node/state/src/store.rs"]);
-    assert_eq!(naming("node", "bincode::"), ["node/tables/src/codec.rs"]);
+    assert_eq!(
+        ["cli", "lib", "node"].map(|folder| naming(folder, "bincode::")).concat(),
+        ["node/tables/src/codec.rs"]
+    );
     assert_eq!(sources_naming("rcgen::"), ["node/src/trust/issue.rs"]);
     assert_eq!(sources_naming("rustls::"), ["node/src/listener/connection.rs", "node/src/listener/tls.rs"]);
     for path in sources_naming("openraft::") {
         assert!(path.starts_with("node/src/raft/"), "openraft in {path}");
     }
     for path in sources_naming("SystemTime::now").into_iter().chain(naming("client/src", "SystemTime::now")) {
-        assert!(
-            path == "node/platform/src/clock.rs" || path.starts_with("client/"),
-            "{path} reads the clock"
-        );
+        assert!(path == "node/host/src/clock.rs" || path.starts_with("client/"), "{path} reads the clock");
     }
 }
 

@@ -11,7 +11,7 @@ pub use table::{Column, Table};
 
 use crate::error::{BridgeError, Exit, Result, with_causes};
 use crate::settings::{DatabaseSettings, Dialect, invalid_setting};
-use language::{Message, message};
+use i18n::{Message, message};
 use mysql::{MysqlCanceller, MysqlDriver};
 use postgresql::PostgresqlDriver;
 use postgresql_cancel::PostgresqlCanceller;

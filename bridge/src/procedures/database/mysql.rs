@@ -7,7 +7,7 @@ use super::{
 };
 use crate::error::Result;
 use crate::settings::DatabaseSettings;
-use language::message;
+use i18n::message;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, Opts, OptsBuilder, Params, Value};
 use rustls::ClientConfig;

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::error::{BridgeError, Result, with_causes};
 use crate::settings::DatabaseSettings;
-use language::message;
+use i18n::message;
 use rustls::ClientConfig;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};

@@ -17,7 +17,7 @@
 use super::{FOLDER, day_file};
 use client::proof::tree::{TreeHash, sha256};
 use client::proof::{SignedHead, TreeHead, WitnessKey, WitnessSecret};
-use platform::fault::Fault;
+use host::fault::Fault;
 use state::files;
 use std::fmt;
 use std::path::{Path, PathBuf};

@@ -11,8 +11,8 @@
 //! before them.
 
 use super::MAX_ENTRIES_PER_MS;
+use host::fault::Fault;
 use ledger::Stamp;
-use platform::fault::Fault;
 use serde::{Deserialize, Serialize};
 use state::files;
 use std::path::Path;
@@ -80,7 +80,7 @@ fn checksum(restores: &[Restore]) -> u32 {
 /// Returns the id of a cluster that is restored to an index at this time. Indexes fit into 48 bits until the
 /// year 2861.
 pub(super) fn restored_cluster_id(now: Stamp, to: u64) -> [u8; 16] {
-    let mut id = platform::random_id();
+    let mut id = host::random_id();
     id[..6].copy_from_slice(&now.0.to_be_bytes()[2..]);
     id[10..].copy_from_slice(&to.to_be_bytes()[2..]);
     with_check_bits(id)

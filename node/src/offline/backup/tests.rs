@@ -1,11 +1,11 @@
 //! Tests that backups and archives restore every index exactly, and that damage is reported.
 
 use super::*;
+use host::clock::Clock;
+use host::clock::unsigned_transaction;
 use ledger::command::{KinshipScope, Policy};
 use ledger::rules::{Genesis, RegisterProvince};
 use ledger::{Call, Caller, Province};
-use platform::clock::Clock;
-use platform::clock::unsigned_transaction;
 use state::backup::{ArchiveWriter, BackupStream, verify_backup};
 use std::collections::BTreeMap;
 use std::fs;

@@ -10,9 +10,9 @@
 use super::Consensus;
 use crate::raft::transport::TrafficClass;
 use crate::raft::types::{Member, NodeId};
+use host::clock::Clock;
 use ledger::Stamp;
 use parking_lot::Mutex;
-use platform::clock::Clock;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;

@@ -71,7 +71,7 @@ impl Consensus {
             let remaining = current.at.map_or(Duration::ZERO, |at| wait.saturating_sub(at.elapsed()));
 
             if remaining.is_zero() && self.may_campaign() {
-                let percent = (platform::random() % 101) as u32;
+                let percent = (host::random() % 101) as u32;
                 sleep(jitter * percent / 100).await;
                 // Another candidate or a leader may have been heard meanwhile.
                 if self.dated_vote().await == current {

@@ -114,8 +114,7 @@ impl Consensus {
         let retain = true;
         // The change has a task of its own. If the caller goes away between its two steps, the cluster
         // must not stay in joint consensus.
-        let task =
-            platform::spawn(async move { raft.change_membership_if(change, retain, [unchanged]).await });
+        let task = host::spawn(async move { raft.change_membership_if(change, retain, [unchanged]).await });
         match task.await {
             Ok(Ok(written)) => Ok(written.log_id.index),
             Ok(Err(error)) => Err(error.to_string()),

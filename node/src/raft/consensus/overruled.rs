@@ -5,9 +5,9 @@
 
 use super::Consensus;
 use crate::raft::types::{self, InvalidData, TypeConfig, VoteBytes};
+use host::fault::Fault;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::AppendEntriesRequest;
-use platform::fault::Fault;
 use state::LogId;
 
 impl Consensus {

@@ -6,7 +6,7 @@
 use super::Consensus;
 use crate::raft::log::WITHOUT_SYNC;
 use crate::raft::log::salvage::{Record, log_files, records_at};
-use platform::fault::Fault;
+use host::fault::Fault;
 use raft_log::api::raft_log_writer::RaftLogWriter;
 use raft_log::codeq::Decode;
 use std::io::{self, BufRead, Seek};
@@ -48,7 +48,7 @@ impl Consensus {
         let is_being_written = || self.log_files().iter().rev().take(2).any(|(other, _)| other == path);
         let damage = |what| Err(Fault::corrupt(format!("{} at byte {offset}", path.display()), what, ""));
         match error.kind() {
-            _ if platform::is_unreadable(&error) => damage("the disk cannot read it"),
+            _ if host::is_unreadable(&error) => damage("the disk cannot read it"),
             // The file has been purged meanwhile.
             io::ErrorKind::NotFound => Ok(None),
             io::ErrorKind::UnexpectedEof if is_being_written() => Ok(None),
@@ -61,7 +61,7 @@ impl Consensus {
     pub(crate) async fn purge_file(&self, path: &Path) -> Result<bool, Fault> {
         let this = self.clone();
         let file = path.to_path_buf();
-        platform::blocking(move || this.close_file(&file))
+        host::blocking(move || this.close_file(&file))
             .await?
             .map_err(|e| Fault::io("write the Raft log", path, e))?;
 
@@ -108,7 +108,7 @@ fn verify_records(path: &Path, offset: &mut u64) -> io::Result<()> {
     while *offset < from + STEP_BYTES && !file.fill_buf()?.is_empty() {
         let decoded = Record::decode(&mut file);
         let end = file.stream_position()?;
-        platform::check_readable(path, *offset..end).and(decoded)?;
+        host::check_readable(path, *offset..end).and(decoded)?;
         *offset = end;
     }
     Ok(())

@@ -5,8 +5,8 @@
 
 use super::progress::LogProgress;
 use super::{LogGuard, StoredTypes, promise_of, write};
+use host::SyncCallback;
 use parking_lot::{Mutex, RwLock};
-use platform::SyncCallback;
 use raft_log::RaftLog;
 use std::path::Path;
 use std::sync::{Arc, Weak};
@@ -50,7 +50,7 @@ impl GroupCommit {
         let mut waiting = self.waiting.lock();
         waiting.push(on_flushed);
         if waiting.len() == 1 {
-            platform::spawn(self.clone().sync_after_pause());
+            host::spawn(self.clone().sync_after_pause());
         }
     }
 
@@ -89,7 +89,7 @@ impl GroupCommit {
             }
         };
         let done = Box::new(complete.clone());
-        if let Err(error) = platform::sync_log(&self.folder, |synced| write(log, synced), || Ok(()), done) {
+        if let Err(error) = host::sync_log(&self.folder, |synced| write(log, synced), || Ok(()), done) {
             complete(Err(error));
         }
     }

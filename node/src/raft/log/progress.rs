@@ -3,8 +3,8 @@
 use crate::health::fitness::WorkProgress;
 use crate::raft::promises::Promise;
 use crate::raft::types::VoteBytes;
+use host::SyncCallback;
 use parking_lot::Mutex;
-use platform::SyncCallback;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;

@@ -2,7 +2,7 @@
 
 use crate::raft::entry_format;
 use crate::raft::types::{self, Entry, VoteBytes};
-use platform::SyncCallback;
+use host::SyncCallback;
 use raft_log::codeq::{Decode, Encode};
 use state::LogId;
 use std::fmt::Debug;

@@ -15,8 +15,8 @@ use super::vote_copy::VoteCopy;
 use super::{LogSettings, LogStore, StoredEntry, StoredLogId, StoredTypes, StoredVote};
 use crate::raft::promises::Promise;
 use crate::raft::types::{self, Entry, NodeId, StoredMembership, VoteBytes};
+use host::fault::Fault;
 use openraft::EntryPayload;
-use platform::fault::Fault;
 use raft_log::api::raft_log_writer::RaftLogWriter;
 use raft_log::codeq::{Decode, Encode};
 use raft_log::{RaftLogAction, RaftLogRecord, WALRecord};
@@ -124,13 +124,13 @@ pub(in crate::raft) fn records_at(path: &Path, offset: u64) -> io::Result<BufRea
 fn read_around_bad_sectors(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let mut bytes = vec![0; file.metadata()?.len() as usize];
-    match platform::read_exact_at(&file, path, &mut bytes, 0) {
-        Err(error) if platform::is_unreadable(&error) => {}
+    match host::read_exact_at(&file, path, &mut bytes, 0) {
+        Err(error) if host::is_unreadable(&error) => {}
         read => return read.map(|()| bytes),
     }
     for (number, block) in bytes.chunks_mut(BLOCK_BYTES).enumerate() {
-        match platform::read_exact_at(&file, path, block, (number * BLOCK_BYTES) as u64) {
-            Err(error) if platform::is_unreadable(&error) => block.fill(UNREADABLE_BYTE),
+        match host::read_exact_at(&file, path, block, (number * BLOCK_BYTES) as u64) {
+            Err(error) if host::is_unreadable(&error) => block.fill(UNREADABLE_BYTE),
             read => read?,
         }
     }
@@ -143,7 +143,7 @@ impl EntryLocation {
         let failed = |error| Fault::io("read the Raft log", &self.file, error);
         let file = File::open(&self.file).map_err(failed)?;
         let mut bytes = vec![0; (self.bytes.end - self.bytes.start) as usize];
-        platform::read_exact_at(&file, &self.file, &mut bytes, self.bytes.start).map_err(failed)?;
+        host::read_exact_at(&file, &self.file, &mut bytes, self.bytes.start).map_err(failed)?;
         match Record::decode(&bytes[..]).map_err(failed)? {
             WALRecord::Action(RaftLogAction::Append(StoredLogId(id), entry)) if id == self.id => Ok(entry),
             _ => Err(failed(io::Error::other("the file has changed"))),

@@ -8,9 +8,9 @@
 //! an older vote than this file, the log is damaged. The copy is not written again when the candidate wins.
 
 use crate::raft::types::VoteBytes;
+use host::fault::Fault;
 use ledger::codec;
 use parking_lot::Mutex;
-use platform::fault::Fault;
 use state::files;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

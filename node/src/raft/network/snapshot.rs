@@ -59,7 +59,7 @@ impl PeerNetwork {
         let (sender, chunks) = mpsc::channel(MAX_QUEUED_CHUNKS);
         let sending = async {
             let sent = send_chunks(&outgoing, first, sender).await;
-            if sent.as_ref().is_err_and(platform::is_unreadable) {
+            if sent.as_ref().is_err_and(host::is_unreadable) {
                 self.pool.transfers.mark_suspect();
             }
             sent.map_err(|error| failed(&error))
@@ -108,7 +108,7 @@ impl PeerNetwork {
             Some(outgoing) => Ok(outgoing),
             None => OutgoingSnapshot::open(snapshot, form).map(Arc::new),
         };
-        match platform::blocking(open).await.map_err(|error| failed(&error))? {
+        match host::blocking(open).await.map_err(|error| failed(&error))? {
             Ok(outgoing) => Ok(PreparedSnapshot { outgoing, name, offset: response.offset }),
             Err(fault) => {
                 self.pool.transfers.mark_suspect();
@@ -135,7 +135,7 @@ async fn send_chunks(
         let offset = next.offset;
         let length = CHUNK_BYTES.min((next.total_bytes - offset) as usize);
         let outgoing = outgoing.clone();
-        let read = platform::blocking(move || {
+        let read = host::blocking(move || {
             let mut chunk = vec![0; length];
             outgoing.file.read_exact_at(&mut chunk, offset).map(|()| chunk)
         });

@@ -4,8 +4,8 @@
 //! the log keeps the entries that its receiver needs next. The pin of an idle receiver expires.
 
 use crate::raft::types::NodeId;
+use host::fault::Fault;
 use parking_lot::Mutex;
-use platform::fault::Fault;
 use state::{Parts, Snapshot};
 use std::collections::HashMap;
 use std::fs::File;

@@ -17,8 +17,8 @@ use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
+use host::fault::Fault;
 use ledger::codec;
-use platform::fault::Fault;
 use proto::status;
 use proto::v1::peer_client::PeerClient;
 use proto::v1::{self as pb, Reason};
@@ -157,9 +157,8 @@ pub(super) async fn fetch_from_leader(
         codec::decode(members).map_err(|error| status::bad_field("members", &error.to_string()))?;
     let state = shared.state.clone();
     let path = list.clone();
-    let opened = platform::blocking(move || {
-        state.receive_snapshot(&path).inspect_err(|_| state.discard_received(&path))
-    });
+    let opened =
+        host::blocking(move || state.receive_snapshot(&path).inspect_err(|_| state.discard_received(&path)));
     let incoming = opened.await.map_err(task_status)?.map_err(data_loss)?;
     let incoming =
         incoming.ok_or_else(|| status::status(Reason::Overloaded, "another snapshot is being received"))?;
@@ -195,7 +194,7 @@ pub(crate) async fn pull_snapshot(
     let begin = move || {
         files::replace(&path, &bytes).and_then(|()| IncomingSnapshot::without_state(&dir, &path, cluster))
     };
-    let incoming = platform::blocking(begin).await.map_err(task_status)?.map_err(data_loss)?;
+    let incoming = host::blocking(begin).await.map_err(task_status)?.map_err(data_loss)?;
     let members = members.clone().into_iter().collect();
     let progress = SnapshotProgress::default();
     let (_, snapshot) = fetch_missing_parts(incoming, &list, pool, &progress, node, members).await?;
@@ -274,7 +273,7 @@ impl<'a> PartFetcher<'a> {
         let mut incoming =
             self.incoming.take().ok_or_else(|| Status::internal("collecting parts has panicked"))?;
         let (result, incoming) =
-            platform::blocking(move || (work(&mut incoming), incoming)).await.map_err(task_status)?;
+            host::blocking(move || (work(&mut incoming), incoming)).await.map_err(task_status)?;
         self.incoming = Some(incoming);
         result.map_err(data_loss)
     }

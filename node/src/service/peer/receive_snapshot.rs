@@ -77,14 +77,14 @@ impl PeerService {
         // The leader may time out, which cancels this call. The installation has a task of its own, because
         // nobody else may write or delete the files before it has finished.
         let shared = self.shared.clone();
-        let installed = platform::spawn(async move {
+        let installed = host::spawn(async move {
             let (incoming, snapshot) = fetched.unzip();
             let _guards = (guard, incoming, shared.snapshot_progress.begin_install());
             let state = shared.state.clone();
             // A damaged file is deleted, so that the next transfer starts from the beginning.
             let verify = move || state.verify_received(&path).inspect_err(|_| state.discard_received(&path));
             let verified =
-                platform::blocking(move || snapshot.map_or_else(verify, Ok)).await.map_err(task_status)?;
+                host::blocking(move || snapshot.map_or_else(verify, Ok)).await.map_err(task_status)?;
             let snapshot = verified.map_err(|fault| Status::data_loss(fault.to_string()))?;
             let installed = shared.consensus.on_snapshot(&vote, snapshot).await;
             shared.snapshot_progress.clear();
@@ -151,12 +151,12 @@ async fn write_chunks(
 
         let chunk = request.chunk;
         let sync_path = path.clone();
-        let written = platform::blocking(move || {
+        let written = host::blocking(move || {
             file.seek(SeekFrom::Start(offset))?;
             file.write_all(&chunk)?;
             if last {
                 file.set_len(total)?;
-                platform::sync_all(&file, &sync_path)?;
+                host::sync_all(&file, &sync_path)?;
             }
             Ok::<_, std::io::Error>(file)
         });

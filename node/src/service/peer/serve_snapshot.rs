@@ -7,8 +7,8 @@ use crate::raft::NodeId;
 use crate::service::task_status;
 use crate::shared::Shared;
 use bytes::Bytes;
+use host::fault::Fault;
 use ledger::codec;
-use platform::fault::Fault;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::PartId;
@@ -50,7 +50,7 @@ pub(super) async fn serve_snapshot(
     }
 
     let shared = shared.clone();
-    let list = platform::blocking(move || offer_snapshot(&shared, to, index)).await.map_err(task_status)?;
+    let list = host::blocking(move || offer_snapshot(&shared, to, index)).await.map_err(task_status)?;
     list.map(Bytes::from).map_err(|fault| Status::data_loss(fault.to_string()))
 }
 
@@ -76,7 +76,7 @@ pub(super) async fn list_parts(
     shared.pool.transfers.keep_alive(to);
 
     let list = move || parts.names(&request.from, &request.until, MAX_PART_NAMES);
-    let names = platform::blocking(list).await.map_err(task_status)?;
+    let names = host::blocking(list).await.map_err(task_status)?;
     let names = shared.state.suspect_on_corruption(names);
     let names = names.map_err(|fault| Status::data_loss(fault.to_string()))?;
     Ok(codec::encode(&names).into())
@@ -96,7 +96,7 @@ pub(super) async fn serve_parts(
     let state = shared.state.clone();
     let max_bytes = request.most_bytes.min(MAX_RESPONSE_BYTES) as usize;
     let read = move || state.parts_for_peer(&wanted, &outgoing, max_bytes);
-    let parts = platform::blocking(read).await.map_err(task_status)?;
+    let parts = host::blocking(read).await.map_err(task_status)?;
     Ok(parts.into_iter().map(Bytes::from).collect())
 }
 

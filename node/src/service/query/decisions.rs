@@ -154,7 +154,7 @@ impl QueryCall<'_> {
     async fn complete(&self, mut found: BTreeMap<Position, Found>) -> Answered<Vec<pb::DecisionRecord>> {
         let state = self.shared.state.clone();
         let viewer = self.viewer.clone();
-        let read = platform::blocking(move || -> Answered<Vec<pb::DecisionRecord>> {
+        let read = host::blocking(move || -> Answered<Vec<pb::DecisionRecord>> {
             let mut indexes: Vec<u64> = found.keys().map(|position| position.index).collect();
             indexes.dedup();
             for index in indexes {

@@ -9,7 +9,7 @@ use crate::service::authorization::{Visible, authorize_transaction};
 use crate::service::{fault_status, parse_client_transaction};
 use ::ledger::state::PersonNo;
 use ::ledger::{Answer, Caller, Event, Outcome, Position, State};
-use platform::clock;
+use host::clock;
 use proto::status;
 use proto::v1 as pb;
 use serde_json::Value;

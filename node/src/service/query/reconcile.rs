@@ -116,7 +116,7 @@ async fn scan(
 ) -> Result<Step, Status> {
     let _turn = shared.day_scans.turn(origin).await;
     let shared = shared.clone();
-    let step = platform::blocking(move || {
+    let step = host::blocking(move || {
         let reader = shared.reader()?;
         let day_over = is_over(&shared, reader.time(), query.day);
         let page = page(&reader, query.who, query.day, after, ROWS_PER_STEP);

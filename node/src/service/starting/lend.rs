@@ -9,8 +9,8 @@ use crate::service::peer::serve_snapshot::{MAX_RESPONSE_BYTES, wanted_parts};
 use crate::service::{fault_status, task_status};
 use crate::trust::identity::Identity;
 use bytes::Bytes;
+use host::fault::Fault;
 use parking_lot::{Mutex, RwLock};
-use platform::fault::Fault;
 use proto::v1 as pb;
 use state::State;
 use std::path::PathBuf;
@@ -88,7 +88,7 @@ impl StartingNode {
         read: impl FnOnce(&LentFiles) -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
         let checked = move || if self.files.is_member(peer) { read(&self.files) } else { Err(refusal()) };
-        platform::blocking(checked).await.map_err(task_status)?
+        host::blocking(checked).await.map_err(task_status)?
     }
 
     /// Answers only a request for the operators' status. The short one would be taken for that of a running node.

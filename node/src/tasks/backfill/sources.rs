@@ -3,7 +3,7 @@
 use crate::notary::{Anchor, PageProof, Verifier};
 use crate::raft::{Member, NodeId};
 use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
-use platform::fault::Fault;
+use host::fault::Fault;
 use state::{FetchedRecords, Gap};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ impl Sources<'_> {
         });
         let mut nodes: Vec<(NodeId, Member)> = answered.await.into_iter().collect();
         let leader = shared.consensus.status().leader;
-        nodes.sort_by_cached_key(|(node, _)| (Some(*node) == leader, platform::random()));
+        nodes.sort_by_cached_key(|(node, _)| (Some(*node) == leader, host::random()));
         Sources { shared, nodes: nodes.into() }
     }
 
@@ -74,7 +74,7 @@ impl Sources<'_> {
                 self.shared.pool.fetch_journal_records(node, &member, range.first, max_bytes as u32);
             // A node that fails is not waited for again in this round.
             let Some(bytes) = response.await else { continue };
-            let records = platform::blocking(move || FetchedRecords::decode(bytes.into(), range)).await?;
+            let records = host::blocking(move || FetchedRecords::decode(bytes.into(), range)).await?;
             let is_verified = match (&records, verifier) {
                 (None, _) => false,
                 (Some(records), Verifier::Checksums) => records.is_vouched,

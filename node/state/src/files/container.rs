@@ -9,7 +9,7 @@
 //! ```
 
 use crate::files::{crc_of, read_fault, with_checksum};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
@@ -148,7 +148,7 @@ impl BlockWriter {
         self.put(&footer)?;
         let path = self.path;
         let file = self.file.into_inner().map_err(|e| Fault::io("write file", &path, e.into_error()))?;
-        platform::sync_all(&file, &path).map_err(|e| Fault::io("sync file", &path, e))
+        host::sync_all(&file, &path).map_err(|e| Fault::io("sync file", &path, e))
     }
 
     fn close_block(&mut self) -> Result<(), Fault> {
@@ -332,7 +332,7 @@ impl BlockReader {
     fn read_bytes(&mut self, count: usize) -> Result<Vec<u8>, Fault> {
         // The length may be wrong, so memory is allocated only for bytes that are there.
         let mut bytes = Vec::with_capacity(count.min(BLOCK_BYTES));
-        let read = platform::check_readable(&self.path, self.offset..self.offset + count as u64)
+        let read = host::check_readable(&self.path, self.offset..self.offset + count as u64)
             .and_then(|()| self.file.by_ref().take(count as u64).read_to_end(&mut bytes));
         if read.map_err(|e| read_fault(&self.path, e, |what| self.damaged(self.offset, what)))? < count {
             return Err(self.damaged(self.offset, "it ends too early"));

@@ -11,7 +11,7 @@ use super::segment::{
 };
 use super::{Journal, JournalRecord, decode_record, decompress_record};
 use crate::{StateSettings, files};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -12,9 +12,9 @@ use crate::files::{self, crc_of, strip_checksum, with_checksum};
 use crate::repair::ScrubTarget;
 use backfill::{BackfillFile, Backfills};
 use file::SegmentFile;
+use host::fault::Fault;
 use ledger::codec;
 use parking_lot::{Mutex, RwLock};
-use platform::fault::Fault;
 use serde::{Deserialize, Serialize};
 use std::fmt::Display;
 use std::fs::File;
@@ -267,8 +267,8 @@ pub(super) fn read_head(path: &Path, length: u64) -> Result<Option<SegmentHead>,
         return Ok(None);
     }
     let mut bytes = [0; SEGMENT_HEAD_BYTES];
-    match File::open(path).and_then(|file| platform::read_exact_at(&file, path, &mut bytes, 0)) {
-        Err(e) if platform::is_unreadable(&e) => return Ok(None),
+    match File::open(path).and_then(|file| host::read_exact_at(&file, path, &mut bytes, 0)) {
+        Err(e) if host::is_unreadable(&e) => return Ok(None),
         read => read.map_err(|e| Fault::io("read journal", path, e))?,
     }
     let Some(body) = strip_checksum(&bytes).ok().filter(|body| body.starts_with(MAGIC)) else {
@@ -383,7 +383,7 @@ impl<R: Read> RecordReader<R> {
 
     pub(super) fn next(&mut self) -> Result<NextRecord, Fault> {
         match self.read_record() {
-            Err(e) if platform::is_unreadable(&e) => Ok(NextRecord::Damage(files::UNREADABLE)),
+            Err(e) if host::is_unreadable(&e) => Ok(NextRecord::Damage(files::UNREADABLE)),
             read => read.map_err(|e| Fault::io("read journal", &self.path, e)),
         }
     }

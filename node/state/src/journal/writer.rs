@@ -5,7 +5,7 @@ use super::segment::{
     add_seek_point, encode_head, segment_path, write_mark,
 };
 use crate::files;
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::fs::File;
 use std::io::{BufWriter, Seek, SeekFrom, Write};
 use std::sync::Arc;
@@ -50,7 +50,7 @@ impl SegmentWriter {
             file.seek(SeekFrom::Start(length)).map_err(io_fault)?;
             let ends_in_gap = writer.files.gaps.read().last().is_some_and(|gap| gap.last == last_index);
             // A write into an unreadable sector would fail.
-            let is_end_readable = platform::read_exact_at(&file, &segment.path, &mut [0], length - 1).is_ok();
+            let is_end_readable = host::read_exact_at(&file, &segment.path, &mut [0], length - 1).is_ok();
             writer.needs_new_segment = segment.first <= last_index && (ends_in_gap || !is_end_readable);
             writer.active = Some(ActiveSegment { segment: segment.clone(), file: buffered(file), length });
         }
@@ -131,7 +131,7 @@ impl SegmentWriter {
     fn sync_file(&mut self) -> Result<(), Fault> {
         self.flush()?;
         let Some(active) = &self.active else { return Ok(()) };
-        platform::sync_data(active.file.get_ref(), &active.segment.path)
+        host::sync_data(active.file.get_ref(), &active.segment.path)
             .map_err(|e| Fault::io("sync journal", &active.segment.path, e))
     }
 

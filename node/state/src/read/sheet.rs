@@ -1,6 +1,6 @@
 //! The running totals of an audit. Those that do not fit into memory spill into an unlinked temporary file.
 
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;

@@ -3,7 +3,7 @@
 use crate::recovery::load;
 use crate::store::reader::CheckpointReader;
 use crate::{Applied, State, StateSettings};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::sync::Arc;
 
 /// The memory for the records of a view. They are read in order, and each only once.

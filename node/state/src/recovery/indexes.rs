@@ -8,8 +8,8 @@ use crate::store::Store;
 use crate::store::manifest::Manifest;
 use crate::store::reader::CheckpointReader;
 use crate::{Steps, poison};
+use host::fault::Fault;
 use ledger::state::PartName;
-use platform::fault::Fault;
 use std::sync::Arc;
 
 /// The number of parts that are compared before their keys are written, and their records are dropped.

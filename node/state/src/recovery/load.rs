@@ -4,9 +4,9 @@ use crate::StateSettings;
 use crate::store::manifest::Manifest;
 use crate::store::parts::END_NAME;
 use crate::store::reader::CheckpointReader;
+use host::fault::Fault;
 use ledger::codec::DecodeError;
 use ledger::state::{KeyChange, Storage};
-use platform::fault::Fault;
 use std::sync::Arc;
 
 /// The number of parts that are loaded before their keys are taken, and records are evicted.

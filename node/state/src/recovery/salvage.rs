@@ -5,7 +5,7 @@ use crate::snapshot::source::PartSource;
 use crate::snapshot::{self, Snapshot};
 use crate::store::parts::Parts;
 use crate::{Applied, Steps, backup, files};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::path::{Path, PathBuf};
 
 pub use crate::snapshot::DAMAGED_SNAPSHOT_HINT;

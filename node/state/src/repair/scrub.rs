@@ -12,7 +12,7 @@ use crate::store::Store;
 use crate::store::keys::{RunPosition, Runs};
 use crate::store::parts::{DamagedPart, PartLocation, Parts};
 use crate::{State, files};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::sync::Arc;
 
 /// The scrubbing of one target.

@@ -4,7 +4,7 @@ use crate::inner::Inner;
 use crate::snapshot::{self, Snapshot};
 use crate::store::Store;
 use crate::{Applied, State, files};
-use platform::fault::Fault;
+use host::fault::Fault;
 
 impl State {
     /// The newest snapshot, if there is one.

@@ -7,7 +7,7 @@ use crate::inner::{CheckpointState, Inner, Memory};
 use crate::recovery::{self, Generation};
 use crate::snapshot::{self, Snapshot};
 use crate::{State, files};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 

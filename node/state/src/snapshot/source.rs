@@ -3,8 +3,8 @@
 use crate::files::container::BlockReader;
 
 use crate::store::parts::{END_NAME, PartLocation, PartVisitor, Parts, decompress_part};
+use host::fault::Fault;
 use ledger::digest::Digest;
-use platform::fault::Fault;
 use std::collections::VecDeque;
 
 /// The parts of a snapshot or backup.

@@ -12,11 +12,11 @@ use super::{
 use crate::Steps;
 use crate::files::container::{BlockReader, Layout};
 use crate::store::parts::{self, END_NAME, PartLocation, Parts, Row, RowChange, decompress_part};
+use host::KvChange;
+use host::fault::Fault;
 use ledger::codec;
 use ledger::digest::Digest;
 use ledger::state::LEDGER_TABLE;
-use platform::KvChange;
-use platform::fault::Fault;
 
 /// True if the ledger's own record says that no older program can open the store.
 pub(super) fn is_pages_only(ledger_part: &[u8]) -> bool {

@@ -5,9 +5,9 @@ use crate::poison::Poison;
 use crate::store::Store;
 use crate::store::keys::Runs;
 use crate::store::parts::Parts;
+use host::Worker;
+use host::fault::Fault;
 use ledger::state::{PartName, Storage, StoredKey};
-use platform::Worker;
-use platform::fault::Fault;
 use std::panic::resume_unwind;
 use std::sync::mpsc::channel;
 use std::sync::{Arc, LazyLock};
@@ -120,7 +120,7 @@ fn read_in_parallel<A: Copy + Send + 'static, B: Send + 'static>(
         };
         (0..READER_THREADS).filter_map(|_| Worker::start("read", READER_QUEUE_CAPACITY, work).ok()).collect()
     });
-    if items.len() < MIN_PARALLEL_READS || platform::is_simulated() || WORKERS.is_empty() {
+    if items.len() < MIN_PARALLEL_READS || host::is_simulated() || WORKERS.is_empty() {
         return items.iter().map(read).collect();
     }
 

@@ -143,7 +143,7 @@ fn own_record(level: u16) -> Vec<u8> {
     ledger::apply(
         &mut ledger,
         ledger::At { index: 1, stamp },
-        &[platform::clock::unsigned_transaction(stamp, caller, genesis.into())],
+        &[host::clock::unsigned_transaction(stamp, caller, genesis.into())],
     );
     ledger.ledger.as_mut().expect("begun").rule_level = level;
     ledger.parts()[0].write(&mut bytes);

@@ -1,9 +1,9 @@
 //! Faults: a panic, a stall or a failed read poisons the state, notifies the watchers, and loses nothing.
 
 use super::*;
+use host::clock::unsigned_transaction;
 use ledger::rules::{ActivateRules, Tick};
 use ledger::{Call, Caller};
-use platform::clock::unsigned_transaction;
 use std::sync::atomic::AtomicBool;
 
 const SHAPE: Shape = Shape { entries: 60, persons: 80, steps: 6 };

@@ -1,13 +1,13 @@
 //! A random log of real transactions, and the expected result of each entry.
 
 use super::*;
-use country::{Family, Kind, Mix, Plan, Traffic, TrafficProfile};
 use ledger::rules::{ActivateRules, ClosePeriod, RegisterArea, Tick};
 use ledger::stamp::{HOUR_MS, MINUTE_MS};
 use ledger::{Area, Call, Caller, Month, Policy, RequestId};
 use proto::v1;
 use rand::seq::IndexedRandom;
 use std::time::{SystemTime, UNIX_EPOCH};
+use workload::{Family, Kind, Mix, Plan, Traffic, TrafficProfile};
 
 /// The areas of the test logs.
 const AREAS: [&str; 2] = ["320500", "410100"];
@@ -266,8 +266,8 @@ impl EntryBuilder {
     }
 
     /// Adds a request of the traffic generator.
-    pub(super) fn add(&mut self, ask: country::Request) {
-        let transaction = wire::transaction_from_proto(&country::transaction(ask)).expect("well-formed");
+    pub(super) fn add(&mut self, ask: workload::Request) {
+        let transaction = wire::transaction_from_proto(&workload::transaction(ask)).expect("well-formed");
         self.push(transaction.caller, transaction.call);
     }
 
@@ -276,6 +276,6 @@ impl EntryBuilder {
         let policy = Policy { request_window_ms: 3 * HOUR_MS, proposal_days: 1, ..Policy::default() };
         let policy = Some(wire::policy_to_proto(&policy));
         let genesis = v1::Genesis { cluster: wire::cluster_to_proto([9; 16]), policy };
-        country::begin(genesis, &AREAS, self.time()).into_iter().for_each(|ask| self.add(ask));
+        workload::begin(genesis, &AREAS, self.time()).into_iter().for_each(|ask| self.add(ask));
     }
 }

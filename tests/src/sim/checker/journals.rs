@@ -2,7 +2,7 @@
 //! only where a snapshot or a damaged file explains it.
 
 use crate::sim::checker::{Log, Violations};
-use node::platform::fault::Fault;
+use node::host::fault::Fault;
 use node::state::JournalPage;
 use std::collections::BTreeSet;
 

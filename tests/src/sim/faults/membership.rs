@@ -57,7 +57,7 @@ impl FaultInjector {
         let this = self.clone();
         self.running_changes.fetch_add(1, Ordering::Relaxed);
         self.coverage.enter(Phase::Changing);
-        node::platform::spawn(async move {
+        node::host::spawn(async move {
             match action {
                 FaultAction::Add => {
                     this.nodes.start(target).await;

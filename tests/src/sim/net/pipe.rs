@@ -35,7 +35,7 @@ impl Net {
     pub(super) fn pipe(self: &Arc<Self>, call: Link, link: Link, mut body: Body, payload: Payload) -> Body {
         let (sender, frames) = mpsc::unbounded_channel();
         let net = self.clone();
-        node::platform::spawn(async move {
+        node::host::spawn(async move {
             let mut arrival = Instant::now();
             loop {
                 let item: FrameResult = tokio::select! {

@@ -5,7 +5,7 @@ use crate::corruption::copy_folder;
 use crate::note;
 use crate::sim::coverage::{self, Phase};
 use crate::sim::machine::Machine;
-use node::platform::fault::Fault;
+use node::host::fault::Fault;
 use node::raft::NodeId;
 use node::state::{Reader, State};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

@@ -47,7 +47,7 @@ impl Simulation {
         let Some(AutopilotTimes { replace_after, steady_for }) = self.injector.config.autopilot else {
             return;
         };
-        node::platform::spawn(self.clone().check_replacements());
+        node::host::spawn(self.clone().check_replacements());
         let mut rng = rng(self.injector.config.seed, stream::AUTOPILOT_CHECK);
         let mut nodes = self.nodes().all();
         if rng.random() {

@@ -9,7 +9,7 @@ use crate::sim::nodes::NodeEvent;
 use crate::sim::random::{rng, stream};
 use crate::sim::scheduler::MachineId;
 use futures::StreamExt;
-use node::platform::fault::Fault;
+use node::host::fault::Fault;
 use node::raft::consensus::Role;
 use node::raft::{NodeId, clocks};
 use node::state::JournalRecord;
@@ -112,7 +112,7 @@ impl Simulation {
             // Nodes do not all start at the same instant.
             if stays_down == Some(false) && rng.random_ratio(1, 3) {
                 let this = self.clone();
-                node::platform::spawn(async move { this.nodes().start(node).await });
+                node::host::spawn(async move { this.nodes().start(node).await });
             }
         }
     }

@@ -95,7 +95,7 @@ impl Simulation {
         let nodes: Vec<NodeId> = self.nodes().all().into_iter().filter(is_alive).collect();
         let reader = nodes.into_iter().map(|node| {
             let this = self.clone();
-            node::platform::spawn(async move {
+            node::host::spawn(async move {
                 let started = Instant::now();
                 loop {
                     let record = this.clients.workload.lock().pick_record();

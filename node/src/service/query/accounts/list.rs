@@ -63,7 +63,7 @@ async fn send_parts<L: AccountList>(
 ) -> Result<(), Status> {
     let state = shared.state.clone();
     let mut view =
-        platform::blocking(move || state.read_view()).await.map_err(task_status)?.map_err(fault_status)?;
+        host::blocking(move || state.read_view()).await.map_err(task_status)?.map_err(fault_status)?;
     let header = Some(pb::ReplyHeader {
         index: view.applied.index(),
         ledger_time: Some(wire::stamp_to_proto(view.applied.time)),
@@ -76,7 +76,7 @@ async fn send_parts<L: AccountList>(
     let mut next = 0;
     let mut last_sent = Instant::now();
     while next < persons {
-        let step = platform::blocking(move || {
+        let step = host::blocking(move || {
             let mut rows = Vec::new();
             let next = view.read(|state| list.read(state, next, &mut rows));
             (view, list, next, rows)

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::files;
 use crate::journal::{JournalPage, decode_record};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -213,8 +213,7 @@ impl BackfillWriter {
     /// Appends records. They are synced at once, because one large sync would delay those of the log.
     pub fn append(&mut self, records: &FetchedRecords) -> Result<(), Fault> {
         let path = self.dir.join(INCOMING_FILE);
-        let written =
-            self.file.write_all(&records.bytes).and_then(|()| platform::sync_data(&self.file, &path));
+        let written = self.file.write_all(&records.bytes).and_then(|()| host::sync_data(&self.file, &path));
         written.map_err(|e| Fault::io("write journal", &path, e))?;
         self.length += records.stored_bytes();
         self.next = records.page.next;

@@ -21,7 +21,7 @@ impl SegmentFile {
     }
 
     fn read_on(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        platform::check_readable(&self.path, self.offset..self.offset + buffer.len() as u64)?;
+        host::check_readable(&self.path, self.offset..self.offset + buffer.len() as u64)?;
         let count = self.file.read_at(buffer, self.offset)?;
         self.offset += count as u64;
         Ok(count)
@@ -32,7 +32,7 @@ impl Read for SegmentFile {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if !self.is_near_damage {
             match self.read_on(buffer) {
-                Err(error) if platform::is_unreadable(&error) => self.is_near_damage = true,
+                Err(error) if host::is_unreadable(&error) => self.is_near_damage = true,
                 read => return read,
             }
         }

@@ -6,7 +6,7 @@ use super::{
     scan, segment_path,
 };
 use crate::files;
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::path::{Path, PathBuf};
 
 /// The journal as it was found on disk.
@@ -130,6 +130,6 @@ fn segment_files(dir: &Path, mark: &Mark) -> Result<Vec<(u64, PathBuf)>, Fault> 
 
 fn truncate(path: &Path, length: u64) -> Result<(), Fault> {
     let result = files::change_in_place(path, &[length], |file| file.set_len(length))
-        .and_then(|file| platform::sync_all(&file, path));
+        .and_then(|file| host::sync_all(&file, path));
     result.map_err(|e| Fault::io("cut journal", path, e))
 }

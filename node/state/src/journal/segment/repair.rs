@@ -9,7 +9,7 @@ use super::{
 };
 use crate::files;
 use crate::repair::{RepairRequest, Repairs, ScrubStep};
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
@@ -186,7 +186,7 @@ pub(crate) fn derive_mark(dir: &Path) -> Result<Mark, Fault> {
     let mut mark = Mark { covered: 1, ..Mark::default() };
     for (name, path) in files::list(dir)? {
         let Some(first) = first_index_of(&name) else { continue };
-        let file = File::open(&path).and_then(|file| platform::sync_data(&file, &path).and(file.metadata()));
+        let file = File::open(&path).and_then(|file| host::sync_data(&file, &path).and(file.metadata()));
         let length = file.map_err(|e| Fault::io("sync journal", &path, e))?.len();
         let scanned = scan(&path, FIRST_RECORD_OFFSET, length.max(FIRST_RECORD_OFFSET), &mut |index| {
             if index > mark.covered + 1 {

@@ -10,8 +10,8 @@
 //! Only the top index and the filter are read at a start.
 
 use crate::files::{crc_of, read_fault, strip_checksum};
+use host::fault::Fault;
 use ledger::state::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, StoredKey};
-use platform::fault::Fault;
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -53,7 +53,7 @@ pub(super) fn corrupt(path: &Path, offset: u64, what: &str) -> Fault {
 }
 
 fn read_at(file: &File, path: &Path, buffer: &mut [u8], offset: u64) -> Result<(), Fault> {
-    platform::read_exact_at(file, path, buffer, offset)
+    host::read_exact_at(file, path, buffer, offset)
         .map_err(|e| read_fault(path, e, |what| corrupt(path, offset, what)))
 }
 
@@ -446,7 +446,7 @@ impl RunWriter {
         self.put(&footer)?;
         let path = self.path;
         let file = self.file.into_inner().map_err(|e| Fault::io("write file", &path, e.into_error()))?;
-        platform::sync_all(&file, &path).map_err(|e| Fault::io("sync file", &path, e))
+        host::sync_all(&file, &path).map_err(|e| Fault::io("sync file", &path, e))
     }
 
     fn put(&mut self, bytes: &[u8]) -> Result<(), Fault> {

@@ -3,7 +3,7 @@
 //! Bytes are *live* while a page or the list of pages refers to them, and *stale* afterwards. Compaction reclaims stale bytes.
 
 use crate::files;
-use platform::fault::Fault;
+use host::fault::Fault;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -123,7 +123,7 @@ impl FileSet {
         let file = file.ok_or_else(cut_short)?;
         let mut bytes = vec![0; length as usize];
         let path = self.path(number);
-        match platform::read_exact_at(file, &path, &mut bytes, offset) {
+        match host::read_exact_at(file, &path, &mut bytes, offset) {
             Ok(()) => Ok(bytes),
             Err(e) if e.kind() == ErrorKind::UnexpectedEof => Err(cut_short()),
             Err(e) => Err(files::read_fault(&path, e, |what| self.damaged(number, offset, what, hint))),

@@ -8,7 +8,7 @@ use super::writer::compress_part;
 use super::{Parts, RowChange, decompress_part, verify_part};
 use crate::Steps;
 use crate::repair::ScrubTarget;
-use platform::fault::Fault;
+use host::fault::Fault;
 use std::collections::BTreeMap;
 use std::path::Path;
 

@@ -1,0 +1,44 @@
+//! Reads the share of each kind of transaction.
+
+use crate::cli_error::nearest;
+use workload::{Kind, Mix};
+
+const KINDS: [(&str, Kind); 3] =
+    [("settle", Kind::Settle), ("refund", Kind::Refund), ("set_quota", Kind::SetQuota)];
+
+/// Reads weights by name, such as `settle=70,refund=20,set_quota=10`.
+pub fn parse(text: &str) -> Result<Mix, String> {
+    let mut weights = KINDS.map(|(_, kind)| (kind, 0));
+    for part in text.split(',') {
+        let (name, weight) = part.split_once('=').ok_or("write it like settle=70,refund=20,set_quota=10")?;
+        let Some(index) = KINDS.iter().position(|(known, _)| *known == name.trim()) else {
+            let hint = nearest(name, KINDS.iter().map(|(known, _)| *known));
+            let hint = hint.unwrap_or("settle, refund, set_quota");
+            return Err(format!("{name:?} is not in the mix; did you mean {hint}?"));
+        };
+        let (_, slot) = &mut weights[index];
+        *slot = weight.trim().parse().map_err(|_| format!("{weight:?} is no weight"))?;
+    }
+    if weights.iter().all(|(_, weight)| *weight == 0) {
+        return Err("at least one weight must be above 0".into());
+    }
+    if weights.iter().any(|(_, weight)| *weight > 1_000_000) {
+        return Err("a weight is at most 1000000".into());
+    }
+    Ok(Mix(weights.to_vec()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mix_is_weights_by_name() {
+        let mix = Mix(vec![(Kind::Settle, 70), (Kind::Refund, 20), (Kind::SetQuota, 10)]);
+        assert_eq!(parse("settle=70,refund=20,set_quota=10"), Ok(mix));
+        for bad in ["", "settle", "settle=x", "setle=1", "settle=0", "settle=-1", "settle=99999999"] {
+            assert!(parse(bad).is_err(), "{bad}");
+        }
+        assert!(parse("setle=1").is_err_and(|text| text.contains("did you mean settle?")));
+    }
+}

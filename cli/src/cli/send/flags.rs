@@ -1,0 +1,249 @@
+//! A command for each verb, with a flag for each field. It converts between flags and the JSON of a message.
+
+use super::verbs::{Choice, Field, Form, VERBS, Verb};
+use crate::cli::submit;
+use crate::cli_error::CliError;
+use crate::scheme;
+use clap::builder::{NonEmptyStringValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::error::ErrorKind;
+use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches, Subcommand};
+use i18n::relayed::FIELD;
+use i18n::{chinese, chinese_value, is_chinese};
+use serde_json::{Value, json};
+use spreadsheet::yuan;
+
+/// A verb with the values of its fields.
+#[derive(Clone, Debug)]
+pub struct Call {
+    pub verb: &'static Verb,
+    /// The message of the verb, as proto3 JSON.
+    pub fields: Value,
+}
+
+impl Subcommand for Call {
+    fn augment_subcommands(send: Command) -> Command {
+        // Other commands do not wait for the descriptors to be read.
+        send.defer(|send| send.subcommands(VERBS.iter().map(command)))
+    }
+
+    fn augment_subcommands_for_update(send: Command) -> Command {
+        Call::augment_subcommands(send)
+    }
+
+    fn has_subcommand(name: &str) -> bool {
+        VERBS.iter().any(|verb| verb.command == name)
+    }
+}
+
+impl FromArgMatches for Call {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Call, clap::Error> {
+        let no_verb = || clap::Error::new(ErrorKind::MissingSubcommand);
+        let (name, matches) = matches.subcommand().ok_or_else(no_verb)?;
+        let verb = VERBS.iter().find(|verb| verb.command == name).ok_or_else(no_verb)?;
+        let mut fields = json!({});
+        for field in &verb.fields {
+            if let Some(value) = given_value(field, matches) {
+                *field.path.iter().fold(&mut fields, |message, name| &mut message[name]) = value;
+            }
+        }
+        Ok(Call { verb, fields })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Call::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+fn given_value(field: &Field, matches: &ArgMatches) -> Option<Value> {
+    if matches!(field.form, Form::Presence) {
+        return matches.get_flag(&field.flag).then(|| json!({}));
+    }
+    let mut values = matches.get_many::<Value>(&field.flag)?.cloned();
+    if field.is_list { Some(values.collect()) } else { values.next() }
+}
+
+impl Call {
+    /// The transaction, without a request id and a caller.
+    pub fn to_json(&self) -> Value {
+        json!({ self.verb.name.as_str(): self.fields })
+    }
+
+    /// Gives a value to a field that the verb has, unless it has one.
+    pub fn set_default(&mut self, name: &str, value: &str) {
+        if self.verb.fields.iter().any(|field| field.path == [name]) && self.fields[name].is_null() {
+            self.fields[name] = value.into();
+        }
+    }
+
+    fn value_of(&self, field: &Field) -> &Value {
+        field.path.iter().fold(&self.fields, |message, name| &message[name])
+    }
+
+    /// The verb and the flags that make this call.
+    pub fn to_arguments(&self) -> Vec<String> {
+        let mut words = vec![self.verb.command.clone()];
+        for field in &self.verb.fields {
+            let flag = format!("--{}", field.flag);
+            match self.value_of(field) {
+                Value::Null => {}
+                // The flags of its fields imply the message.
+                Value::Object(inner) if !inner.is_empty() => {}
+                Value::Object(_) | Value::Bool(true) => words.push(flag),
+                value => match format_value(field, value) {
+                    text if text.starts_with('-') => words.push(format!("{flag}={text}")),
+                    text => words.extend([flag, text]),
+                },
+            }
+        }
+        words
+    }
+
+    /// The error for the problem of a field such as `settle.amount`, which names its flag.
+    pub fn bad_field(&self, path: &str, problem: &str) -> CliError {
+        let within_verb = path.split_once('.').filter(|(verb, _)| *verb == self.verb.name);
+        // The element of a list has its index in brackets.
+        let wanted = within_verb.and_then(|(_, rest)| rest.split('[').next());
+        let is_meant = |field: &&Field| {
+            let is_within = |length| Some(field.path[..length].join(".").as_str()) == wanted;
+            (1..=field.path.len()).any(is_within) || wanted.is_some() && field.oneof.as_deref() == wanted
+        };
+        let meant: Vec<&Field> = self.verb.fields.iter().filter(is_meant).collect();
+        let flags: Vec<String> = meant.iter().map(|field| format!("--{}", field.flag)).collect();
+
+        let message = if meant.is_empty() {
+            let name = if path.starts_with("caller") { "--caller" } else { path };
+            tr!("{field}: {}", name, FIELD.translate(problem))
+        } else if meant.iter().all(|field| self.value_of(field).is_null()) {
+            tr!("{flags} is missing", flags.join(" | "))
+        } else {
+            tr!("{field}: {}", flags.join(" | "), FIELD.translate(problem))
+        };
+        CliError::usage(message).next(format!("gongji send {} --help", self.verb.command))
+    }
+}
+
+/// A value of JSON as it is written after its flag.
+fn format_value(field: &Field, value: &Value) -> String {
+    match (value, &field.form) {
+        (Value::Array(items), _) => {
+            items.iter().map(|item| format_value(field, item)).collect::<Vec<_>>().join(",")
+        }
+        (Value::String(name), Form::Enum(choices)) => {
+            choices.iter().find(|choice| choice.name == *name).map_or(name, |choice| &choice.short).clone()
+        }
+        (Value::String(text), _) => text.clone(),
+        _ => value.to_string(),
+    }
+}
+
+/// The command of a verb, in the language of the user.
+fn command(verb: &'static Verb) -> Command {
+    let mut command = Command::new(verb.command.as_str())
+        .about(verb.summary.trim_end_matches('.'))
+        .before_help(&verb.description)
+        .help_template("{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}")
+        .hide(verb.is_deprecated)
+        .args(verb.fields.iter().map(argument));
+    if verb.name != verb.command {
+        command = command.alias(verb.name.as_str());
+    }
+    if let Some(example) = example(verb) {
+        command = command.after_help(runtime::help::examples_section([example.as_str()]));
+    }
+    if !is_chinese() {
+        return command;
+    }
+
+    // The API has no Chinese comments, but a Chinese name for each verb, field and value.
+    let name = chinese(&verb.name).unwrap_or(&verb.summary);
+    runtime::help::localize(command).about(name).before_help(name).mut_args(|argument| {
+        let field = verb.fields.iter().find(|field| argument.get_id() == field.flag.as_str());
+        argument.help(field.map(chinese_help).unwrap_or_default())
+    })
+}
+
+/// The example of `gongji submit --example` as a command.
+fn example(verb: &'static Verb) -> Option<String> {
+    let mut transaction: Value = serde_json::from_str(&submit::example(&verb.name).ok()?).ok()?;
+    let call = Call { verb, fields: transaction[&verb.name].take() };
+    Some(format!("gongji send {}", call.to_arguments().join(" ")))
+}
+
+fn chinese_help(field: &Field) -> String {
+    let names: Vec<&str> = field.path.iter().map(|name| chinese(name).unwrap_or(name)).collect();
+    let describe =
+        |choice: &Choice| format!("{} {}", choice.short, chinese_value(&choice.name).unwrap_or_default());
+    let note = match &field.form {
+        Form::Amount => tr!("in yuan"),
+        Form::Time => time_note(),
+        Form::Bool => tr!("possible values: {}", ["true", "false"].join(&tr!(", "))),
+        Form::Enum(choices) => {
+            tr!("possible values: {}", choices.iter().map(describe).collect::<Vec<_>>().join(&tr!(", ")))
+        }
+        _ if field.is_list => list_note(),
+        Form::Text | Form::Number | Form::Presence => return names.join(" / "),
+    };
+    names.join(" / ") + &tr!(" [{}]", note)
+}
+
+fn time_note() -> String {
+    tr!("a day such as 2027-01-01, a time such as 2027-01-01T09:00:00+08:00, or soon for one minute from now")
+}
+
+fn list_note() -> String {
+    tr!("several, separated by commas")
+}
+
+/// The flag of a field. Its parser returns the value as proto3 JSON.
+fn argument(field: &'static Field) -> Arg {
+    let comment = field.comment.trim_end_matches('.');
+    let mut argument = Arg::new(field.flag.as_str()).long(field.flag.as_str()).help(comment);
+    if let Some(oneof) = &field.oneof {
+        argument = argument.group(oneof.as_str());
+    }
+    if field.is_list {
+        let help = format!("{comment} [{}]", list_note());
+        argument = argument.action(ArgAction::Append).value_delimiter(',').help(help);
+    }
+    match &field.form {
+        // An empty text may be a variable of the shell that was not set. It must not pass for a field that is left out.
+        Form::Text => {
+            argument.value_name("TEXT").value_parser(NonEmptyStringValueParser::new().map(Value::from))
+        }
+        Form::Amount => argument.value_name("YUAN").value_parser(amount).allow_negative_numbers(true),
+        Form::Number => argument.value_name("NUMBER").value_parser(clap::value_parser!(u64).map(Value::from)),
+        Form::Time => {
+            argument.value_name("TIME").value_parser(time).help(format!("{comment} [{}]", time_note()))
+        }
+        Form::Bool => argument.value_name("BOOL").num_args(0..=1).default_missing_value("true").value_parser(
+            PossibleValuesParser::new(["true", "false"]).map(|text| Value::from(text == "true")),
+        ),
+        Form::Enum(choices) => argument.value_name("NAME").value_parser(choice_parser(choices)),
+        Form::Presence => argument.action(ArgAction::SetTrue),
+    }
+}
+
+/// Reads a value of an enum by its short name, or by its name in the API.
+fn choice_parser(choices: &'static [Choice]) -> impl TypedValueParser<Value = Value> {
+    let values =
+        choices.iter().map(|choice| PossibleValue::new(choice.short.as_str()).alias(choice.name.as_str()));
+    PossibleValuesParser::new(values).map(move |given| {
+        let by_short_name = choices.iter().find(|choice| choice.short == given);
+        Value::from(by_short_name.map_or(given, |choice| choice.name.clone()))
+    })
+}
+
+fn amount(text: &str) -> Result<Value, String> {
+    let fen = yuan::parse(text).filter(|fen| *fen >= 0);
+    fen.map(|fen| yuan::text(fen).into()).ok_or_else(|| tr!("write an amount in yuan, such as 20 or 98.60"))
+}
+
+fn time(text: &str) -> Result<Value, String> {
+    // Protobuf's parser would take a day, or a time without a zone, for UTC.
+    let has_zone = text.split_once('T').is_some_and(|(_, time)| time.contains(['Z', '+', '-']));
+    if has_zone && text.parse::<prost_types::Timestamp>().is_ok() {
+        return Ok(text.into());
+    }
+    scheme::date_or_soon(text).map(Value::from).map_err(|_| tr!("write {}", time_note()))
+}

@@ -1,0 +1,101 @@
+//! `gongji trail`: prints and checks the administration log of a node.
+
+use crate::cli_error::{CliError, Exit, from_fault};
+use crate::show;
+use client::proof::WitnessKey;
+use node::health::admin_log::{self, SignedEnd};
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+#[derive(Debug, clap::Args)]
+pub struct TrailArgs {
+    /// The node's data directory
+    data_dir: PathBuf,
+    /// A copy of trail-ends/latest.end that was kept elsewhere. The log must still have all that it has signed
+    #[arg(long = "end", value_name = "FILE")]
+    ends: Vec<PathBuf>,
+    /// The published keys of the nodes [default: the key in the data directory]
+    #[arg(long, value_name = "FILE")]
+    witnesses: Option<PathBuf>,
+}
+
+pub fn run(args: &TrailArgs) -> Result<Exit, CliError> {
+    let data_dir = &args.data_dir;
+    let keys = args.witnesses.as_deref().map(read_keys).transpose()?;
+    let (lines, broken) = admin_log::read(data_dir).map_err(from_fault)?;
+    lines.iter().for_each(show::line);
+    if let Some(place) = broken {
+        return Err(differs(tr!("the admin log was changed before or at {place}", place)));
+    }
+
+    let stored = admin_log::end_files(data_dir).map_err(from_fault)?;
+    for path in stored.iter().chain(&args.ends) {
+        check_end(data_dir, path, keys.as_deref())?;
+    }
+    if !stored.contains(&admin_log::latest_end_file(data_dir)) {
+        let message = tr!("the admin log has no signed end, so it may have been written anew or cut off");
+        // Versions that did not sign have left such logs.
+        if keys.is_some() || lines.iter().any(|line| admin_log::mentions_signature(line)) {
+            return Err(differs(message));
+        }
+        show::warning(message);
+    }
+    Ok(Exit::Done)
+}
+
+/// Checks that the node has signed an end, and that the log has it. Without published keys, the key is that in
+/// the data directory.
+fn check_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKey]>) -> Result<(), CliError> {
+    let file = path.display();
+    let end = SignedEnd::parse(&read(path)?);
+    let end = end.ok_or_else(|| differs(tr!("{file} is not the signed end of an admin log", file)))?;
+    let SignedEnd { node, day, line, .. } = &end;
+    if !end.is_in(data_dir).map_err(from_fault)? {
+        return Err(differs(tr!(
+            "the admin log was written anew or cut off: it lacks line {line} of {day}, which {file} has signed",
+            line,
+            day,
+            file
+        )));
+    }
+
+    let keys = match published {
+        Some(keys) => keys.to_vec(),
+        None => Vec::from_iter(end.key_in(data_dir).map_err(from_fault)?),
+    };
+    if keys.is_empty() {
+        show::warning(tr!("the signature in {file} is not checked: give --witnesses", file));
+    } else if end.is_signed_by(&keys) {
+        eprintln!(
+            "{}",
+            tr!("node {node} has signed the admin log up to line {line} of {day}", node, line, day)
+        );
+    } else {
+        return Err(differs(tr!("{file} is not signed with the key of node {node}", file, node)));
+    }
+    Ok(())
+}
+
+/// Reads the keys in the file of `gongji witnesses`.
+fn read_keys(path: &Path) -> Result<Vec<WitnessKey>, CliError> {
+    let text = read(path)?;
+    let key_of =
+        |line: &str| line.trim_start().strip_prefix("witness")?.split_whitespace().nth(1)?.parse().ok();
+    let keys: Vec<WitnessKey> = text.lines().filter_map(key_of).collect();
+    if keys.is_empty() {
+        let message = tr!("{} does not name the witnesses", path.display());
+        return Err(CliError::usage(message).next("gongji witnesses --out FILE"));
+    }
+    Ok(keys)
+}
+
+fn read(path: &Path) -> Result<String, CliError> {
+    let text = File::open(path).and_then(runtime::text::read_to_string);
+    text.map_err(|error| {
+        CliError::new(Exit::InputOutput, tr!("cannot read {}", path.display())).because(error)
+    })
+}
+
+fn differs(message: String) -> CliError {
+    CliError::new(Exit::Differs, message).next(tr!("compare it with the node's log"))
+}

@@ -1,0 +1,43 @@
+//! A certificate authority for holders on this machine, for whom it makes the keys, too.
+
+use super::local;
+use crate::cli_error::{CliError, from_fault, from_issue};
+use client::trust::Name;
+use node::host::clock::time_of_day;
+use node::host::fault::Fault;
+use node::trust::issue::{self, Authority, DAY};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+/// The days for which certificates are valid before and after today. The demo begins in the last month.
+const VALID_DAYS: u32 = 365;
+
+pub struct LocalAuthority {
+    authority: Authority,
+    /// Its own certificate.
+    ca_file: PathBuf,
+}
+
+fn validity() -> Range<SystemTime> {
+    time_of_day() - VALID_DAYS * DAY..time_of_day() + VALID_DAYS * DAY
+}
+
+impl LocalAuthority {
+    /// Creates an authority in the subfolder `authority`.
+    pub fn create(parent: &Path) -> Result<LocalAuthority, CliError> {
+        let folder = parent.join("authority");
+        let authority = Authority::create(&folder, "demo", validity()).map_err(from_issue)?;
+        Ok(LocalAuthority { authority, ca_file: folder.join("ca.crt") })
+    }
+
+    /// Writes `FILE.key`, `FILE.crt` and `ca.crt` into a folder. `hosts` are the addresses of a server.
+    pub fn issue(&self, folder: &Path, file: &str, names: &[Name], hosts: &[String]) -> Result<(), CliError> {
+        issue::request(folder, file, &names[0]).map_err(from_issue)?;
+        let key = issue::read_request_key(&folder.join(format!("{file}.csr"))).map_err(from_issue)?;
+        let certificate = self.authority.issue(names, hosts, &key, validity()).map_err(from_issue)?;
+        local::write(folder, &format!("{file}.crt"), &certificate)?;
+        let copied = std::fs::copy(&self.ca_file, folder.join("ca.crt"));
+        copied.map(drop).map_err(|error| from_fault(Fault::io("write file", folder, error)))
+    }
+}

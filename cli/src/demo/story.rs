@@ -1,0 +1,171 @@
+//! The story in the terminal. Each step is checked in Jiangsu's book and in the ledger.
+
+use super::book::OPENING_BALANCE;
+use super::family::{Family, done};
+use super::hospital::Bill;
+use super::narrator::Narrator;
+use super::parties::Parties;
+use super::roles::GATEWAY;
+use crate::cli_error::{CliError, Exit};
+use client::Side;
+use client::v1::{ApplicationState, DeclineReason};
+use node::host::clock::time_of_day;
+use testbed::cluster::CONVERGE_TIMEOUT;
+use workload::{month_of, yuan};
+
+/// Amounts of the story, in fen. The fund pays as much as the father's share, so a fee is twice that.
+const QUOTA: u64 = 2_000 * 100;
+const TOO_MUCH: u64 = 9_000 * 100;
+const SHARE: u64 = 650 * 100;
+const CANCELLED_SHARE: u64 = 180 * 100;
+
+/// The daughter's account in Jiangsu's book, and the rest of her father's quota in the ledger, in fen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Money {
+    balance: i64,
+    frozen: i64,
+    unused: i64,
+}
+
+impl Money {
+    fn expected(spent: u64, frozen: u64, unused: u64) -> Money {
+        Money {
+            balance: OPENING_BALANCE - spent.cast_signed(),
+            frozen: frozen.cast_signed(),
+            unused: unused.cast_signed(),
+        }
+    }
+}
+
+struct Story<'a> {
+    parties: &'a Parties,
+    narrator: &'a mut Narrator,
+    family: Family,
+    relation: String,
+}
+
+/// Tells the story. Returns the id of the father's payment.
+pub async fn tell(parties: &Parties, narrator: &mut Narrator) -> Result<String, CliError> {
+    let family = Family::enrol(parties).await?;
+    let relation = family.bind().await?;
+    let mut story = Story { parties, narrator, family, relation };
+    story.apply().await?;
+    let payment = story.pay().await?;
+    story.cancel().await?;
+    story.release().await?;
+
+    let month = month_of(time_of_day());
+    let owed = parties.owed_to_zhengzhou(&month).await?;
+    let what = tr!("Suzhou owes Zhengzhou {} for {month}", yuan(SHARE), month);
+    narrator.check(&what, owed == i128::from(SHARE), spreadsheet::yuan::format_grouped(owed));
+    Ok(payment)
+}
+
+/// A family whose father has a whole quota, for the visitor's own payments.
+pub async fn family_with_quota(parties: &Parties) -> Result<Family, CliError> {
+    let family = Family::enrol(parties).await?;
+    family.apply(&family.bind().await?, yuan(QUOTA)).await?;
+    Ok(family)
+}
+
+impl Story<'_> {
+    async fn apply(&mut self) -> Result<(), CliError> {
+        let answer = self.family.apply(&self.relation, yuan(TOO_MUCH)).await?;
+        let what = tr!(
+            "she applies for a quota of {} yuan, and Jiangsu's book declines: she has only {}",
+            yuan(TOO_MUCH),
+            yuan(OPENING_BALANCE.cast_unsigned())
+        );
+        self.check(&what, answer.reason() == DeclineReason::BalanceExceeded, Money::expected(0, 0, 0))
+            .await?;
+
+        let answer = self.family.apply(&self.relation, yuan(QUOTA)).await?;
+        let what =
+            tr!("she applies for {}: the book freezes it, and the bridge funds his quota", yuan(QUOTA));
+        self.check(&what, answer.state() == ApplicationState::Funded, Money::expected(0, QUOTA, QUOTA)).await
+    }
+
+    /// Returns the id of the payment.
+    async fn pay(&mut self) -> Result<String, CliError> {
+        let Parties { auditor, hospital, .. } = self.parties;
+        let (msgid, bill) = self.settle(SHARE).await?;
+        let payments = auditor.payments(&self.family.father, Side::Beneficiary).all().await?;
+        let payment =
+            payments.into_iter().find(|payment| payment.bill == bill.setl_id).unwrap_or_default().payment;
+        let sender = auditor.decision_record(&payment).await?.value.sender.unwrap_or_default().name;
+        let is_right = bill.aid == i128::from(SHARE) && bill.cash == 0 && sender == GATEWAY.name;
+        let after = Money::expected(SHARE, QUOTA - SHARE, QUOTA - SHARE);
+        let what =
+            tr!("he pays {} at a hospital through Henan's gateway, and her book spends it", yuan(SHARE));
+        self.check(&what, is_right, after).await?;
+
+        let again = hospital.settle(&msgid, &self.family.card, yuan(2 * SHARE)).await?;
+        let what =
+            tr!("the hospital sends the same message again: the same answer, and nothing is paid twice");
+        self.check(&what, again == Some(bill), after).await?;
+        Ok(payment)
+    }
+
+    async fn cancel(&mut self) -> Result<(), CliError> {
+        let (_, bill) = self.settle(CANCELLED_SHARE).await?;
+        // A book that has booked neither the payment nor its refund has the same figures as one that has booked both.
+        let spent = SHARE + CANCELLED_SHARE;
+        let paid = Money::expected(spent, QUOTA - spent, QUOTA - spent);
+        let was_booked = self.await_money(paid).await? == paid;
+        let cancel =
+            async || self.parties.hospital.cancel(&self.family.card, &bill.setl_id).await.transpose();
+        let cancelled = testbed::poll(CONVERGE_TIMEOUT, cancel).await.transpose()?;
+        let is_right = was_booked && cancelled.is_some_and(|cancelled| cancelled.aid == -bill.aid);
+        let what = tr!(
+            "the hospital cancels another payment of {}, and her book gets it back",
+            yuan(CANCELLED_SHARE)
+        );
+        self.check(&what, is_right, Money::expected(SHARE, QUOTA - SHARE, QUOTA - SHARE)).await
+    }
+
+    async fn release(&mut self) -> Result<(), CliError> {
+        done(self.family.phone.release_relation(&self.relation)).await?;
+        let what = tr!(
+            "she ends the relation: the book unfreezes {}, and the refund of {} stays frozen for a week",
+            yuan(QUOTA - SHARE - CANCELLED_SHARE),
+            yuan(CANCELLED_SHARE)
+        );
+        self.check(&what, true, Money::expected(SHARE, CANCELLED_SHARE, 0)).await
+    }
+
+    /// Settles a fee with aid, and returns the id of the message and the bill. On a busy machine, the gateway may give up
+    /// on the ledger and leave the share in cash. The father then comes again.
+    async fn settle(&self, share: u64) -> Result<(String, Bill), CliError> {
+        let hospital = &self.parties.hospital;
+        let attempt = async || {
+            let msgid = hospital.new_msgid();
+            let bill = hospital.settle(&msgid, &self.family.card, yuan(2 * share)).await;
+            bill.map(|bill| bill.filter(|bill| bill.aid > 0).map(|bill| (msgid, bill))).transpose()
+        };
+        let settled = testbed::poll(CONVERGE_TIMEOUT, attempt).await;
+        settled.unwrap_or_else(|| Err(CliError::new(Exit::Refused, tr!("a step of the story was refused"))))
+    }
+
+    /// Checks that a step had the right answer, and that the money is where it belongs once the bridge has booked it.
+    async fn check(&mut self, what: &str, is_answer_right: bool, expected: Money) -> Result<(), CliError> {
+        let observed = self.await_money(expected).await?;
+        self.narrator.check(what, is_answer_right && observed == expected, format!("{observed:?}"));
+        Ok(())
+    }
+
+    /// Waits for the expected figures. If they do not come, returns the present ones.
+    async fn await_money(&self, expected: Money) -> Result<Money, CliError> {
+        let is_booked = async || self.money().await.ok().filter(|money| *money == expected);
+        match testbed::poll(CONVERGE_TIMEOUT, is_booked).await {
+            Some(money) => Ok(money),
+            None => self.money().await,
+        }
+    }
+
+    async fn money(&self) -> Result<Money, CliError> {
+        let balances = self.parties.auditor.balances(&self.family.father).await?.value;
+        let unused = spreadsheet::yuan::parse(&balances.received_unused).unwrap_or(0) as i64;
+        let account = self.parties.jiangsu.book.account(&self.family.daughter);
+        Ok(Money { balance: account.balance, frozen: account.frozen, unused })
+    }
+}

@@ -1,0 +1,33 @@
+//! Runs the program's commands against nodes in this process.
+
+mod accounts;
+mod audit;
+mod autopilot;
+mod backup;
+mod bench;
+mod cert;
+mod chinese;
+mod clocks;
+mod console;
+mod debug;
+mod desk;
+mod export;
+#[path = "../../../node/tests/in_process/family.rs"]
+#[allow(dead_code, reason = "the tests of the node use the rest")]
+mod family;
+mod feed;
+mod finance;
+mod gateway;
+mod load;
+mod members;
+mod overview;
+mod person;
+mod program;
+mod restore;
+mod send;
+#[path = "../../../node/tests/in_process/single_node.rs"]
+mod single_node;
+mod statement;
+mod submit;
+mod systemd;
+mod trail;

@@ -1,0 +1,304 @@
+//! The calls that a load makes to the ledger, as the agency of a province or an area.
+
+use crate::observer::Observer;
+use crate::scope::Scope;
+use client::v1::event::Kind;
+use client::v1::transaction::Call;
+use client::{Client, Consistency, Error, Outcome, Prepared, Read, Receipt, Refused, RequestId, v1};
+use futures::{StreamExt, TryStreamExt, stream};
+use host::clock::time_of_day;
+use i18n::{hint, reason};
+use ledger::{Day, Stamp};
+use runtime::{CliError, Exit};
+use std::cell::Cell;
+use std::collections::HashSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use uuid::Uuid;
+
+/// The most queries of one batch that are in flight.
+const MAX_CONCURRENT_QUERIES: usize = 32;
+/// The most rows for which each person is looked up. A larger load first builds a filter of the known persons.
+const MAX_ROWS_WITHOUT_FILTER: u64 = 10_000;
+/// The size of that filter: 32 MiB. With ten million persons, one other person in 190 is a false positive.
+const FILTER_BITS: u64 = 1 << 28;
+/// The number of attempts that fit into the deadline of a call.
+const ATTEMPTS_PER_DEADLINE: u32 = 4;
+
+/// The index of a row in its batch, and the answer to its call.
+pub type IndexedAnswer = (usize, Result<Receipt, Refused>);
+
+/// The cluster's clock, as read once and then advanced by this machine's monotonic clock. Request ids carry its time, so
+/// that they are valid even if this machine's time of day is wrong.
+#[derive(Clone, Copy, Debug)]
+pub struct ClusterClock {
+    time: SystemTime,
+    read_at: Instant,
+}
+
+impl ClusterClock {
+    /// The clock of a node that has just sent this response. A response without a time gives this machine's clock.
+    pub fn of(info: &v1::ServerInfoResponse) -> ClusterClock {
+        let time = info.time.and_then(|time| SystemTime::try_from(time).ok());
+        ClusterClock { time: time.unwrap_or_else(time_of_day), read_at: Instant::now() }
+    }
+
+    /// A new request id with the cluster's present time.
+    pub fn request_id(&self) -> RequestId {
+        RequestId::at(self.time + self.read_at.elapsed())
+    }
+
+    /// The cluster's present day.
+    pub(crate) fn today(&self) -> Day {
+        let since_epoch = (self.time + self.read_at.elapsed()).duration_since(UNIX_EPOCH).unwrap_or_default();
+        Stamp(since_epoch.as_secs() * 1000).day()
+    }
+}
+
+/// A client of the ledger that acts for the agency of a scope.
+pub struct Agency {
+    client: Client,
+    pub(crate) scope: Scope,
+    pub(crate) cluster: String,
+    /// True if the province keeps its accounts in its own book.
+    pub(crate) is_outside: bool,
+    /// True if an opening balance may follow other credits.
+    pub(crate) allow_credited: bool,
+    /// True if a quota needs no freeze before it is loaded.
+    pub(crate) bridge_freezes: bool,
+    pub(crate) clock: ClusterClock,
+    deadline: Duration,
+    /// The highest log index of any answer.
+    last_index: Cell<u64>,
+    /// The persons whom the ledger may know. None stands for everybody.
+    known_persons: Option<BloomFilter>,
+}
+
+impl Agency {
+    /// Reads how the province keeps its accounts. `info` is a fresh response of a node of the cluster, and `deadline` is
+    /// the longest time for each call.
+    pub async fn new(
+        client: &Client,
+        scope: Scope,
+        info: &v1::ServerInfoResponse,
+        deadline: Duration,
+    ) -> Result<Agency, CliError> {
+        let clock = ClusterClock::of(info);
+        let client =
+            client.acting_as(scope.caller()).within(deadline).attempting(deadline / ATTEMPTS_PER_DEADLINE);
+        let Read { value: province, index, .. } = client.province(scope.province()).await?;
+        Ok(Agency {
+            client,
+            scope,
+            cluster: info.cluster.clone(),
+            is_outside: province.accounts_outside,
+            allow_credited: false,
+            bridge_freezes: false,
+            clock,
+            deadline,
+            last_index: Cell::new(index),
+            known_persons: None,
+        })
+    }
+
+    /// A log index that is already decided.
+    pub(crate) fn last_index(&self) -> u64 {
+        self.last_index.get()
+    }
+
+    /// A client whose reads see everything that this load has done.
+    pub(crate) fn reader(&self) -> Client {
+        self.client.reading(Consistency::AtLeast(self.last_index()))
+    }
+
+    /// Lists the accounts, and remembers the owners of those to `include`. A load of many rows then need not look up
+    /// anybody else. A load of few rows skips this.
+    pub(crate) async fn load_known_persons(
+        &mut self,
+        rows: u64,
+        include: impl Fn(&v1::AccountRow) -> bool,
+    ) -> Result<(), CliError> {
+        if rows <= MAX_ROWS_WITHOUT_FILTER {
+            return Ok(());
+        }
+
+        let mut filter = BloomFilter::new();
+        let mut pages = self.client.accounts(self.scope.keeper()).await?;
+        while let Some(accounts) = pages.next().await? {
+            for account in accounts.iter().filter(|account| include(account)) {
+                if let Ok(person) = account.person.parse() {
+                    filter.insert(person);
+                }
+            }
+        }
+        self.known_persons = Some(filter);
+        Ok(())
+    }
+
+    /// False if the person is certainly not among those of [`Agency::load_known_persons`].
+    pub(crate) fn may_know(&self, person: Uuid) -> bool {
+        self.known_persons.as_ref().is_none_or(|filter| filter.may_contain(person))
+    }
+
+    /// A person. None if the ledger has none that this agency may see.
+    pub(crate) async fn person(&self, person: Uuid) -> Result<Option<v1::Person>, CliError> {
+        optional(self.reader().person(person).await)
+    }
+
+    /// The booking that has a reference in an area.
+    pub(crate) async fn booking(&self, area: &str, reference: &str) -> Result<Option<v1::Booking>, CliError> {
+        optional(self.reader().booking(area, reference).await)
+    }
+
+    /// The outcome that a call would have now.
+    pub(crate) async fn forecast(&self, call: Call) -> Result<Outcome, CliError> {
+        Ok(self.reader().forecast(&self.prepare(call)).await?.value)
+    }
+
+    /// True if a call would be refused because its reference was used.
+    pub(crate) async fn is_reference_used(&self, call: Call) -> Result<bool, CliError> {
+        let outcome = self.forecast(call).await?;
+        Ok(matches!(outcome, Outcome::Refused(refused) if refused.reason == client::Reason::ReferenceUsed))
+    }
+
+    fn prepare(&self, call: Call) -> Prepared {
+        let transaction = v1::Transaction {
+            request_id: self.clock.request_id().to_string(),
+            caller: Some(v1::Caller::from(&self.scope.caller())),
+            call: Some(call),
+            ..Default::default()
+        };
+        Prepared::new(&transaction).expect("a fresh request id is well-formed")
+    }
+
+    /// Sends calls in their order. Each comes with the index of its row, which is returned with its answer.
+    pub(crate) async fn submit(&self, calls: Vec<(usize, Call)>) -> Result<Vec<IndexedAnswer>, CliError> {
+        let (rows, batch): (Vec<usize>, Vec<Prepared>) =
+            calls.into_iter().map(|(row, call)| (row, self.prepare(call))).unzip();
+        let outcomes = self.client.submit_batch(&batch).await;
+
+        let mut answers = Vec::with_capacity(rows.len());
+        for (row, outcome) in rows.into_iter().zip(outcomes) {
+            let answer = match outcome? {
+                Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => Ok(receipt),
+                Outcome::Refused(refused) if refused.is_final() => Err(refused),
+                // A refusal that is not final says nothing about the row, so it stops the load.
+                Outcome::Refused(refused) => {
+                    return Err(
+                        CliError::new(Exit::Refused, reason(refused.reason)).next(hint(refused.reason))
+                    );
+                }
+                Outcome::Unknown(_) => {
+                    return Err(CliError::new(Exit::Unknown, tr!("the outcome of a batch is unknown")));
+                }
+            };
+            let index = answer.as_ref().map_or_else(|refused| refused.index, |receipt| receipt.index);
+            self.last_index.set(self.last_index().max(index));
+            answers.push((row, answer));
+        }
+        Ok(answers)
+    }
+
+    /// Keeps those ids of persons and relations for which this agency has loaded nothing after a log index. It reads the
+    /// journal, which knows this even when the ledger has forgotten the request ids.
+    pub(crate) async fn unchanged_since(
+        &self,
+        index: u64,
+        mut ids: HashSet<String>,
+        observer: &dyn Observer,
+    ) -> Result<HashSet<String>, CliError> {
+        if ids.is_empty() {
+            return Ok(ids);
+        }
+
+        let last = self.client.reading(Consistency::Linearizable).policy().await?.index;
+        let mut watch = self.client.watch(index + 1);
+        while !ids.is_empty() {
+            let previous_index = watch.next_index();
+            let entry = match tokio::time::timeout(self.deadline, watch.next_until(last)).await {
+                Ok(Ok(Some(entry))) => entry,
+                Ok(Ok(None)) => break,
+                Ok(Err(Error::Compacted { .. })) => {
+                    observer.warning(&tr!("the nodes no longer have the journal of the earlier run: its last rows count as already there"));
+                    break;
+                }
+                Ok(Err(error)) => return Err(error.into()),
+                // The watch is still moving, through the entries of other callers.
+                Err(_) if watch.next_index() > previous_index => continue,
+                Err(_) => {
+                    return Err(CliError::new(
+                        Exit::Unreachable,
+                        tr!("the journal cannot be read any further"),
+                    ));
+                }
+            };
+
+            let receipts = entry.decisions.into_iter().filter_map(|decision| decision.outcome.done().ok());
+            for id in receipts.flat_map(|receipt| receipt.events).filter_map(loaded_id) {
+                ids.remove(&id);
+            }
+        }
+        Ok(ids)
+    }
+}
+
+/// The person or the relation of an event that a load causes.
+fn loaded_id(event: v1::Event) -> Option<String> {
+    match event.kind? {
+        Kind::PersonEnrolled(event) => Some(event.person),
+        Kind::InsuranceStatusSet(event) => Some(event.person),
+        Kind::CreditBooked(event) => Some(event.person),
+        Kind::RelationImported(event) => Some(event.relation),
+        Kind::QuotaImported(event) => Some(event.relation),
+        _ => None,
+    }
+}
+
+/// A Bloom filter of persons, with two bits for each.
+struct BloomFilter {
+    bytes: Vec<u8>,
+}
+
+impl BloomFilter {
+    fn new() -> BloomFilter {
+        BloomFilter { bytes: vec![0; (FILTER_BITS / 8) as usize] }
+    }
+
+    fn insert(&mut self, person: Uuid) {
+        for bit in BloomFilter::bits(person) {
+            self.bytes[bit / 8] |= 1 << (bit % 8);
+        }
+    }
+
+    fn may_contain(&self, person: Uuid) -> bool {
+        BloomFilter::bits(person).iter().all(|bit| self.bytes[bit / 8] & (1 << (bit % 8)) != 0)
+    }
+
+    fn bits(person: Uuid) -> [usize; 2] {
+        let mut hasher = DefaultHasher::new();
+        person.hash(&mut hasher);
+        let hash = hasher.finish();
+        [hash, hash >> 32].map(|half| (half % FILTER_BITS) as usize)
+    }
+}
+
+/// The record that a query has found, or none if there is no such record.
+pub fn optional<T>(result: Result<Read<T>, Error>) -> Result<Option<T>, CliError> {
+    match result {
+        Ok(read) => Ok(Some(read.value)),
+        Err(Error::Absent { .. }) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Runs queries, several at a time. Returns their results in their order.
+pub async fn run_concurrently<T>(
+    queries: impl IntoIterator<Item = impl Future<Output = Result<T, CliError>>>,
+) -> Result<Vec<T>, CliError> {
+    stream::iter(queries).buffered(MAX_CONCURRENT_QUERIES).try_collect().await
+}
+
+/// A refusal in the words of the catalogue, with its name.
+pub fn describe_refusal(refused: &Refused) -> String {
+    format!("{} ({})", reason(refused.reason), refused.text().name.trim_start_matches("REASON_"))
+}

@@ -1,0 +1,313 @@
+//! A row of bindings: a relation, and then its quota if it has one.
+
+use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
+use crate::book::BookRows;
+use crate::book::cells::{BENEFICIARY, DONOR, YES_OR_NO};
+use crate::row::{LoadRow, ReadRow, Verdict};
+use client::v1::hint::Kind;
+use client::v1::transaction::Call;
+use client::{Kinship, Reason, Refused, v1};
+use runtime::CliError;
+use spreadsheet::{text, yuan};
+use uuid::Uuid;
+
+const KINSHIPS: &[(Kinship, &[&str])] = &[
+    (Kinship::Spouse, &["spouse", "配偶", "夫妻", "丈夫", "妻子"]),
+    (Kinship::Parent, &["parent", "父母", "父亲", "母亲"]),
+    (Kinship::Child, &["child", "子女", "儿子", "女儿"]),
+    (Kinship::Sibling, &["sibling", "兄弟姐妹", "兄弟", "姐妹", "哥哥", "弟弟", "姐姐", "妹妹"]),
+    (
+        Kinship::PaternalGrandparent,
+        &["paternal_grandparent", "paternal grandparent", "祖父母", "祖父", "祖母"],
+    ),
+    (
+        Kinship::MaternalGrandparent,
+        &["maternal_grandparent", "maternal grandparent", "外祖父母", "外祖父", "外祖母"],
+    ),
+    (Kinship::SonsChild, &["sons_child", "sons child", "孙子女", "孙子", "孙女"]),
+    (
+        Kinship::DaughtersChild,
+        &["daughters_child", "daughters child", "外孙子女", "外孙", "外孙子", "外孙女"],
+    ),
+];
+
+/// A relation that exists in the province's book, with its unused quota.
+pub struct BindingRow {
+    donor: Uuid,
+    beneficiary: Uuid,
+    kinship: Kinship,
+    since: String,
+    direct: Option<v1::DirectLimits>,
+    /// The quota in fen. Zero if there is none.
+    quota: i64,
+    /// The reference of the quota's freeze in the province's book. May be empty.
+    freeze: String,
+}
+
+/// The relation of a row, as the ledger has it.
+struct ImportedRelation {
+    relation: String,
+    /// True if it was imported just now.
+    is_new: bool,
+}
+
+impl ReadRow for BindingRow {
+    const LAYOUTS: &[&[&str]] = &[
+        &["donor_certno", "beneficiary_certno", "kinship", "since"],
+        &["donor", "beneficiary", "kinship", "since"],
+        &["donor", "beneficiary_certno", "kinship", "since"],
+        &["donor_certno", "beneficiary", "kinship", "since"],
+    ];
+    const AMOUNT_COLUMNS: &[&str] = &["quota", "frozen", "amount"];
+
+    fn read(rows: &BookRows) -> Result<BindingRow, String> {
+        let donor = rows.person(DONOR)?;
+        let beneficiary = rows.person(BENEFICIARY)?;
+        let kinship =
+            rows.word("kinship", || tr!("the kinship in words, such as spouse, parent or child"), KINSHIPS)?;
+        let since =
+            rows.value("since", || tr!("a day with the year first, such as 2025-03-01"), parse_day)?;
+        let quota = match rows.first_of(Self::AMOUNT_COLUMNS) {
+            Some(column) => optional_fen(rows, column)?.unwrap_or_default(),
+            None => 0,
+        };
+
+        let limit = |name| optional_fen(rows, name).map(|fen| fen.map(|fen| yuan::text(fen.into())));
+        let limits = v1::DirectLimits { payment_max: limit("payment_max")?, month_max: limit("month_max")? };
+        let direct = rows.word("direct", || tr!("yes or no"), YES_OR_NO)?;
+        if direct && quota > 0 || !direct && limits != v1::DirectLimits::default() {
+            return Err(tr!("direct aid has no quota, and only direct aid has limits"));
+        }
+        let freeze = if quota > 0 { rows.text("freeze") } else { String::new() };
+        if !freeze.is_empty()
+            && (wire::reference_from_proto("", &freeze).is_err() || !rows.is_intact("freeze"))
+        {
+            let expected = tr!("a text of 1 to 64 letters, digits and -_./: that is no identity number");
+            return Err(rows.invalid_cell_error("freeze", &expected));
+        }
+        Ok(BindingRow { donor, beneficiary, kinship, since, direct: direct.then_some(limits), quota, freeze })
+    }
+
+    fn key(&self) -> u128 {
+        let hash = blake3::hash(&[*self.donor.as_bytes(), *self.beneficiary.as_bytes()].concat());
+        u128::from_le_bytes(*hash.as_bytes().first_chunk().expect("the hash has at least 16 bytes"))
+    }
+}
+
+impl LoadRow for BindingRow {
+    const NAME: &str = "bindings";
+    // The order of a beneficiary's relations is the order in which they pay.
+    const MAX_BATCHES_IN_FLIGHT: usize = 1;
+
+    async fn prepare(_agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
+        Ok(())
+    }
+
+    async fn load(agency: &Agency, rows: &[BindingRow]) -> Result<Vec<Verdict>, CliError> {
+        let mut verdicts = run_concurrently(rows.iter().map(|row| row.rejection(agency))).await?;
+
+        // The first step imports the relations.
+        let pending = (0..rows.len()).filter(|index| verdicts[*index].is_none());
+        let answers = agency.submit(pending.map(|index| (index, rows[index].import())).collect()).await?;
+        let relations = answers.into_iter().map(|(index, answer)| async move {
+            let imported = match answer {
+                Ok(receipt) => Ok(ImportedRelation {
+                    relation: receipt.relation().unwrap_or_default().to_owned(),
+                    is_new: true,
+                }),
+                Err(refused) => rows[index].existing_relation(agency, &refused).await?,
+            };
+            Ok((index, imported))
+        });
+
+        let mut fundings = Vec::new();
+        let mut funded_relations = Vec::new();
+        for (index, imported) in run_concurrently(relations).await? {
+            match imported {
+                Ok(imported) if rows[index].quota > 0 => {
+                    fundings.push((index, rows[index].funding(agency, &imported.relation)));
+                    funded_relations.push(imported.relation);
+                }
+                Ok(ImportedRelation { is_new: true, .. }) => verdicts[index] = Some(Verdict::Loaded),
+                Ok(ImportedRelation { relation, .. }) => {
+                    verdicts[index] = Some(Verdict::AlreadyPresent(relation))
+                }
+                Err(reason) => verdicts[index] = Some(Verdict::Rejected(reason)),
+            }
+        }
+
+        // The second step funds the quotas.
+        let answers = agency.submit(fundings).await?.into_iter().zip(funded_relations);
+        let quota_verdicts = answers.map(|((index, answer), relation)| async move {
+            let verdict = match answer {
+                Ok(_) => Verdict::Loaded,
+                Err(refused) => rows[index].refused_quota_verdict(agency, relation, &refused).await?,
+            };
+            Ok((index, verdict))
+        });
+        for (index, verdict) in run_concurrently(quota_verdicts).await? {
+            verdicts[index] = Some(verdict);
+        }
+        Ok(verdicts
+            .into_iter()
+            .map(|verdict| verdict.expect("every row has a verdict after the last step"))
+            .collect())
+    }
+}
+
+impl BindingRow {
+    /// The verdict on a row whose direct aid or quota cannot be loaded. Its relation is not sent either.
+    async fn rejection(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
+        if agency.is_outside && self.direct.is_some() {
+            return Ok(Some(Verdict::Rejected(tr!(
+                "the province keeps the accounts, so direct aid stays in its own book: leave the row out, or load \
+                 the relation with a quota"
+            ))));
+        }
+        if self.quota == 0 {
+            return Ok(None);
+        }
+
+        let is_released = |grant: &v1::Grant| grant.state() == v1::RelationState::Released;
+        let reason = if agency.is_outside && self.freeze.is_empty() && !agency.bridge_freezes {
+            tr!(
+                "the province keeps the account: freeze the quota there, and name the freeze in the column freeze. \
+                 With a book by HTTP, give --bridge-freezes instead"
+            )
+        } else if !agency.is_outside && !self.freeze.is_empty() {
+            tr!("the row names a freeze, but the ledger keeps the accounts of this province")
+        } else if self.grants(agency).await?.iter().any(is_released) {
+            tr!("the ledger had this relation with a quota, and it has ended since")
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(Verdict::Rejected(reason)))
+    }
+
+    /// The money that the donor has added to quotas of this beneficiary.
+    async fn grants(&self, agency: &Agency) -> Result<Vec<v1::Grant>, CliError> {
+        let mut grants = match agency.reader().grants(self.donor).all().await {
+            Err(client::Error::Absent { .. }) => Vec::new(),
+            grants => grants?,
+        };
+        grants.retain(|grant| grant.beneficiary == self.beneficiary.to_string());
+        Ok(grants)
+    }
+
+    fn import(&self) -> Call {
+        Call::ImportRelation(v1::ImportRelation {
+            donor: self.donor.to_string(),
+            beneficiary: self.beneficiary.to_string(),
+            kinship: self.kinship.into(),
+            since: self.since.clone(),
+            direct: self.direct.clone(),
+        })
+    }
+
+    fn funding(&self, agency: &Agency, relation: &str) -> Call {
+        let relation = relation.to_owned();
+        let amount = yuan::text(self.quota.into());
+        if !agency.is_outside {
+            return Call::ImportQuota(v1::ImportQuota { relation, amount });
+        }
+        // Without a freeze, the reference follows from the relation, so that no quota is funded twice.
+        let reference =
+            if self.freeze.is_empty() { format!("opening/{relation}") } else { self.freeze.clone() };
+        Call::FundQuota(v1::FundQuota { relation, amount, reference, expiry: None, imported: true })
+    }
+
+    /// Looks into a refused import. Returns the relation if the ledger already has that of the row, and otherwise the
+    /// reason for which the row is rejected.
+    async fn existing_relation(
+        &self,
+        agency: &Agency,
+        refused: &Refused,
+    ) -> Result<Result<ImportedRelation, String>, CliError> {
+        let existing = match (refused.reason, refused.hint.as_ref().and_then(|hint| hint.kind.as_ref())) {
+            (Reason::RelationExists, Some(Kind::Earlier(earlier))) if !earlier.ids.is_empty() => {
+                optional(agency.reader().relation(&earlier.ids[0]).await)?
+            }
+            (Reason::NotPermitted, _) => {
+                let scope = &agency.scope.code;
+                return Ok(Err(tr!(
+                    "the ledger has no such donor in {}: load the persons first, with the same key",
+                    scope
+                )));
+            }
+            (Reason::PersonUnknown, _) => {
+                return Ok(Err(tr!(
+                    "the ledger has no such beneficiary: the agency that insures them enrols them first"
+                )));
+            }
+            _ => None,
+        };
+        let Some(existing) = existing else { return Ok(Err(describe_refusal(refused))) };
+        // A relation that the parties have made in the ledger has no such day.
+        let is_same = existing.state() == v1::RelationState::Active
+            && existing.kinship() == self.kinship
+            && (existing.since.is_empty() || existing.since == self.since)
+            && existing.direct.map(|direct| direct.limits.unwrap_or_default()) == self.direct;
+        if !is_same {
+            return Ok(Err(tr!(
+                "the two have a relation in the ledger with another kinship, day, kind or state"
+            )));
+        }
+        Ok(Ok(ImportedRelation { relation: existing.relation, is_new: false }))
+    }
+
+    /// The verdict on a row whose quota was refused.
+    async fn refused_quota_verdict(
+        &self,
+        agency: &Agency,
+        relation: String,
+        refused: &Refused,
+    ) -> Result<Verdict, CliError> {
+        // An earlier copy of the row is refused for its reference, if it has one.
+        let repeated = if agency.is_outside { Reason::ReferenceUsed } else { Reason::QuotaImported };
+        if refused.reason == repeated {
+            let is_same_grant = |grant: &v1::Grant| {
+                grant.relation == relation && yuan::parse(&grant.amount) == Some(self.quota.into())
+            };
+            if self.grants(agency).await?.iter().any(is_same_grant) && self.owns_freeze(agency).await? {
+                return Ok(Verdict::AlreadyPresent(relation));
+            }
+        }
+        let was_imported =
+            refused.reason == Reason::QuotaImported || refused.reason == repeated && self.freeze.is_empty();
+        let cause = if was_imported {
+            tr!("its quota was imported before, with another amount or freeze")
+        } else {
+            describe_refusal(refused)
+        };
+        Ok(Verdict::PartlyLoaded(tr!("the relation is in the ledger, but not this quota: {}", cause)))
+    }
+
+    /// True unless the row's freeze has funded something else.
+    async fn owns_freeze(&self, agency: &Agency) -> Result<bool, CliError> {
+        if self.freeze.is_empty() {
+            return Ok(true);
+        }
+        let account = agency.person(self.donor).await?.and_then(|donor| donor.account);
+        let Some(account) = account else { return Ok(false) };
+        // If the area has no booking with the used reference, it is the donor's own, from the area before a move.
+        Ok(agency.booking(&account.area, &self.freeze).await?.is_none_or(|booking| {
+            booking.person == self.donor.to_string()
+                && yuan::parse(&booking.amount) == Some(self.quota.into())
+        }))
+    }
+}
+
+/// An amount in fen. None if the cell is empty.
+fn optional_fen(rows: &BookRows, name: &str) -> Result<Option<i64>, String> {
+    if rows.text(name).is_empty() { Ok(None) } else { rows.non_negative_fen(name).map(Some) }
+}
+
+/// Parses a day, also as databases write it: with a time, or as `20250301` or `20250301093000`.
+pub(crate) fn parse_day(cell: &str) -> Option<String> {
+    let date = cell.split([' ', 'T']).next().unwrap_or_default();
+    if matches!(date.len(), 8 | 14) && date.bytes().all(|byte| byte.is_ascii_digit()) {
+        text::parse_day(&format!("{}-{}-{}", &date[..4], &date[4..6], &date[6..8]))
+    } else {
+        text::parse_day(cell).or_else(|| text::parse_day(date))
+    }
+}

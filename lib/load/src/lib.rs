@@ -1,0 +1,148 @@
+//! Loads the persons, balances and bindings of a province's book into the ledger, from a csv file or a workbook.
+//!
+//! ```no_run
+//! use load::{Agency, Book, CheckedFile, LoadOptions, PersonRow, ReadRow, Silent};
+//! use std::future::pending;
+//! use std::path::Path;
+//!
+//! async fn load_persons(agency: Agency) -> Result<(), Box<dyn std::error::Error>> {
+//!     let mut book = Book::open(Path::new("persons.csv"), None, PersonRow::LAYOUTS)?;
+//!     book.lock()?;
+//!     let checked = CheckedFile::read::<PersonRow>(&mut book, &Silent)?;
+//!     let options = LoadOptions::default();
+//!     let report = load::run::<PersonRow>(&book, &checked, agency, &options, &Silent, pending()).await?;
+//!     assert_eq!(report.tally.rejected.rows, 0);
+//!     Ok(())
+//! }
+//! ```
+//!
+//! A load reads its file three times. [`CheckedFile::read`] checks all of it before anything is sent. [`run`] then sends
+//! it a batch at a time, and notes each finished batch in a progress file. Last, it copies the rejected rows to a file of
+//! their own.
+//!
+//! Every row is idempotent without a request id: the ledger itself refuses a second enrolment, a second use of a
+//! reference, and a second relation. So a row may be sent again at any time, from any file.
+//!
+//! A load adds what the ledger lacks. An [`update`] also changes the persons that it has.
+
+// Every module uses `tr!`.
+#[macro_use]
+extern crate i18n;
+
+mod agency;
+mod balances;
+mod bindings;
+pub mod book;
+mod check;
+mod documents;
+pub mod list;
+mod observer;
+mod output;
+mod persons;
+mod progress;
+mod row;
+mod row_limit;
+mod scope;
+mod send;
+pub mod sorter;
+pub mod update;
+
+pub use agency::{Agency, ClusterClock};
+pub use balances::BalanceRow;
+pub use bindings::BindingRow;
+pub use book::Book;
+pub use check::CheckedFile;
+pub use documents::{DocumentReader, Rounding};
+pub use observer::{Observer, PassProgress, Silent};
+pub use output::write_ids;
+pub use persons::PersonRow;
+pub use row::{LoadRow, LoadTally, ReadRow, RowSum, Verdict};
+pub use scope::Scope;
+
+use progress::{LoadHeader, LoadProgress};
+use runtime::{CliError, Exit};
+use std::path::{Path, PathBuf};
+
+/// The choices for a load.
+#[derive(Clone, Debug, Default)]
+pub struct LoadOptions {
+    /// A new file for the rejected rows. Without one, they are written beside the table.
+    pub rejects: Option<PathBuf>,
+    /// True if the progress of earlier loads of the file is forgotten.
+    pub restart: bool,
+    /// True if an opening balance may be booked to an account that has had other credits.
+    pub allow_credited: bool,
+    /// True if the province's bridge freezes the quotas of rows that name no freeze.
+    pub bridge_freezes: bool,
+}
+
+/// The result of a load or of a dry run.
+#[derive(Clone, Debug)]
+pub struct LoadReport {
+    pub tally: LoadTally,
+    /// The file with the rejected rows, if there are any.
+    pub rejects: Option<PathBuf>,
+}
+
+/// Loads a file that was checked, or resumes an unfinished load of it. Stops sending when `interrupted` completes.
+///
+/// # Errors
+/// The load has not finished. Another call resumes it, and does nothing twice.
+pub async fn run<R: LoadRow>(
+    book: &Book,
+    checked: &CheckedFile,
+    mut agency: Agency,
+    options: &LoadOptions,
+    observer: &dyn Observer,
+    interrupted: impl Future<Output = ()>,
+) -> Result<LoadReport, CliError> {
+    agency.allow_credited = options.allow_credited;
+    agency.bridge_freezes = options.bridge_freezes;
+    R::prepare(&mut agency, checked.count).await?;
+
+    let header = LoadHeader::new(book.fingerprint()?, &agency);
+    let mut progress = LoadProgress::open(&book.path, R::NAME, header, options, observer)?;
+    let sent = tokio::select! {
+    sent = send::send_all::<R>(book, checked, &agency, &mut progress, observer) => sent,
+    () = interrupted => Err(CliError::new(Exit::Interrupted, tr!("the load was interrupted"))),
+    };
+    sent.map_err(|error| explain_unfinished(error, progress.tally.rows(), checked.count))?;
+
+    let mut rejects = None;
+    if progress.tally.rejected.rows > 0 {
+        let mut reasons = progress.reasons()?;
+        rejects = output::write_rejects(book, checked, options.rejects.as_deref(), observer, |rows| {
+            reasons.take(rows.line())
+        })?;
+    }
+    progress.finish()?;
+    Ok(LoadReport { tally: progress.tally, rejects })
+}
+
+/// Sends nothing, and writes the rows that cannot be read to `rejects`. The other rows count as loaded.
+pub fn dry_run<R: ReadRow>(
+    book: &Book,
+    checked: &CheckedFile,
+    rejects: Option<&Path>,
+    observer: &dyn Observer,
+) -> Result<LoadReport, CliError> {
+    let mut tally = LoadTally::default();
+    let rejects = output::write_rejects(book, checked, rejects, observer, |rows| {
+        let reason = checked.row::<R>(rows).err();
+        let verdict = reason.clone().map_or(Verdict::Loaded, Verdict::Rejected);
+        tally.count(&verdict, row::row_amount::<R>(rows).unwrap_or_default());
+        Ok(reason)
+    })?;
+    Ok(LoadReport { tally, rejects })
+}
+
+/// Adds to an error how far the load has come, and how to resume it.
+fn explain_unfinished(error: CliError, done: u64, count: u64) -> CliError {
+    let error = error.because(tr!(
+        "{done} of {count} rows are finished, and some of the next ones may be done",
+        done,
+        count
+    ));
+    let resume = tr!("the same command goes on there, and does nothing twice");
+    if error.next.is_empty() { error.next(resume) } else { error.because(resume) }
+}

@@ -1,0 +1,190 @@
+//! Makes the ledger say about persons what a province's export says.
+//!
+//! [`Update::compare`] sorts the rows by person, looks each person up, and plans the changes. The plan lies on disk. It
+//! is then either shown or sent, so nothing is sent that was not counted before.
+//!
+//! An update keeps no progress, and its request ids are new each time. Its changes follow from the difference between
+//! the file and the ledger, so a repeated run sends only what is still missing.
+
+mod change;
+mod compare;
+mod plan;
+mod row;
+mod send;
+
+pub use change::{Change, ChangeKind, ChangedPerson};
+pub use row::ExportRow;
+
+use crate::agency::Agency;
+use crate::book::Book;
+use crate::check::CheckedFile;
+use crate::observer::Observer;
+use crate::output::{name_taken, write_rejects};
+use crate::sorter::ExternalSorter;
+use runtime::{CliError, Exit};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// By default, a file may end the insurance of one in so many of its persons in the ledger.
+const PERSONS_PER_ENDING: u64 = 100;
+/// The number of insurances that any file may end by default.
+const MIN_ENDINGS: u64 = 10;
+
+/// The treatment of persons whom the ledger does not show to the agency.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UnknownPersons {
+    Enrol,
+    LeaveOut,
+}
+
+/// The rows of a file by their verdicts, and the persons by their changes.
+#[derive(Clone, Debug, Default)]
+pub struct UpdateTally {
+    pub changed: u64,
+    /// The rows that say what the ledger says.
+    pub unchanged: u64,
+    /// The rows of persons who are not insured with the agency in the ledger, and are not to be enrolled.
+    pub left_out: u64,
+    /// The rows about an insurance that the ledger does not keep: a former or a supplementary one.
+    pub passed_over: u64,
+    pub rejected: u64,
+    /// The number of rejected rows of which some changes were made.
+    pub partly: u64,
+    pub changes: BTreeMap<ChangeKind, u64>,
+}
+
+impl UpdateTally {
+    pub fn rows(&self) -> u64 {
+        self.changed + self.unchanged + self.left_out + self.passed_over + self.rejected
+    }
+
+    /// Counts the changes of one person, each kind once.
+    fn count_changes(&mut self, changes: &[Change]) {
+        for (position, change) in changes.iter().enumerate() {
+            if changes[..position].iter().all(|earlier| earlier.kind() != change.kind()) {
+                *self.changes.entry(change.kind()).or_default() += 1;
+            }
+        }
+    }
+}
+
+/// The result of an update or of its dry run.
+#[derive(Clone, Debug)]
+pub struct UpdateReport {
+    pub tally: UpdateTally,
+    /// The file with the rejected rows, if there are any.
+    pub rejects: Option<PathBuf>,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+struct RejectedLine {
+    line: u64,
+    reason: String,
+}
+
+/// The differences between a file and the ledger.
+pub struct UpdatePlan {
+    pub tally: UpdateTally,
+    /// The number of the file's persons who are insured with the agency in the ledger.
+    known: u64,
+    changed: ExternalSorter<ChangedPerson>,
+    rejected: ExternalSorter<RejectedLine>,
+}
+
+impl UpdatePlan {
+    /// Fails if the plan ends more insurances than `max_ended`, or else than is plausible. The relations that end with
+    /// them would not come back with a corrected file.
+    pub fn check_endings(&self, book: &Book, max_ended: Option<u64>) -> Result<(), CliError> {
+        let endings = self.tally.changes.iter().filter(|(kind, _)| kind.ends_insurance());
+        let ended: u64 = endings.map(|(_, persons)| persons).sum();
+        let limit = max_ended.unwrap_or(MIN_ENDINGS.max(self.known / PERSONS_PER_ENDING));
+        if ended <= limit {
+            return Ok(());
+        }
+        let message = tr!("{} would end too many insurances; nothing was sent", book.path.display());
+        Err(CliError::new(Exit::Differs, message)
+            .because(tr!(
+                "{ended} of its {known} persons in the ledger would lose their relations by a death, a termination \
+                 or another kind of insurance, and the limit is {limit}",
+                ended,
+                self.known,
+                limit
+            ))
+            .next(tr!("check the rows that --dry-run lists. If they are right, give --max-ended {ended}", ended)))
+    }
+}
+
+/// An update from a file that was checked.
+pub struct Update<'a> {
+    pub book: &'a Book,
+    pub checked: &'a CheckedFile,
+    pub agency: &'a Agency,
+    pub unknown: UnknownPersons,
+    /// A new file for the rejected rows. Without one, they are written beside the table.
+    pub rejects: Option<&'a Path>,
+    pub observer: &'a dyn Observer,
+}
+
+impl Update<'_> {
+    /// Compares the whole file with the ledger, and sends nothing.
+    pub async fn compare(&self) -> Result<UpdatePlan, CliError> {
+        if let Some(rejects) = self.rejects
+            && rejects.exists()
+        {
+            return Err(name_taken(rejects));
+        }
+        compare::compare(self).await
+    }
+
+    /// Passes the changed persons to `show` in the order of the file, and writes the rejected rows.
+    pub fn dry_run(
+        &self,
+        plan: UpdatePlan,
+        show: impl FnMut(ChangedPerson) -> Result<(), CliError>,
+    ) -> Result<UpdateReport, CliError> {
+        plan.changed.for_each(show)?;
+        self.report(plan.tally, plan.rejected)
+    }
+
+    /// Sends the changes, and writes the rejected rows.
+    ///
+    /// # Errors
+    /// Some changes may be made. Another update from the same file makes the others.
+    pub async fn send(&self, plan: UpdatePlan) -> Result<UpdateReport, CliError> {
+        let UpdatePlan { mut tally, changed, mut rejected, .. } = plan;
+        send::send_all(self, changed, &mut tally, &mut rejected).await.map_err(|error| {
+            error.because(tr!("some changes may be made: the same command makes the others, and none twice"))
+        })?;
+        self.report(tally, rejected)
+    }
+
+    fn report(
+        &self,
+        tally: UpdateTally,
+        rejected: ExternalSorter<RejectedLine>,
+    ) -> Result<UpdateReport, CliError> {
+        if tally.rejected == 0 {
+            return Ok(UpdateReport { tally, rejects: None });
+        }
+        let mut rejected = rejected.into_sorted()?;
+        let rejects = write_rejects(self.book, self.checked, self.rejects, self.observer, |rows| {
+            Ok(rejected.next_if(|next| next.line == rows.line())?.map(|next| next.reason))
+        })?;
+        Ok(UpdateReport { tally, rejects })
+    }
+}
+
+/// Stores an enum of the API by its number.
+mod by_number {
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub fn serialize<T: Copy + Into<i32>, S: Serializer>(value: &T, out: S) -> Result<S::Ok, S::Error> {
+        (*value).into().cast_unsigned().serialize(out)
+    }
+
+    pub fn deserialize<'de, T: TryFrom<i32>, D: Deserializer<'de>>(input: D) -> Result<T, D::Error> {
+        T::try_from(u32::deserialize(input)?.cast_signed()).map_err(|_| D::Error::custom("unknown number"))
+    }
+}

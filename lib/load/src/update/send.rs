@@ -1,0 +1,90 @@
+//! Sends the planned changes: those of one person in their order, and those of many persons side by side.
+
+use super::change::ChangedPerson;
+use super::{RejectedLine, Update, UpdateTally};
+use crate::agency::{Agency, describe_refusal};
+use crate::sorter::ExternalSorter;
+use client::{Reason, Refused};
+use futures::{StreamExt, TryStreamExt, stream};
+use runtime::CliError;
+use std::pin::pin;
+
+/// The number of persons in a batch.
+const BATCH_PERSONS: usize = 2_000;
+const MAX_BATCHES_IN_FLIGHT: usize = 4;
+
+/// A person whose changes are being sent.
+struct Sent {
+    person: ChangedPerson,
+    /// The number of changes that the ledger has.
+    made: usize,
+    /// The refusal of the next change, after which no other one is sent.
+    refused: Option<Refused>,
+}
+
+/// Sends all changes. `tally` has counted them as planned, and afterwards counts them as they were made.
+pub(super) async fn send_all(
+    update: &Update<'_>,
+    changed: ExternalSorter<ChangedPerson>,
+    tally: &mut UpdateTally,
+    rejected: &mut ExternalSorter<RejectedLine>,
+) -> Result<(), CliError> {
+    let batches = stream::iter(changed.into_sorted()?)
+        .chunks(BATCH_PERSONS)
+        .map(|batch| async { send_batch(update.agency, batch.into_iter().collect::<Result<_, _>>()?).await });
+    let mut batches = pin!(batches.buffered(MAX_BATCHES_IN_FLIGHT));
+
+    let mut pass = update.observer.begin_pass(tr!("loading"), Some(tally.changed));
+    let mut count = 0;
+    tally.changes.clear();
+    while let Some(batch) = batches.try_next().await? {
+        count += batch.len() as u64;
+        pass.set(count);
+        for Sent { person, made, refused } in batch {
+            tally.count_changes(&person.changes[..made]);
+            let Some(refused) = refused else { continue };
+
+            let change = person.changes[made].kind().label();
+            let mut reason = tr!("{}: {}", change, describe_refusal(&refused));
+            if made > 0 {
+                tally.partly += 1;
+                reason = tr!("the row's earlier changes are made, but not this one: {}", reason);
+            }
+            // The other rows are rejected with it, so that the file of rejects says the same about the person.
+            let other_rows = person.other_lines.len() as u64;
+            tally.changed -= 1;
+            tally.passed_over -= other_rows;
+            tally.rejected += 1 + other_rows;
+            for line in person.other_lines.into_iter().chain([person.line]) {
+                rejected.add(RejectedLine { line, reason: reason.clone() })?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Sends the first change of each person in one message, then the second one, and so on.
+async fn send_batch(agency: &Agency, persons: Vec<ChangedPerson>) -> Result<Vec<Sent>, CliError> {
+    let mut batch: Vec<Sent> =
+        persons.into_iter().map(|person| Sent { person, made: 0, refused: None }).collect();
+    loop {
+        let unrefused = batch.iter().enumerate().filter(|(_, sent)| sent.refused.is_none());
+        let calls: Vec<_> = unrefused
+            .filter_map(|(index, Sent { person, made, .. })| {
+                Some((index, person.changes.get(*made)?.call(person.person())))
+            })
+            .collect();
+        if calls.is_empty() {
+            return Ok(batch);
+        }
+        for (index, answer) in agency.submit(calls).await? {
+            match answer {
+                // With these two reasons, somebody else has made the change since the comparison.
+                Err(refused) if !matches!(refused.reason, Reason::StatusUnchanged | Reason::SameArea) => {
+                    batch[index].refused = Some(refused);
+                }
+                _ => batch[index].made += 1,
+            }
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Parses days, months and bilingual words, however people have typed them.
+//!
+//! The decoding of files and characters comes from [`runtime::text`], and is exported here as well.
+
+pub use runtime::text::{TextReader, decode, detect_utf16, is_blank, read_to_string, to_half_width};
+
+/// The English part of a text, in lower case. It follows the Chinese part and a space, so it is found in any encoding.
+/// The space matters, because in GBK the last byte of a character may look like a letter.
+pub fn english_part(text: &[u8]) -> String {
+    let english = match text.iter().rposition(|byte| !byte.is_ascii()) {
+        None => text,
+        Some(last_chinese) => match text[last_chinese..].iter().position(|byte| *byte == b' ') {
+            Some(space) => &text[last_chinese + space..],
+            None => &[],
+        },
+    };
+    String::from_utf8_lossy(english).trim().to_ascii_lowercase()
+}
+
+/// Parses a day that is written with the year first, and returns it as `2026-12-01`. Any other order is ambiguous, and
+/// is refused.
+pub fn parse_day(text: &str) -> Option<String> {
+    let text = to_half_width(text);
+    // Spreadsheets add a time to each date.
+    let text =
+        text.trim().trim_end_matches(" 00:00:00").trim_end_matches(" 0:00:00").trim_end_matches(" 0:00");
+    let [year, month, day] = split_numbers(text)?[..] else { return None };
+    let has_separators = match month.suffix {
+        "月" => matches!(day.suffix, "日" | ""),
+        separator => day.suffix.is_empty() && separator == year.suffix,
+    };
+    if !has_separators || year.digits.len() != 4 || !YEAR_SUFFIXES.contains(&year.suffix) {
+        return None;
+    }
+
+    let month: u8 = month.digits.parse().ok()?;
+    let day: u8 = day.digits.parse().ok()?;
+    let date = format!("{}-{month:02}-{day:02}", year.digits);
+    wire::day_from_proto("", &date).is_ok().then_some(date)
+}
+
+/// Parses a month that is written with the year first, and returns it as `2026-10`.
+pub fn parse_month(text: &str) -> Option<String> {
+    let text = to_half_width(text);
+    let [year, month] = split_numbers(text.trim())?[..] else { return None };
+    if !YEAR_SUFFIXES.contains(&year.suffix) || !matches!(month.suffix, "" | "月") {
+        return None;
+    }
+
+    let month = format!("{}-{:02}", year.digits, month.digits.parse::<u8>().ok()?);
+    wire::month_from_proto("", &month).is_ok().then_some(month)
+}
+
+/// The texts that may follow the year in a date.
+const YEAR_SUFFIXES: [&str; 4] = ["-", "/", ".", "年"];
+
+/// A number in a date, with the text up to the next number.
+#[derive(Clone, Copy)]
+struct DatePart<'a> {
+    digits: &'a str,
+    suffix: &'a str,
+}
+
+/// Splits a date into its numbers. None if it does not begin with one.
+fn split_numbers(text: &str) -> Option<Vec<DatePart<'_>>> {
+    let mut rest = text;
+    let mut parts = Vec::new();
+    while !rest.is_empty() {
+        let end = rest.find(|character: char| !character.is_ascii_digit()).unwrap_or(rest.len());
+        let (digits, tail) = rest.split_at(end);
+        if digits.is_empty() {
+            return None;
+        }
+        let end = tail.find(|character: char| character.is_ascii_digit()).unwrap_or(tail.len());
+        let (suffix, tail) = tail.split_at(end);
+        parts.push(DatePart { digits, suffix: suffix.trim() });
+        rest = tail;
+    }
+    Some(parts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::check_text;
+    use client::proof::{Proof, WitnessPolicy};
+    use std::fs;
+    use std::path::Path;
+
+    #[test]
+    fn receipts_and_keys_are_the_same_however_they_were_saved() {
+        let vector = |name: &str| {
+            let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/vectors").join(name);
+            fs::read_to_string(path).expect("a vector")
+        };
+        let text = |bytes: &[u8]| read_to_string(bytes).map_err(|error| error.to_string());
+        check_text("verify", &vector("receipt.tlog-proof"), &|bytes| {
+            text(bytes)?.parse::<Proof>().map(|read| format!("{read:?}")).map_err(|error| error.to_string())
+        });
+        check_text("verify --witnesses", &vector("witnesses"), &|bytes| {
+            text(bytes)?
+                .parse::<WitnessPolicy>()
+                .map(|read| format!("{read:?}"))
+                .map_err(|error| error.to_string())
+        });
+    }
+
+    #[test]
+    fn days_and_months_are_read_with_the_year_first() {
+        for text in [
+            "2027-02-03",
+            "2027/2/3",
+            "2027年2月3日",
+            "2027.2.3",
+            "２０２７－０２－０３",
+            "2027/2/3 0:00",
+            "2027年02月03",
+        ] {
+            assert_eq!(parse_day(text).as_deref(), Some("2027-02-03"), "{text}");
+        }
+        for text in [
+            "",
+            "3/2/2027",
+            "2/3",
+            "27-2-3",
+            "2027-2-30",
+            "2027-2/3",
+            "2027-2-3-",
+            "2027-2",
+            "+2027-2-3",
+            "46359",
+        ] {
+            assert_eq!(parse_day(text), None, "{text}");
+        }
+        for text in ["2026-10", "2026/10", "2026年10月", "2026．10"] {
+            assert_eq!(parse_month(text).as_deref(), Some("2026-10"), "{text}");
+        }
+        for text in ["10-2026", "2026-13", "2026", "2026-10-03", "Oct-26"] {
+            assert_eq!(parse_month(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! The monthly statement of a province or of an area: its payables and receivables, as a workbook and as csv files.
+//!
+//! ```no_run
+//! use ledger::query::movements::Movement;
+//! use statement::StatementWriter;
+//! use statement::data::StatementData;
+//! use std::path::Path;
+//!
+//! fn write(data: StatementData, movements: &[Movement]) -> Result<(), Box<dyn std::error::Error>> {
+//!     let mut writer = StatementWriter::create(data, Path::new("ours"))?;
+//!     for movement in movements {
+//!         writer.write_movement(movement)?;
+//!     }
+//!     assert!(writer.finish()?.agrees());
+//!
+//!     let pages = statement::diff::diff(Path::new("ours"), Path::new("theirs"), 100)?;
+//!     assert!(pages.iter().all(|page| page.is_equal()));
+//!     Ok(())
+//! }
+//! ```
+//!
+//! [`data`] has everything of limited size, and the movements are written one by one as they are read. [`summary`] and
+//! [`check`] build the small pages, and [`details`] builds the page of movements. No incomplete file ever appears.
+//! [`read`] gets all of it from the nodes. [`diff`] compares two statements, and [`marks`] reads what people have marked in a workbook.
+
+// Every module uses `tr!`.
+#[macro_use]
+extern crate i18n;
+
+pub mod check;
+pub mod data;
+pub mod details;
+pub mod diff;
+pub mod marks;
+pub mod read;
+pub mod summary;
+
+mod forms;
+pub mod words;
+mod workbook;
+
+#[cfg(test)]
+mod tests;
+
+use check::CheckItem;
+use data::{CrossBorder, StatementData};
+use details::MovementTotals;
+use files::{Draft, MovedFile, WrittenFile, io_error};
+use ledger::query::movements::Movement;
+use runtime::CliError;
+use spreadsheet::TableReader;
+use spreadsheet::columns::DETAILS;
+use spreadsheet::sheet::{CsvWriter, Sheet};
+use spreadsheet::xlsx_errors::catch_workbook_errors;
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use summary::AreaPair;
+
+/// A statement that is being written. If it is dropped before it is finished, no file appears.
+pub struct StatementWriter {
+    dir: PathBuf,
+    max_detail_rows: u64,
+    details: CsvWriter<Draft>,
+    data: StatementData,
+    totals: MovementTotals,
+}
+
+/// The result of writing a statement.
+#[derive(Clone, Debug)]
+pub struct Report {
+    pub files: Vec<WrittenFile>,
+    /// The files that somebody had changed, and that were therefore not replaced.
+    pub moved_aside: Vec<MovedFile>,
+    /// The values and comparisons of the check page.
+    pub items: Vec<CheckItem>,
+    /// The payables and receivables across the border, according to the pages.
+    pub across: CrossBorder,
+    /// The amounts between areas of the province itself, in fen.
+    pub inside: i128,
+    /// The number of areas in other provinces with anything to settle.
+    pub counterparties: usize,
+    pub totals: MovementTotals,
+}
+
+impl Report {
+    /// True if all compared values are equal.
+    pub fn agrees(&self) -> bool {
+        self.items.iter().all(|item| item.agrees() != Some(false))
+    }
+}
+
+impl StatementWriter {
+    /// Creates the files in a folder. The folder is created if it does not exist.
+    pub fn create(data: StatementData, dir: &Path) -> Result<StatementWriter, CliError> {
+        std::fs::create_dir_all(dir).map_err(|error| io_error("make", dir, &error))?;
+        let draft = Draft::create(dir, format!("{}-details.csv", data.file_stem()))?;
+        let details = CsvWriter::new(draft, DETAILS).map_err(|error| io_error("write", dir, &error))?;
+        Ok(StatementWriter {
+            dir: dir.to_owned(),
+            max_detail_rows: workbook::MAX_DETAIL_ROWS,
+            details,
+            data,
+            totals: MovementTotals::default(),
+        })
+    }
+
+    /// Writes a movement. Movements must come in the order of the log.
+    pub fn write_movement(&mut self, movement: &Movement) -> Result<(), CliError> {
+        self.totals.add(movement);
+        let row = details::row(&self.data, movement);
+        self.details.write_row(&row).map_err(|error| io_error("write", &self.dir, &error))
+    }
+
+    /// Writes the other pages, and gives the files their final names.
+    ///
+    /// # Errors
+    /// A page cannot be written. Then no file has changed, except that some may already have their final names.
+    pub fn finish(self) -> Result<Report, CliError> {
+        let StatementWriter { dir, max_detail_rows, details, data, totals } = self;
+        let mut details = details.finish().map_err(|error| io_error("write", &dir, &error))?;
+        let pairs = summary::pairs(&data);
+
+        let mut summary = write_csv(&dir, &data, &summary::summary(&data, &pairs))?;
+        let mut files = vec![summary.finish()?];
+        let mut provinces = write_csv(&dir, &data, &summary::provinces(&data, &pairs))?;
+        files.push(provinces.finish()?);
+        files.push(details.finish()?);
+
+        // The check page lists the hashes of the files before it.
+        let items = check::items(&data, &pairs, &totals, &files);
+        let check_sheet = check::sheet(&items);
+        let mut check = write_csv(&dir, &data, &check_sheet)?;
+        files.push(check.finish()?);
+
+        let detail_rows = if totals.rows > max_detail_rows {
+            workbook::Details::Elsewhere(details.name.clone())
+        } else {
+            workbook::Details::Rows(Box::new(reopen(&details)?))
+        };
+        let mut workbook = write_workbook(&dir, &data, &pairs, check_sheet, detail_rows)?;
+        files.push(workbook.finish()?);
+
+        let manifest = format!(".{}.sha256", data.file_stem());
+        let moved_aside =
+            files::publish(&dir, &manifest, vec![summary, provinces, check, details, workbook])?;
+
+        let mut across = CrossBorder::default();
+        let mut inside = 0;
+        let mut counterparties = BTreeSet::new();
+        for pair in &pairs {
+            if pair.is_inside() {
+                inside += pair.payable.amount + pair.receivable.amount;
+            } else {
+                across.payable += pair.payable.amount;
+                across.receivable += pair.receivable.amount;
+                counterparties.insert(pair.theirs);
+            }
+        }
+        Ok(Report { files, moved_aside, items, across, inside, counterparties: counterparties.len(), totals })
+    }
+}
+
+/// Writes the payment order of a closed month as a workbook of its own, for the bank. Returns the name of its file.
+pub fn write_order(data: &StatementData, dir: &Path) -> Result<String, CliError> {
+    let name = format!("{}-order.xlsx", data.file_stem());
+    let path = dir.join(&name);
+    let order = forms::order(data, &summary::pairs(data));
+    let mut draft = Draft::create(dir, name.clone())?;
+    catch_workbook_errors(&path, || workbook::write_alone(&mut draft, data, &order))?;
+    draft.finish()?;
+    draft.part.rename(&path)?;
+    Ok(name)
+}
+
+/// Writes a small page as a csv file.
+fn write_csv(dir: &Path, data: &StatementData, sheet: &Sheet) -> Result<Draft, CliError> {
+    let mut draft = Draft::create(dir, format!("{}-{}.csv", data.file_stem(), sheet.name))?;
+    sheet.write_csv(&mut draft).map_err(|error| draft.write_error(&error))?;
+    Ok(draft)
+}
+
+fn write_workbook(
+    dir: &Path,
+    data: &StatementData,
+    pairs: &[AreaPair],
+    check: Sheet,
+    details: workbook::Details<File>,
+) -> Result<Draft, CliError> {
+    let mut draft = Draft::create(dir, format!("{}.xlsx", data.file_stem()))?;
+
+    // The order of the sheets never changes, because programs find them by their position.
+    let mut before_details = vec![forms::cover(data, pairs), forms::pairs(data, pairs)];
+    let mut after_details = vec![forms::check(check)];
+    if data.closed.is_some() {
+        before_details.push(forms::lines(data, pairs));
+        after_details.push(forms::order(data, pairs));
+    }
+
+    catch_workbook_errors(&dir.join(&draft.name), || {
+        workbook::write(&mut draft, dir, data, &before_details, details, &after_details)
+    })?;
+    Ok(draft)
+}
+
+/// Opens the details that were just written.
+fn reopen(details: &Draft) -> Result<TableReader<File>, CliError> {
+    let file = File::open(&details.part.path).map_err(|error| details.write_error(&error))?;
+    TableReader::open(file, &[&["row", "amount"]])
+        .map_err(|error| details.write_error(&io::Error::other(error)))
+}

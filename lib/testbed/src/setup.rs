@@ -1,0 +1,119 @@
+//! Creates the fixture in a cluster: open areas, their institutions, and families with quotas.
+
+use crate::history::{Expect, History, OpId};
+use crate::{Error, poll};
+use client::{BATCH_MAX, Client, Outcome, Reason};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+use workload::{Family, Plan, Request};
+
+/// The first delay until an area opens. It doubles with every attempt, because the ledger refuses a
+/// date that has passed.
+const FIRST_OPENING_DELAY: Duration = Duration::from_millis(300);
+const MAX_OPENING_ATTEMPTS: u32 = 8;
+
+/// The time that the clocks of the cluster show.
+fn now(history: Option<&History>) -> SystemTime {
+    history.map_or_else(SystemTime::now, History::now)
+}
+
+/// Submits requests in batches until every outcome is known. All must be done, or refused for one of these reasons. A
+/// history keeps the calls.
+///
+/// # Errors
+/// The cluster does not answer, or refuses for another reason.
+pub async fn submit(
+    client: &Client,
+    history: Option<&History>,
+    requests: Vec<Request>,
+    allowed_refusals: &'static [Reason],
+) -> Result<Vec<Outcome>, Error> {
+    let mut outcomes = Vec::with_capacity(requests.len());
+    for chunk in requests.chunks(BATCH_MAX) {
+        let history = history.cloned().unwrap_or_default();
+        let expect =
+            if allowed_refusals.is_empty() { Expect::Done } else { Expect::Either(allowed_refusals) };
+        let ops: Vec<OpId> =
+            chunk.iter().map(|request| history.begin(history.with_id(request.clone()), expect)).collect();
+        outcomes.extend(history.resolve(client, &ops).await?);
+    }
+    let is_allowed = |outcome: &Outcome| match outcome {
+        Outcome::Done(_) => true,
+        Outcome::Refused(refused) => allowed_refusals.contains(&refused.reason),
+        Outcome::Reversed { .. } | Outcome::Unknown(_) => false,
+    };
+    match outcomes.iter().find(|outcome| !is_allowed(outcome)) {
+        Some(other) => Err(Error::NotDone(other.clone())),
+        None => Ok(outcomes),
+    }
+}
+
+/// Registers areas with a hospital and a pharmacy each, and opens them. Areas that exist are used.
+///
+/// # Errors
+/// The cluster does not answer, or refuses.
+pub async fn register(
+    client: &Client,
+    history: Option<&History>,
+    areas: &[&'static str],
+) -> Result<(), Error> {
+    let registered = areas.iter().flat_map(|area| workload::register(area)).collect();
+    submit(client, history, registered, &[Reason::AreaExists]).await?;
+    let mut closed = areas.to_vec();
+    for attempt in 0..MAX_OPENING_ATTEMPTS {
+        let from = now(history) + FIRST_OPENING_DELAY * (1 << attempt);
+        let opened = closed.iter().map(|area| workload::open(area, from));
+        // An area that was opened as often as possible is open.
+        let allowed_refusals = &[Reason::EffectiveInPast, Reason::OpeningsFull];
+        let outcomes = submit(client, history, opened.collect(), allowed_refusals).await?;
+        let is_late = |outcome: &Outcome| matches!(outcome, Outcome::Refused(refused) if refused.reason == Reason::EffectiveInPast);
+        closed = closed
+            .into_iter()
+            .zip(&outcomes)
+            .filter(|(_, outcome)| is_late(outcome))
+            .map(|(area, _)| area)
+            .collect();
+        if closed.is_empty() {
+            // The leader's clock may lag a little.
+            let opened = from + Duration::from_millis(50);
+            poll(2 * FIRST_OPENING_DELAY * (1 << MAX_OPENING_ATTEMPTS), async || {
+                (now(history) > opened).then_some(())
+            })
+            .await;
+            return Ok(());
+        }
+    }
+    Err(Error::Timeout {
+        what: "an opening date that had not passed",
+        limit: FIRST_OPENING_DELAY * (1 << MAX_OPENING_ATTEMPTS),
+    })
+}
+
+/// The number of transactions that create one family.
+pub const TRANSACTIONS_PER_FAMILY: usize = 8;
+
+/// Creates families in open areas: enrols them, credits their accounts, and binds them.
+///
+/// # Errors
+/// The cluster does not answer, or refuses.
+pub async fn create_families(
+    client: &Client,
+    history: Option<&History>,
+    plan: &Plan,
+) -> Result<Arc<[Family]>, Error> {
+    let now = now(history);
+    let mut families = plan.families();
+    for chunk in families.chunks_mut(BATCH_MAX / TRANSACTIONS_PER_FAMILY) {
+        let enrolled = chunk.iter().flat_map(|family| family.enrol(plan.credit, now)).collect();
+        submit(client, history, enrolled, &[]).await?;
+        let proposed = submit(client, history, chunk.iter().map(Family::propose).collect(), &[]).await?;
+        for (family, outcome) in chunk.iter_mut().zip(proposed) {
+            let receipt = outcome.done().ok();
+            family.relation =
+                receipt.as_ref().and_then(|receipt| receipt.relation()).unwrap_or_default().into();
+        }
+        let accepted = chunk.iter().flat_map(|family| family.accept(plan.quota)).collect();
+        submit(client, history, accepted, &[]).await?;
+    }
+    Ok(families.into())
+}
