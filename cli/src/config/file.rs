@@ -89,7 +89,7 @@ mod tests {
         let words: &[&[u8]] = &[b"[", b"]]", b"=", b"\"\"\"", b"{", b"a.b.c.d", b"1979-05-27", b"nan"];
         // The parser keeps every token of the file.
         let per_byte = 256;
-        fuzz_reader("config", "--bin gongji fuzz_config", &[text], words, 10_000, per_byte, |bytes| {
+        fuzz_reader("config", "--lib fuzz_config", &[text], words, 10_000, per_byte, |bytes| {
             parse(std::str::from_utf8(bytes).map_err(|_| "not UTF-8")?, "x")
                 .map_err(|error| error.to_string())?;
             // The values must not cause a panic, either.

@@ -421,7 +421,7 @@ mod tests {
                     24-0,1000.00,0.00,1000.00,0.00\n27-0,\"1,045.10\",45.10,0.00,0.00\n";
         let label: &[&[u8]] =
             &[b"\"", b",", b"\n", b"-", b"24-0", b"9999999999999999999999999999999999999.99"];
-        fuzz_reader("theirs", "--bin gongji fuzz_theirs", &[list], label, 10_000, 0, |bytes| {
+        fuzz_reader("theirs", "--lib fuzz_theirs", &[list], label, 10_000, 0, |bytes| {
             read(bytes).map(|theirs| drop(theirs.compare(5)))
         });
     }
