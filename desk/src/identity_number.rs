@@ -2,8 +2,8 @@
 
 use crate::error::{Error, Result};
 use axum::http::StatusCode;
-use gateway::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
 use i18n::tr;
+use identity::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
 use runtime::text::is_blank;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -7,7 +7,7 @@
 //! * `server` accepts connections and requests over HTTP and TLS, and refuses them at overload.
 //! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and write messages.
 //! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the platform.
-//! * `document` parses identity documents, and `person` turns them into ids.
+//! * `person` finds the ids of the patients whom the platform names.
 //! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.
 //! * `patient_locks` serializes the messages about one patient.
 //! * `monitor` and `incidents` have the metrics and the log lines.
@@ -19,7 +19,6 @@ mod archive;
 mod book;
 mod budget;
 mod clock;
-mod document;
 mod error;
 mod fields;
 mod front;
@@ -41,9 +40,8 @@ mod settings;
 pub mod signature;
 mod upstream;
 
-pub use document::{DocumentFault, IdentityDocument, OddNumbers, half_width};
 pub use handler::{Gateway, example};
+pub use identity::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
 pub use ids::position as sandbox_position;
 pub use incidents::counts as incident_counts;
-pub use person::PersonKey;
 pub use settings::Settings;

@@ -1,10 +1,10 @@
 //! Settings of the gateway: a TOML file.
 
 use crate::message::{Charset, Quirks};
-use crate::person::PersonKey;
 use crate::signature::{FAMILIES, Family, Key};
 use axum::http::Uri;
 use i18n::tr;
+use identity::PersonKey;
 use runtime::CliError;
 use runtime::log::LogSettings;
 use runtime::monitor::MonitorSettings;

@@ -11,9 +11,8 @@ pub use tif::Tif;
 pub use x_ca::XCa;
 
 use axum::http::HeaderMap;
-use hmac::{Hmac, KeyInit, Mac};
+use identity::hmac_sm3;
 use ring::digest;
-use sm3::Sm3;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// All families.
@@ -80,13 +79,6 @@ fn parse_seconds(text: &str) -> Option<SystemTime> {
 fn constant_time_eq(ours: &[u8], theirs: &[u8]) -> bool {
     let hash = |bytes| digest::digest(&digest::SHA256, bytes);
     hash(ours).as_ref() == hash(theirs).as_ref()
-}
-
-/// HMAC-SM3.
-pub(crate) fn hmac_sm3(secret: &[u8], parts: &[&[u8]]) -> Vec<u8> {
-    let mut mac = Hmac::<Sm3>::new_from_slice(secret).expect("HMAC accepts a key of any length");
-    parts.iter().for_each(|part| mac.update(part));
-    mac.finalize().into_bytes().to_vec()
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use crate::documents::{DocumentReader, Rounding};
 use crate::row_limit::{self, RowLimit};
 use cells::{PERSON_COLUMNS, PersonColumns};
 use encoding_rs::Encoding;
-use gateway::{OddNumbers, PersonKey};
+use identity::{OddNumbers, PersonKey};
 use runtime::{CliError, Exit};
 use spreadsheet::naming::BOOK_NAMINGS;
 use spreadsheet::text::detect_utf16;

@@ -2,7 +2,7 @@
 //!
 //! One rounded number in eleven has the right check digit by chance, so only the list as a whole gives it away.
 
-use gateway::{DocumentFault, IdentityDocument, OddNumbers};
+use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use std::cell::Cell;
 
 /// The length of the number of an identity card.

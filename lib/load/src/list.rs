@@ -5,7 +5,7 @@
 use crate::book::cells::{PERSON, is_intact, read_document};
 use crate::documents::DocumentReader;
 use crate::row_limit::{self, RowLimit};
-use gateway::{DocumentFault, IdentityDocument, OddNumbers};
+use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use spreadsheet::naming::{BOOK_NAMINGS, book_column};
 use spreadsheet::text::{TextReader, decode, is_blank, to_half_width};
 use spreadsheet::workbook::is_workbook;

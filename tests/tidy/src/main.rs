@@ -64,7 +64,7 @@ fn naming(folder: &str, word: &str) -> Vec<String> {
 
 fn dependencies(manifest: &str) -> Vec<String> {
     let text = read(&root().join(manifest));
-    let section = text.split("[dependencies]").nth(1).expect("a section of dependencies");
+    let section = text.split("[dependencies]").nth(1).unwrap_or_default();
     let lines = section.lines().take_while(|line| !line.starts_with('['));
     lines.filter_map(|line| line.split_once('=')).map(|(name, _)| name.trim().to_string()).collect()
 }
@@ -126,6 +126,13 @@ fn crates_know_only_what_lies_below_them() {
     assert!(!knows("client/Cargo.toml", "ledger"), "an SDK must not change because a rule did");
     assert!(!knows("client/Cargo.toml", "node"), "the client must not know the node");
     assert!(!knows("node/Cargo.toml", "clap"), "the library must not know the command line");
+    for folder in
+        source_folders().iter().filter(|folder| folder.starts_with("lib/") || folder.starts_with("node/"))
+    {
+        for program in ["bridge", "desk", "gateway", "gongji"] {
+            assert!(!knows(&format!("{folder}/../Cargo.toml"), program), "{folder} must not know {program}");
+        }
+    }
 }
 
 #[test]

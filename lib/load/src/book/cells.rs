@@ -2,7 +2,7 @@
 
 use super::BookRows;
 use crate::documents::DocumentReader;
-use gateway::{DocumentFault, IdentityDocument};
+use identity::{DocumentFault, IdentityDocument};
 use ledger::Fen;
 use spreadsheet::{RawCell, TableReader, is_scientific_notation, merged_amount_error, yuan};
 use std::io::Read;

@@ -234,7 +234,7 @@ mod tests {
     const CARD: &str = "11010519491231002X";
 
     fn vectors() -> impl Iterator<Item = [&'static str; 5]> {
-        let lines = include_str!("../../tests/vectors/documents.tsv").lines().skip(1);
+        let lines = include_str!("../../../tests/vectors/documents.tsv").lines().skip(1);
         lines.map(|line| line.split('\t').collect::<Vec<_>>().try_into().expect("five cells"))
     }
 
