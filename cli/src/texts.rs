@@ -269,7 +269,7 @@ fn no_english_stands_inside_a_chinese_sentence() {
         catalogue.map(|chinese| without_names(chinese)).filter(|text| is_mixed(text)).collect();
     // A text of a library may fit a template that was written for another one.
     let is_text = |text: &String| !text.contains(['\n', ';']) && !text.contains(is_chinese);
-    for text in ["client/src", "node/src", "node/host/src", "node/state/src", "node/wire/src"]
+    for text in ["client/rust/src", "node/src", "node/host/src", "node/state/src", "node/wire/src"]
         .into_iter()
         .flat_map(sources)
     {

@@ -3,7 +3,7 @@
 //!
 //! The certificates are read from `~/.config/gongji`, or from the folder in `GONGJI_CERTS`.
 
-use client::{Client, Outcome};
+use gongji_client::{Client, Outcome};
 use std::env;
 use std::error::Error;
 

@@ -184,7 +184,7 @@
                 <classpath/>
                 <argument>src/build/Generate.java</argument>
                 <argument>${protoc}</argument>
-                <argument>${project.basedir}/../../proto/generated/descriptors.bin</argument>
+                <argument>${project.basedir}/../../proto/rust/generated/descriptors.bin</argument>
                 <argument>${generated}</argument>
               </arguments>
             </configuration>

@@ -431,7 +431,7 @@ def check_restore_and_seals(java: list[str], last: int) -> None:
     outcomes = run(*java, "Verbs", text=verbs, GONGJI_CERTS="office").splitlines()
     assert len(outcomes) == len(verbs.splitlines()) > 50
     undecided = [outcome for outcome in outcomes if outcome.split()[0] not in ("DONE", "REFUSED")]
-    assert not undecided, f"Seals.java must fill in the same defaults as proto/src/defaults.rs: {undecided}"
+    assert not undecided, f"Seals.java must fill in the same defaults as proto/rust/src/defaults.rs: {undecided}"
     print(f"the feed is told of a restore, and {len(outcomes)} examples of all verbs are sealed", flush=True)
 
 

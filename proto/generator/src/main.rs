@@ -31,12 +31,12 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
 
     let with_header = |code: String| format!("{HEADER}{}\n", code.trim_end()).into_bytes();
     let included = [
-        ("proto/generated/descriptors.bin", descriptors),
-        ("proto/generated/v1.rs", with_header(v1)),
-        ("proto/generated/encoded.rs", with_header(encoded)),
-        ("proto/generated/catalogue.rs", with_header(tables::catalogue(&api)?)),
-        ("proto/generated/lists.rs", with_header(tables::lists(&api)?)),
-        ("proto/generated/chinese.rs", with_header(tables::chinese(&api)?)),
+        ("proto/rust/generated/descriptors.bin", descriptors),
+        ("proto/rust/generated/v1.rs", with_header(v1)),
+        ("proto/rust/generated/encoded.rs", with_header(encoded)),
+        ("proto/rust/generated/catalogue.rs", with_header(tables::catalogue(&api)?)),
+        ("proto/rust/generated/lists.rs", with_header(tables::lists(&api)?)),
+        ("proto/rust/generated/chinese.rs", with_header(tables::chinese(&api)?)),
     ];
     for (name, bytes) in included {
         if fs::read(path(name)).unwrap_or_default() != bytes {
@@ -45,9 +45,9 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
     }
 
     let modules = [
-        ("client/src/call/verbs.rs", verbs::sdk(&api)),
-        ("client/src/query/records.rs", queries::sdk_records(&api)),
-        ("client/src/query/pages/lists.rs", queries::sdk_lists(&api)),
+        ("client/rust/src/call/verbs.rs", verbs::sdk(&api)),
+        ("client/rust/src/query/records.rs", queries::sdk_records(&api)),
+        ("client/rust/src/query/pages/lists.rs", queries::sdk_lists(&api)),
         ("cli/src/cli/query/records.rs", queries::commands(&api)),
         ("node/src/service/query/methods.rs", queries::service(&api)),
         ("node/wire/src/calls/verbs.rs", verbs::calls(&api)),

@@ -113,7 +113,9 @@ fn each_external_crate_is_used_in_one_place() {
     for path in sources_naming("openraft::") {
         assert!(path.starts_with("node/src/raft/"), "openraft in {path}");
     }
-    for path in sources_naming("SystemTime::now").into_iter().chain(naming("client/src", "SystemTime::now")) {
+    for path in
+        sources_naming("SystemTime::now").into_iter().chain(naming("client/rust/src", "SystemTime::now"))
+    {
         assert!(path == "node/host/src/clock.rs" || path.starts_with("client/"), "{path} reads the clock");
     }
 }
@@ -121,10 +123,10 @@ fn each_external_crate_is_used_in_one_place() {
 #[test]
 fn crates_know_only_what_lies_below_them() {
     let knows = |manifest: &str, name: &str| dependencies(manifest).iter().any(|found| found == name);
-    assert!(!knows("proto/Cargo.toml", "ledger"), "proto must not know the ledger");
+    assert!(!knows("proto/rust/Cargo.toml", "ledger"), "proto must not know the ledger");
     assert!(!knows("node/ledger/Cargo.toml", "proto"), "the ledger must not know proto");
-    assert!(!knows("client/Cargo.toml", "ledger"), "an SDK must not change because a rule did");
-    assert!(!knows("client/Cargo.toml", "node"), "the client must not know the node");
+    assert!(!knows("client/rust/Cargo.toml", "ledger"), "an SDK must not change because a rule did");
+    assert!(!knows("client/rust/Cargo.toml", "node"), "the client must not know the node");
     assert!(!knows("node/Cargo.toml", "clap"), "the library must not know the command line");
     for folder in
         source_folders().iter().filter(|folder| folder.starts_with("lib/") || folder.starts_with("node/"))
@@ -142,6 +144,18 @@ fn the_first_build_has_no_drivers_for_databases() {
     let tree = String::from_utf8(cargo.output().expect("cargo runs").stdout).expect("text");
     let has = |name: &str| tree.lines().any(|line| line.starts_with(name));
     assert!(has("bridge ") && !has("tokio-postgres") && !has("mysql"), "{tree}");
+}
+
+#[test]
+fn the_sdk_switches_on_no_features_for_tests() {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["tree", "--locked", "--package", "client", "--edges", "no-dev", "--format", "{p} {f}"]);
+    let tree =
+        String::from_utf8(cargo.current_dir(root()).output().expect("cargo runs").stdout).expect("text");
+    assert!(
+        tree.contains("gongji-client") && tree.contains("tokio v") && !tree.contains("test-util"),
+        "{tree}"
+    );
 }
 
 /// The source folders of all crates.

@@ -44,7 +44,7 @@ final class Seals {
         return ("gongji/seal/v1\n1\n" + root + "\n").getBytes(StandardCharsets.US_ASCII);
     }
 
-    /** Fills in what a client may leave out, as proto/src/defaults.rs does. */
+    /** Fills in what a client may leave out, as proto/rust/src/defaults.rs does. */
     static Transaction withDefaults(Transaction transaction) {
         Transaction.Builder whole = transaction.toBuilder();
         if (whole.hasNotAfter()) whole.getNotAfterBuilder().setNanos(whole.getNotAfter().getNanos() / 1_000_000 * 1_000_000);

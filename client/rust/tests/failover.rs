@@ -2,7 +2,7 @@
 //! leaves one early that is unresponsive or cannot decide.
 
 use crate::support::{FakeLedger, FakeNode, Reaction, impatient_client, payment};
-use client::{Client, Error, Outcome, Reason};
+use gongji_client::{Client, Error, Outcome, Reason};
 use proto::status;
 use std::sync::Arc;
 use std::time::Duration;

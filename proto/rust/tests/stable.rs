@@ -1,15 +1,15 @@
 //! Tests that the API stays compatible, and that it can be understood. Field numbers, field types, enum
 //! numbers and methods are compared with the list of published names.
 
+use gongji_proto::catalogue::{self, CATALOGUE};
+use gongji_proto::v1::Reason;
 use prost_reflect::{Cardinality, DescriptorPool, EnumDescriptor, Kind, MessageDescriptor, Value};
-use proto::catalogue::{self, CATALOGUE};
-use proto::v1::Reason;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 const PACKAGE: &str = "gongji.v1.";
 
 fn pool() -> DescriptorPool {
-    DescriptorPool::decode(proto::DESCRIPTORS).expect("our own descriptors")
+    DescriptorPool::decode(gongji_proto::DESCRIPTORS).expect("our own descriptors")
 }
 
 fn messages(pool: &DescriptorPool) -> impl Iterator<Item = MessageDescriptor> + '_ {

@@ -4,8 +4,8 @@ use crate::support::{
     FATHER, FakeLedger, FakeNode, HOSPITAL, Reaction, impatient_client, payment, payment_of_size,
     refusing_address, with_frozen_clock, yield_until,
 };
-use client::{Client, Error, Outcome, Prepared, Reason, Submitter, TRANSACTION_BYTES_MAX};
 use futures::future::join_all;
+use gongji_client::{Client, Error, Outcome, Prepared, Reason, Submitter, TRANSACTION_BYTES_MAX};
 use proto::status;
 use std::collections::HashSet;
 use std::sync::Arc;

@@ -11,7 +11,7 @@ pub use clock::{with_frozen_clock, yield_until};
 #[allow(unused_imports)] // not every test file watches
 pub use messages::entry;
 
-use client::{Call, Caller, Client, Prepared, v1 as pb};
+use gongji_client::{Call, Caller, Client, Prepared, v1 as pb};
 use messages::{heartbeat, with_transactions};
 use prost::Message;
 use proto::status;

@@ -1,7 +1,7 @@
 //! Tests that a reason is the same after it was put into a gRPC status and read.
 
-use proto::status;
-use proto::v1::Reason;
+use gongji_proto::status;
+use gongji_proto::v1::Reason;
 use tonic::{Code, Status};
 
 #[test]

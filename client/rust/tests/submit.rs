@@ -5,7 +5,7 @@ use crate::support::{
     FATHER, FakeLedger, FakeNode, Reaction, impatient_client, payment, payment_of_size, refusing_address,
     with_frozen_clock, yield_until,
 };
-use client::{Caller, Client, Error, Outcome, Prepared, Reason, RequestId, TRANSACTION_BYTES_MAX};
+use gongji_client::{Caller, Client, Error, Outcome, Prepared, Reason, RequestId, TRANSACTION_BYTES_MAX};
 use proto::status;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -1,10 +1,10 @@
 //! Signatures of senders that other programs have made.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use client::proof::tree::leaf_hash;
-use client::proof::{check_seal, may_sign};
-use client::trust::Authorities;
-use client::{Caller, v1};
+use gongji_client::proof::tree::leaf_hash;
+use gongji_client::proof::{check_seal, may_sign};
+use gongji_client::trust::Authorities;
+use gongji_client::{Caller, v1};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 

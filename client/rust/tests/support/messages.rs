@@ -1,7 +1,7 @@
 //! Messages of a watch.
 
 use super::{ResponseStream, WatchScript};
-use client::v1 as pb;
+use gongji_client::v1 as pb;
 use proto::status;
 use tokio_stream::StreamExt;
 use tonic::Status;
@@ -25,7 +25,7 @@ pub fn with_transactions(mut entry: pb::Entry) -> pb::Entry {
 /// An entry with one decision.
 pub fn entry(index: u64) -> pb::Entry {
     let result = pb::Result {
-        request_id: client::RequestId::fresh().to_string(),
+        request_id: gongji_client::RequestId::fresh().to_string(),
         outcome: pb::Outcome::Done as i32,
         index,
         ..pb::Result::default()

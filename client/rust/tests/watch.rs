@@ -1,8 +1,8 @@
 //! Tests for watches, feeds and queries.
 
 use crate::support::{FakeLedger, FakeNode, Reaction, WatchScript, entry};
-use client::{Caller, Client, Consistency, Error, Feed, Outcome, Payee, Reason, Side};
 use futures::StreamExt;
+use gongji_client::{Caller, Client, Consistency, Error, Feed, Outcome, Payee, Reason, Side};
 use proto::status;
 use proto::v1::consistency::Level;
 use std::collections::VecDeque;

@@ -1,8 +1,8 @@
 //! Fuzzes the details in a gRPC status, which may come from any server.
 
 use fuzz::{Decoded, Format, INPUTS};
-use proto::status;
-use proto::v1::Reason;
+use gongji_proto::status;
+use gongji_proto::v1::Reason;
 use tonic::{Code, Status};
 
 #[test]

@@ -1,7 +1,7 @@
 //! The answers of a scripted server to the queries that the tests ask. It implements no others.
 
 use super::{FakeNode, Reaction};
-use client::v1 as pb;
+use gongji_client::v1 as pb;
 use proto::status;
 use proto::v1::Reason;
 use proto::v1::query_server::Query;

@@ -8,7 +8,7 @@ use super::*;
 use serde_json::{Value, json};
 use std::path::Path;
 
-const VECTORS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/vectors");
+const VECTORS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/vectors");
 const ORIGIN: &str = "gongji/01a2018f-7c1e-7000-8000-000000000001";
 const NODES: [u64; 5] = [11_000_001, 31_000_001, 32_000_001, 41_000_001, 44_000_001];
 

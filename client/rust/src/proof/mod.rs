@@ -9,7 +9,7 @@
 //! ```
 //!
 //! ```no_run
-//! use client::proof::{Proof, WitnessPolicy};
+//! use gongji_client::proof::{Proof, WitnessPolicy};
 //!
 //! # fn story() -> Result<(), Box<dyn std::error::Error>> {
 //! let witnesses: WitnessPolicy = std::fs::read_to_string("witnesses")?.parse()?;
