@@ -202,7 +202,7 @@ async def measure(asked: argparse.Namespace, stack: contextlib.ExitStack) -> Non
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
-    usual = os.environ.get("GONGJI_TEST_BIN", "target/release/gongji")
+    usual = os.environ.get("GONGJI_TEST_BIN", "target/dist/gongji")
     parser.add_argument("program", nargs="?", default=usual, type=os.path.abspath, help="the program gongji")
     parser.add_argument("--rate", type=int, default=500, help="settlements a second")
     parser.add_argument("--seconds", type=int, default=60, help="the time with the gateway")

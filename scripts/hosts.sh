@@ -16,8 +16,8 @@ if [ "${1:-}" != --inside ]; then
   script=$(realpath "$0")
   if [ $# -eq 0 ]; then
     cd "$(dirname "$script")/.."
-    [ -n "${GONGJI_TEST_BIN:-}" ] || cargo build --quiet --profile nightly -p gongji
-    export GONGJI_TEST_BIN=${GONGJI_TEST_BIN:-$PWD/target/nightly/gongji}
+    [ -n "${GONGJI_TEST_BIN:-}" ] || cargo build --quiet --release -p gongji
+    export GONGJI_TEST_BIN=${GONGJI_TEST_BIN:-$PWD/target/release/gongji}
     cargo test --quiet --workspace --test system --no-run
     set -- cargo test --quiet --offline --workspace --test system hosts:: -- --ignored --nocapture
   fi

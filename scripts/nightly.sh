@@ -27,7 +27,7 @@ gist() { # name, output file: prints its tables and counts
 # Full optimisation pays only for simulation and chaos, which run for hours. Most other parts share the build of the tests.
 build_for() { # command: builds what it runs, before its time counts
   case $1 in
-    *target/nightly/*) cargo build --quiet --profile nightly -p gongji -p tests ;;
+    *target/release/*) cargo build --quiet --release -p gongji -p tests ;;
     *'cargo test'*) cargo test --quiet --workspace --no-run ;;
   esac
 }
@@ -60,8 +60,8 @@ part() {
   done
   echo "== $name: $rounds rounds, $bad failed"
 }
-program=GONGJI_TEST_BIN=$PWD/target/nightly/gongji
-part sim 35 target/nightly/tests sim --seed @seed --seeds 100000000 --minutes $((minutes * 35 / 100)) --go-on --shrink --strict
+program=GONGJI_TEST_BIN=$PWD/target/release/gongji
+part sim 35 target/release/tests sim --seed @seed --seeds 100000000 --minutes $((minutes * 35 / 100)) --go-on --shrink --strict
 part chaos 25 env "$program" scripts/chaos.sh @seed --minutes @left @strict
 part power 10 env "$program" scripts/power.sh @seed 30
 # With a disk that only pretends to sync, the test must find lost data.

@@ -33,8 +33,8 @@ if [ -z "$program" ]; then
   # Zig links against the symbols of an old glibc, for either processor.
   [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"
   "$tools/bin/pip" install --quiet --disable-pip-version-check cargo-zigbuild==0.24.1 ziglang==0.17.1
-  PATH=$tools/bin:$PATH cargo zigbuild --locked --release --target "$target.2.17" --package gongji --package bridge
-  program=target/$target/release/gongji
+  PATH=$tools/bin:$PATH cargo zigbuild --locked --profile dist --target "$target.2.17" --package gongji --package bridge
+  program=target/$target/dist/gongji
 fi
 bridge=$(dirname "$program")/gongji-bridge
 [ -x "$bridge" ] || { echo "$bridge is missing: cargo build --package bridge" >&2; exit 1; }

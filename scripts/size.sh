@@ -18,7 +18,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 persons=${1:?how many persons?} mib=${MIB:-4096} dir=${DIR:-target/size}
 made=$dir/$persons run=$dir/run
-gongji=${BUILT:-target/nightly}/gongji size=${BUILT:-target/nightly}/examples/size
+gongji=${BUILT:-target/release}/gongji size=${BUILT:-target/release}/examples/size
 nodes=(32000001 41000001 11000001 44000001) processes=()
 
 # Starts the node of a host, and waits until it listens: start HOST [FLAG...]
@@ -179,7 +179,7 @@ if [ "${2:-}" = --inside ]; then
   exec "$gongji" status
 fi
 
-[ -n "${BUILT:-}" ] || cargo build --quiet --profile nightly -p gongji --bin gongji --example size
+[ -n "${BUILT:-}" ] || cargo build --quiet --release -p gongji --bin gongji --example size
 if [ ! -d "$made" ]; then
   mkdir -p "$dir" && rm -rf "$made.new"
   "$size" make "$made.new" "$persons"

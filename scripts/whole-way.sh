@@ -7,10 +7,10 @@ set -eu
 export GONGJI_TEST_RATE=${1:-500} GONGJI_TEST_SECONDS=${2:-60}
 root=$(realpath "$(dirname "$0")/..")
 if [ -z "${GONGJI_TEST_BIN:-}" ] || [ -z "${GONGJI_TEST_BRIDGE_BIN:-}" ]; then
-  (cd "$root" && cargo build --quiet --release --package gongji --package bridge)
+  (cd "$root" && cargo build --quiet --profile dist --package gongji --package bridge)
 fi
-GONGJI_TEST_BIN=$(realpath -e "${GONGJI_TEST_BIN:-$root/target/release/gongji}")
-GONGJI_TEST_BRIDGE_BIN=$(realpath -e "${GONGJI_TEST_BRIDGE_BIN:-$root/target/release/gongji-bridge}")
+GONGJI_TEST_BIN=$(realpath -e "${GONGJI_TEST_BIN:-$root/target/dist/gongji}")
+GONGJI_TEST_BRIDGE_BIN=$(realpath -e "${GONGJI_TEST_BRIDGE_BIN:-$root/target/dist/gongji-bridge}")
 export GONGJI_TEST_BIN GONGJI_TEST_BRIDGE_BIN
 cd "$root"
 # The parties share the processors with the programs, so they are optimised, too. Below level 3, .cargo/rustc.sh undoes that.
