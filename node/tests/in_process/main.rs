@@ -18,6 +18,7 @@ mod idempotency;
 mod jobs;
 mod lanes;
 mod nation;
+mod paging;
 mod permissions;
 mod postings;
 mod promises;

@@ -10,11 +10,24 @@ use proto::status;
 use proto::v1::{self as pb, Side};
 use serde::{Deserialize, Serialize};
 
-/// The cursor in a list of relations. Active relations come first, then pending proposals.
+/// The cursor in a list whose order never changes: a donor's relations, or ended ones.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct Cursor {
+    /// Always false. It keeps tokens valid between nodes of two versions.
     is_pending: bool,
     relation: RelationId,
+}
+
+/// The cursor in a beneficiary's list: the active relations in their order of use, then the proposals.
+///
+/// Between two pages, relations may end or get another order, and proposals may become active. No position in such a
+/// list is stable, so the cursor says what was listed.
+#[derive(Default, Serialize, Deserialize)]
+struct Listed {
+    /// The listed relations that are still active. There are no more than a beneficiary has donors.
+    active: Vec<RelationNo>,
+    /// The last listed proposal. All older relations were listed, too.
+    last_proposal: Option<RelationNo>,
 }
 
 impl QueryCall<'_> {
@@ -46,7 +59,6 @@ impl QueryCall<'_> {
             request.person,
             request.side
         );
-        let from: Option<Cursor> = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         let (state, header) = self.read_state(request.consistency).await?;
         if request.side() == Side::Unspecified {
@@ -61,38 +73,25 @@ impl QueryCall<'_> {
             Err(status) => return Err(status),
         };
 
-        if request.ended {
+        let token = &request.page_token;
+        let cursor_at = |relation| Cursor { is_pending: false, relation: state.relations.key(relation) };
+        let relation_at = |cursor: Cursor| state.relations.find(cursor.relation);
+        let (found, next_page_token) = if request.ended {
             let ended = if request.side() == Side::Donor { ended_as_donor } else { ended_as_beneficiary };
-            let after = from.and_then(|cursor| state.relations.find(cursor.relation));
-            let cursor_of = |last| Cursor { is_pending: false, relation: state.relations.key(last) };
-            let (found, next_page_token) =
-                truncate_page(ended(&state, person, after, limit + 1), limit, &filter, cursor_of);
-            let relations =
-                found.into_iter().map(|relation| wire::relation_to_proto(&state, relation)).collect();
-            return Ok(pb::ListRelationsResponse { header, relations, next_page_token });
-        }
-
-        // One relation more than the page holds shows that there is another page.
-        let mut found: Vec<ListedRelation> = match request.side() {
-            Side::Donor => {
-                let from = from.and_then(|cursor| state.relations.find(cursor.relation));
-                given(&state, person, from)
-                    .map(|relation| ListedRelation { relation, is_pending: false })
-                    .take(limit + 1)
-                    .collect()
-            }
-            Side::Beneficiary | Side::Unspecified => {
-                relations_of_beneficiary(&state, person, from, limit + 1)
-            }
+            let after = read_token(&filter, token)?.and_then(relation_at);
+            truncate_page(ended(&state, person, after, limit + 1), limit, &filter, cursor_at)
+        } else if request.side() == Side::Donor {
+            let mut rest = given(&state, person, read_token(&filter, token)?.and_then(relation_at));
+            let found = rest.by_ref().take(limit).collect();
+            (found, rest.next().map_or_else(String::new, |next| make_token(&filter, &cursor_at(next))))
+        } else {
+            // A node of 0.4.0 has another cursor for this list, and must refuse these tokens.
+            let filter = format!("{filter} listed");
+            let listed = read_token(&filter, token)?.unwrap_or_default();
+            let (found, next) = page_of_beneficiary(&state, person, listed, limit);
+            (found, next.map_or_else(String::new, |next| make_token(&filter, &next)))
         };
-        let mut next_page_token = String::new();
-        if found.len() > limit {
-            let ListedRelation { relation, is_pending } =
-                found.pop().expect("the list is longer than a page");
-            let next = Cursor { is_pending, relation: state.relations.key(relation) };
-            next_page_token = make_token(&filter, &next);
-        }
-        let relations = found.iter().map(|listed| wire::relation_to_proto(&state, listed.relation)).collect();
+        let relations = found.into_iter().map(|relation| wire::relation_to_proto(&state, relation)).collect();
         Ok(pb::ListRelationsResponse { header, relations, next_page_token })
     }
 
@@ -103,40 +102,30 @@ impl QueryCall<'_> {
     }
 }
 
-/// A relation in a list.
-struct ListedRelation {
-    relation: RelationNo,
-    /// True for a proposal, which is not active yet.
-    is_pending: bool,
-}
-
-/// Returns a beneficiary's active relations in their order of use, then the pending proposals, from
-/// a cursor on.
-fn relations_of_beneficiary(
+/// Returns the next relations of a beneficiary, and the cursor for the rest if there are more.
+fn page_of_beneficiary(
     state: &State,
     beneficiary: PersonNo,
-    from: Option<Cursor>,
+    mut listed: Listed,
     limit: usize,
-) -> Vec<ListedRelation> {
-    let (pending, from) = match from {
-        Some(Cursor { is_pending, relation }) => (is_pending, state.relations.find(relation)),
-        None => (false, None),
-    };
+) -> (Vec<RelationNo>, Option<Listed>) {
     let donors = &state.persons[beneficiary].donors;
-    let active = match from {
-        _ if pending => &[],
-        None => &donors[..],
-        // The relation ended meanwhile, so the rest of the active ones was already shown.
-        Some(from) => {
-            donors.iter().position(|donor| *donor == from).map_or(&[][..], |position| &donors[position..])
+    listed.active = donors.iter().copied().filter(|relation| listed.active.contains(relation)).collect();
+    let all = donors.iter().copied().chain(proposed(state, beneficiary, listed.last_proposal));
+    let rest =
+        all.filter(|relation| Some(*relation) > listed.last_proposal && !listed.active.contains(relation));
+    let mut found: Vec<RelationNo> = rest.take(limit + 1).collect();
+    if found.len() <= limit {
+        return (found, None);
+    }
+
+    found.truncate(limit);
+    for &relation in &found {
+        if donors.contains(&relation) {
+            listed.active.push(relation);
+        } else {
+            listed.last_proposal = Some(relation);
         }
-    };
-    let proposed = proposed(state, beneficiary, from.filter(|_| pending))
-        .map(|relation| ListedRelation { relation, is_pending: true });
-    active
-        .iter()
-        .map(|&relation| ListedRelation { relation, is_pending: false })
-        .chain(proposed)
-        .take(limit)
-        .collect()
+    }
+    (found, Some(listed))
 }
