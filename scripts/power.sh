@@ -3,7 +3,7 @@
 # impossible here. GONGJI_TEST_BIN names a program that is built already, with the program `tests` beside it.
 set -eu
 cd "$(dirname "$0")/.."
-seed=${1:-$(date +%s%N)}
+seed=${1:-1}
 cuts=${2:-5}
 if [ "$#" -gt 2 ]; then shift 2; else shift "$#"; fi
 [ -n "${GONGJI_TEST_BIN:-}" ] || cargo build --profile test --workspace --quiet --bins --examples

@@ -240,7 +240,7 @@ def installed(name, language):
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("--seed", type=int, default=int(time.time()))
+    parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("languages", nargs="*", metavar="LANGUAGE", choices=[[], *LANGUAGES])
     asked = parser.parse_args()
     names = asked.languages or list(LANGUAGES)

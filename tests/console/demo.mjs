@@ -25,7 +25,7 @@ export function startDemo(...flags) {
   /** @type {import('node:child_process').ChildProcess} */
   let child;
   before(async () => {
-    const [program, args] = /** @type {[string, string[]]} */ (command('demo', ...flags));
+    const [program, args] = /** @type {[string, string[]]} */ (command('demo', '--seed', process.env.GONGJI_TEST_SEED ?? '1', ...flags));
     child = spawn(program, args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] });
     for await (const line of createInterface({ input: /** @type {import('node:stream').Readable} */ (child.stdout) })) {
       console.log(line);

@@ -13,11 +13,21 @@ use std::io::Write;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::pin::pin;
 use std::process::Command;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 use testbed::checker::Violations;
 
 /// The time limit of a test. A test that takes longer hangs.
 const TEST_TIMEOUT: Duration = Duration::from_secs(1_200);
+
+/// Tests by the beginning of their names, each with a seed with which it has once failed.
+const FAILED_SEEDS: &[(&str, u64)] = &[
+    // After a restore, a node that had just joined refused a transaction for its rule level.
+    ("http_chaos::", 1_885_935_197_801_859),
+    // A crash image was taken while the log was being written.
+    ("storage::", 1_882_586_223_994_569),
+    // A changeover lay ahead at the end of the history.
+    ("year::", 117_336_973_531_462),
+];
 
 /// Runs a test beside others. Prints its seed and the command that replays it.
 pub fn run<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
@@ -117,10 +127,10 @@ fn other_settings() -> String {
     settings
 }
 
-/// Returns the seed from the environment, or a fresh one.
+/// Returns `GONGJI_TEST_SEED`, or else the fixed seed of this test. Only the nightly script draws new ones.
 pub fn seed() -> u64 {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    number_from_env("GONGJI_TEST_SEED", u64::from(now.subsec_nanos()) ^ now.as_secs() << 20)
+    let failed = FAILED_SEEDS.iter().find(|(test, _)| test_name().starts_with(test));
+    number_from_env("GONGJI_TEST_SEED", failed.map_or(1, |(_, seed)| *seed))
 }
 
 /// Random numbers for one part of a test, independent of those of other parts.

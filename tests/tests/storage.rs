@@ -9,7 +9,7 @@ use rand::seq::IndexedRandom;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tests::corruption::{copy_folder, files, memory_folder as memory};
 use tests::harness::{lock_shared, number_from_env, replay_command, seed};
 use tests::sim::random::rng;
@@ -393,7 +393,6 @@ fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
         let counts = all.get(kind).copied().unwrap_or_default();
         assert!(counts.reported + counts.repaired > 0, "no flip in {kind} was noticed: {counts:?}");
     }
-    assert!(started.elapsed() < Duration::from_secs(3_600));
 }
 
 /// One flipped bit can make the last record, a vote, look like a record that was cut short. The

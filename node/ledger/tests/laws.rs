@@ -7,8 +7,8 @@
 //! their number.
 //!
 //! `long` uses a simple random generator, which is many times faster. `LAWS_TRANSACTIONS` sets its size:
-//! `LAWS_TRANSACTIONS=300000 cargo test --workspace --test ledger laws::long -- --nocapture`. Without a
-//! seed, it chooses a new one. World n of seed s is the first world of seed s + n.
+//! `LAWS_TRANSACTIONS=300000 cargo test --workspace --test ledger laws::long -- --nocapture`.
+//! World n of seed s is the first world of seed s + n.
 
 use crate::checker::{
     Checker, Coverage, Replica, Thoroughness, play, play_flood, play_world, play_world_of_books,
@@ -181,8 +181,15 @@ fn retained_money_is_there_for_its_undoing() {
 }
 
 #[test]
+fn worlds_that_have_once_failed() {
+    for seed in [20_260_128, 20_261_617, 1_798_692_401, 1_798_703_753, 1_798_711_118] {
+        play_worlds(seed, 1);
+    }
+}
+
+#[test]
 fn long() {
-    let seed = seed(fuzz::fresh_seed());
+    let seed = seed(fuzz::test_seed());
     let transactions = env_number("LAWS_TRANSACTIONS", 10_000);
     println!("seed {seed}; replay: LAWS_SEED={seed} LAWS_TRANSACTIONS={transactions} {LONG_COMMAND}");
     let coverage = play_worlds(seed, transactions);

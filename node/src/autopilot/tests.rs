@@ -293,8 +293,15 @@ fn any_priorities() -> impl Strategy<Value = BTreeMap<NodeId, u32>> {
     prop::collection::btree_map(prop::sample::select(&NODES[..]), 0..3u32, 1..12)
 }
 
+fn seeded_config() -> ProptestConfig {
+    let seed = fuzz::test_seed();
+    println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --lib autopilot::");
+    let rng_seed = proptest::test_runner::RngSeed::Fixed(seed);
+    ProptestConfig { cases: 128, rng_seed, failure_persistence: None, ..ProptestConfig::default() }
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 128, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(seeded_config())]
 
     #[test]
     fn every_action_keeps_the_promises_and_the_cluster_comes_to_rest(

@@ -153,8 +153,8 @@ fn escaped(text: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn fuzz_http() {
-    let seed = std::env::var("FUZZ_SEED")
-        .map_or_else(|_| fuzz::fresh_seed(), |seed| seed.parse().expect("a number"));
+    let seed =
+        std::env::var("FUZZ_SEED").map_or_else(|_| fuzz::test_seed(), |seed| seed.parse().expect("a number"));
     println!("replay: FUZZ_SEED={seed} cargo test --workspace --test in_process fuzz_http");
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
     let cluster = SingleNode::formed(dir.path()).await;

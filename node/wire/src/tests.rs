@@ -37,7 +37,7 @@ fn field_number(bytes: &[u8]) -> u32 {
 
 /// The settings for this many cases of a property, from a seed that is printed.
 fn cases(cases: u32) -> ProptestConfig {
-    let seed = ::fuzz::fresh_seed();
+    let seed = ::fuzz::test_seed();
     println!("seed {seed}; replay: GONGJI_TEST_SEED={seed} cargo test --workspace --lib tests::");
     ProptestConfig {
         rng_seed: proptest::test_runner::RngSeed::Fixed(seed),

@@ -29,7 +29,7 @@ use rand::rngs::SmallRng;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 /// The maximum new memory that a decoder may hold for an input below 1 MiB: the largest stored value,
 /// and a little more.
@@ -251,13 +251,12 @@ fn normalise_reason(reason: &str) -> String {
 }
 
 fn seed() -> u64 {
-    number_from_env("FUZZ_SEED").unwrap_or_else(fresh_seed)
+    number_from_env("FUZZ_SEED").unwrap_or_else(test_seed)
 }
 
-/// Returns the seed of all tests, `GONGJI_TEST_SEED`, or a new one.
-pub fn fresh_seed() -> u64 {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    number_from_env("GONGJI_TEST_SEED").unwrap_or(u64::from(now.subsec_nanos()) << 20 ^ now.as_secs())
+/// Returns the seed of all tests: `GONGJI_TEST_SEED`, or a fixed one.
+pub fn test_seed() -> u64 {
+    number_from_env("GONGJI_TEST_SEED").unwrap_or(1)
 }
 
 fn number_from_env(name: &str) -> Option<u64> {

@@ -17,7 +17,7 @@ const MAX_EXTRA_PASSES: u32 = 2;
 /// Test real processes under every fault
 #[derive(Args)]
 pub struct Chaos {
-    /// Seed of all random choices [default: a new one]
+    /// Seed of all random choices [default: GONGJI_TEST_SEED, or 1]
     seed: Option<u64>,
     /// Start new passes until this number of minutes is over, each with its own seed
     #[arg(long, default_value_t = 0)]

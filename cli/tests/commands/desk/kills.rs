@@ -13,7 +13,7 @@ use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use testbed::setup;
 use tokio::time::{sleep, timeout};
@@ -140,8 +140,7 @@ async fn kill_and_restart(victim: Victim, desk: &mut DeskProcess, cluster: &mut 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_item_is_done_once_although_the_desk_and_the_leader_are_killed() {
-    let fresh = SystemTime::now().duration_since(UNIX_EPOCH).expect("a time").as_millis() as u64;
-    let seed = std::env::var("GONGJI_TEST_SEED").map_or(fresh, |seed| seed.parse().expect("a number"));
+    let seed = fuzz::test_seed();
     println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test commands desk::kills");
     let mut rng = StdRng::seed_from_u64(seed);
     let folder = tempfile::tempdir().expect("a folder");
