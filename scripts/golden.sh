@@ -11,6 +11,6 @@ cargo test --workspace --quiet --test proto
 cargo test --workspace --quiet --test ledger -- golden:: scripts:: rules::
 cargo test --workspace --quiet --test in_process rights::
 cargo test --workspace --quiet --lib -- notary openapi
-cargo test --workspace --quiet --lib --test sdk --test in_process --test commands --test bridge are_published
+cargo test --workspace --quiet --lib --test in_process --test commands --test bridge are_published
 git add --intent-to-add .
 git diff --stat

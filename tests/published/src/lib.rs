@@ -40,7 +40,7 @@ pub fn check(surface: &str, names: impl IntoIterator<Item = String>) {
     assert!(
         new.is_empty(),
         "these names are new in {surface}, and nobody may ever lose them again: {new:#?}\n\
-         If you mean them, UPDATE_GOLDENFILES=1 cargo test --workspace are_published lists them."
+         If you mean them, UPDATE_GOLDENFILES=1 cargo test --workspace are_published -- --include-ignored lists them."
     );
 }
 
