@@ -239,7 +239,7 @@ async fn play(rng: StdRng, restores: Restores) -> usize {
 
 #[test]
 fn the_book_covers_the_ledger_at_all_times_and_ends_equal_to_it() {
-    crate::run_without_databases(async |seed| {
+    crate::run(async |seed| {
         let mut calls = 0;
         for case in 0..number_from_env("GONGJI_TEST_CASES", 100) {
             calls += play(rng(seed, case), Restores::Never).await;
@@ -370,7 +370,7 @@ fn nonsense_is_no_answer_and_is_not_quoted() {
 
 #[test]
 fn any_text_is_a_version_that_reads_back_or_none() {
-    crate::run_without_databases(async |seed| {
+    crate::run(async |seed| {
         let mut rng = rng(seed, 0);
         let example = b"5d41402abc4b2a76/17.0.1.2/40000/-300/17-0";
         for _ in 0..5_000 {

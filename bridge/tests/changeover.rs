@@ -218,6 +218,7 @@ impl Story<'_> {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn a_province_takes_its_accounts_over_and_goes_back() {
     run(async |seed| {
         let (nation, provinces) = Province::start_both(1).await;

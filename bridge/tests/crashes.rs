@@ -326,6 +326,7 @@ async fn await_expiries(everybody: &Everybody, families: &[Family]) {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
     run(async |seed| {
         let wanted = number_from_env("GONGJI_TEST_APPLICATIONS", 100);

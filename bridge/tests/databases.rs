@@ -35,20 +35,10 @@ pub fn program(name: &str) -> Option<PathBuf> {
     folders.into_iter().map(|folder| folder.join(name)).find(|path| path.exists())
 }
 
-/// The first program that is needed and not installed.
-pub fn missing() -> Option<&'static str> {
-    let needed = ["postgres", "initdb", "psql", "mariadbd", "mariadb-install-db", "mariadb"];
-    needed.into_iter().find(|name| program(name).is_none())
-}
-
 /// The folder with the programs of MySQL 8. Debian has none, so `.ci/run` installs them into `target/mysql`.
 fn mysql8_folder() -> PathBuf {
     let installed = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/mysql/bin");
     std::env::var_os("GONGJI_TEST_MYSQL").map_or_else(installed, PathBuf::from)
-}
-
-pub fn has_mysql8() -> bool {
-    ["mysqld", "mysql", "mysqldump"].iter().all(|name| mysql8_folder().join(name).exists())
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,7 +121,7 @@ impl Database {
         }
     }
 
-    /// The same in MySQL 8, with the certificates that it makes itself. Ask [`has_mysql8`] first.
+    /// The same in MySQL 8, with the certificates that it makes itself.
     pub async fn start_mysql8() -> Database {
         Database::create(Product::Mysql8).await
     }
@@ -207,7 +197,7 @@ impl Database {
     fn command(&self, name: &str, arguments: &str) -> Command {
         let mut command = Command::new(match self.product {
             Product::Mysql8 => mysql8_folder().join(name),
-            Product::Postgresql | Product::Mariadb => program(name).expect("it is installed"),
+            Product::Postgresql | Product::Mariadb => program(name).unwrap_or_else(|| panic!("needs {name}")),
         });
         let folder = self.folder.path();
         command

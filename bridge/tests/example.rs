@@ -11,7 +11,6 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use testbed::server::Server;
-use tests::harness::{has_program, report_skipped};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 
@@ -20,15 +19,6 @@ const JARS: [&str; 3] =
     ["/usr/share/java/gson.jar", "/usr/share/java/postgresql.jar", "/usr/share/java/mariadb-java-client.jar"];
 /// These let Java start quickly.
 const JAVA_FLAGS: [&str; 2] = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
-
-/// True if the example can run here. Otherwise, the test is reported as skipped.
-pub fn can_run() -> bool {
-    if let Some(jar) = JARS.iter().find(|jar| !Path::new(jar).exists()) {
-        report_skipped(&format!("it needs {jar}"));
-        return false;
-    }
-    has_program("javac")
-}
 
 /// Compiles the example as Java 8 into a folder. Returns the class path.
 pub async fn compile(folder: &Path) -> String {

@@ -30,10 +30,8 @@ gongji audit
 "#;
 
 #[test]
+#[ignore = "needs PostgreSQL, curl and Java"]
 fn the_page_can_be_followed() {
-    if !tests::harness::has_program("curl") || !crate::example::can_run() {
-        return;
-    }
     crate::run(async |seed| {
         let page = page_commands("go-live");
         assert_eq!(page, page_commands("zh/go-live"));

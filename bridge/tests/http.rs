@@ -2,7 +2,7 @@
 
 use crate::memory_book::MemoryProvince;
 use crate::nation::{Nation, refund};
-use crate::{run_without_databases, until};
+use crate::{run, until};
 use bridge::call::Action;
 use bridge::settings::Settings;
 use client::Caller;
@@ -40,7 +40,7 @@ pub async fn taken_over(seed: u64, donors: usize) -> (Nation, MemoryProvince, Ve
 
 #[test]
 fn a_take_over_changes_no_balance_unasked_and_a_hand_back_leaves_nothing_frozen() {
-    run_without_databases(async |seed| {
+    run(async |seed| {
         let (nation, province, families) = gone_outside(seed, 2).await;
         let everybody = &nation.everybody;
         let [moved, mirrored] = &families[..] else { panic!("two donors") };
@@ -70,7 +70,7 @@ fn a_take_over_changes_no_balance_unasked_and_a_hand_back_leaves_nothing_frozen(
 
 #[test]
 fn each_posting_has_its_call_and_a_lost_or_damaged_store_costs_nothing() {
-    run_without_databases(async |seed| {
+    run(async |seed| {
         let (nation, province, families) = taken_over(seed, 1).await;
         let everybody = &nation.everybody;
         let family = &families[0];
@@ -127,7 +127,7 @@ fn each_posting_has_its_call_and_a_lost_or_damaged_store_costs_nothing() {
 
 #[test]
 fn a_new_store_unfreezes_the_quota_of_a_donor_who_has_left_with_nothing_spent() {
-    run_without_databases(async |seed| {
+    run(async |seed| {
         let (nation, province, families) = taken_over(seed, 1).await;
         let everybody = &nation.everybody;
         let family = &families[0];
@@ -152,7 +152,7 @@ fn a_new_store_unfreezes_the_quota_of_a_donor_who_has_left_with_nothing_spent() 
 
 #[test]
 fn a_node_that_has_no_ledger_yet_is_not_taken_for_another_ledger() {
-    run_without_databases(async |seed| {
+    run(async |seed| {
         let (mut nation, province, families) = taken_over(seed, 1).await;
         let first = format!("nodes = [{:?}, ", nation.start_node_without_ledger().await);
         let settings = fs::read_to_string(&province.config).expect("the settings");
@@ -165,7 +165,7 @@ fn a_node_that_has_no_ledger_yet_is_not_taken_for_another_ledger() {
 
 #[test]
 fn a_quota_that_a_restored_book_cannot_cover_stops_paying_until_it_can() {
-    run_without_databases(async |seed| {
+    run(async |seed| {
         let (nation, province, families) = taken_over(seed, 2).await;
         let everybody = &nation.everybody;
         let [poor, other] = &families[..] else { panic!("two donors") };
@@ -203,7 +203,7 @@ fn a_quota_that_a_restored_book_cannot_cover_stops_paying_until_it_can() {
 
 #[test]
 fn accounts_that_hang_delay_nobody_else_and_a_province_can_leave() {
-    run_without_databases(async |seed| {
+    run(async |seed| {
         let (nation, province, families) = taken_over(seed, 12).await;
         let everybody = &nation.everybody;
         let (free, locked) = families.split_first().expect("donors");

@@ -11,7 +11,7 @@ mod proxy;
 mod site;
 mod traffic;
 
-use crate::databases::{self, Database};
+use crate::databases::Database;
 use crate::example::{self, ExampleBook};
 use crate::nation::Nation;
 use crate::run;
@@ -27,7 +27,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use site::Site;
 use std::time::{Instant, SystemTime};
-use tests::harness::{number_from_env, report_skipped, rng};
+use tests::harness::{number_from_env, rng};
 use traffic::Traffic;
 use workload::Family;
 
@@ -131,13 +131,8 @@ impl World {
 }
 
 #[test]
+#[ignore = "needs MySQL 8, PostgreSQL and Java"]
 fn nobody_is_charged_twice_and_the_books_agree_without_help() {
-    if !databases::has_mysql8() {
-        return report_skipped("it needs MySQL 8");
-    }
-    if !example::can_run() {
-        return;
-    }
     run(async |seed| {
         let rounds = number_from_env("GONGJI_TEST_ROUNDS", 1);
         let mut restores = RESTORES.to_vec();

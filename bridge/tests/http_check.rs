@@ -7,11 +7,9 @@ use std::time::Duration;
 const PERSON: &str = "00000000-0000-4000-8000-000000000001";
 
 #[test]
+#[ignore = "needs curl"]
 fn the_check_names_what_is_wrong() {
-    if !tests::harness::has_program("curl") {
-        return;
-    }
-    crate::run_without_databases(async |_| {
+    crate::run(async |_| {
         let nation = Nation::start(1).await;
         let province = MemoryProvince::start(&nation, Duration::ZERO).await;
         let pay =

@@ -50,7 +50,7 @@ fn percentiles(mut times: Vec<Duration>) -> String {
 #[test]
 #[ignore = "a benchmark, for optimised programs"]
 fn a_slow_book_keeps_up() {
-    crate::run_without_databases(async |seed| {
+    crate::run(async |seed| {
         let seconds = number_from_env("GONGJI_TEST_SECONDS", 60) as u32;
         let payments = seconds * RATE;
         let nation = Nation::start(3).await;

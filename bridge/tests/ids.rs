@@ -154,6 +154,7 @@ impl Story<'_> {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn a_freed_number_and_an_undone_join_touch_no_strangers_account() {
     run(async |seed| {
         let (nation, provinces) = Either::start_both(Dialect::Postgresql).await;
@@ -169,6 +170,7 @@ fn a_freed_number_and_an_undone_join_touch_no_strangers_account() {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn a_freeing_that_the_bridge_misses_or_a_restore_loses_charges_nobody_else() {
     run(async |seed| {
         let (mut nation, provinces) = Either::start_both(Dialect::Mysql).await;

@@ -90,6 +90,7 @@ async fn story(nation: &Nation, province: &Province, families: Vec<&Family>) {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn accounts_that_are_locked_or_fail_wait_while_all_others_go_on() {
     run(async |seed| {
         let (nation, provinces) = Province::start_both(1).await;

@@ -41,16 +41,8 @@ use tests::harness;
 /// The longest wait for anything. It only ends a test that hangs.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Runs a test if both databases are installed.
-fn run<F: Future<Output = ()>>(test: impl FnOnce(u64) -> F) {
-    if let Some(program) = databases::missing() {
-        return harness::report_skipped(&format!("it needs {program}"));
-    }
-    run_without_databases(test);
-}
-
 /// Runs a test. Prints its seed and the command that replays it.
-fn run_without_databases<F: Future<Output = ()>>(test: impl FnOnce(u64) -> F) {
+fn run<F: Future<Output = ()>>(test: impl FnOnce(u64) -> F) {
     let _turn = harness::lock_shared();
     let seed = harness::seed();
     eprintln!("seed {seed}; {}", harness::replay_command(seed).replace("--test system", "--test bridge"));

@@ -68,6 +68,7 @@ impl Backlog {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn a_deadlock_that_a_procedure_hides_is_tried_again_and_books_nothing_twice() {
     run(async |seed| {
         let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
@@ -117,6 +118,7 @@ fn a_deadlock_that_a_procedure_hides_is_tried_again_and_books_nothing_twice() {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn calls_that_a_procedure_has_committed_are_never_repeated() {
     run(async |seed| {
         let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
@@ -161,6 +163,7 @@ fn sql_of_the_steps(page: &str) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn a_call_that_fails_half_way_and_is_refused_changes_nothing() {
     run(async |seed| {
         let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
@@ -176,6 +179,7 @@ fn a_call_that_fails_half_way_and_is_refused_changes_nothing() {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn the_defaults_of_the_server_do_not_decide_what_is_committed() {
     run(async |seed| {
         let mut database = Database::start(Dialect::Mysql).await;

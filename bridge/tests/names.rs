@@ -69,6 +69,7 @@ async fn schema(kind: Dialect) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn tables_and_procedures_are_published() {
     run(async |_| {
         let (mut names, of_mysql) = tokio::join!(schema(Dialect::Postgresql), schema(Dialect::Mysql));

@@ -56,6 +56,7 @@ async fn undo_refunds(nation: &Nation, province: &Either, family: &Family) -> Re
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn a_refund_that_is_undone_after_the_relation_has_ended_leaves_the_book_as_it_was() {
     run(async |seed| {
         let (nation, provinces) = Either::start_both(Dialect::Postgresql).await;

@@ -8,7 +8,7 @@ use crate::http::taken_over;
 use crate::memory_book::MemoryProvince;
 use crate::nation::{Nation, application, refund};
 use crate::province::{PROVINCES, Province, gongji_bridge};
-use crate::{run, run_without_databases};
+use crate::run;
 use client::v1::ApplicationState;
 use serde::{Deserialize, Serialize};
 use std::fs;
@@ -100,6 +100,7 @@ async fn take_over_in_a_quiet_ledger(nation: &Nation, province: &Province) {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn the_tables_of_every_release_can_be_used() {
     run(async |_| {
         // The releases up to 0.2.0 had no bridge.
@@ -121,7 +122,7 @@ fn the_tables_of_every_release_can_be_used() {
 
 #[test]
 fn the_store_of_every_release_can_be_used() {
-    run_without_databases(async |_| {
+    run(async |_| {
         // The bridge of 0.3.0 had no store.
         for version in releases_after("0.3.0") {
             let files = tempfile::tempdir().expect("a folder");
@@ -148,7 +149,7 @@ fn the_store_of_every_release_can_be_used() {
 #[test]
 #[ignore = "writes the data of a new release"]
 fn keep_the_data_of_this_release_with_a_store() {
-    run_without_databases(async |seed| {
+    run(async |seed| {
         let archive = new_archive("-store");
         let (mut nation, province, families) = taken_over(seed, 1).await;
         let family = &families[0];

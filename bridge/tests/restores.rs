@@ -88,6 +88,7 @@ fn restore(nation: &Nation, backup: &str, data: &Path) {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn bridges_take_back_what_a_restore_has_lost() {
     run(async |seed| {
         let (mut nation, provinces) = Province::start_both(1).await;

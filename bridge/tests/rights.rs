@@ -1,11 +1,10 @@
 //! The rights that the manual lists for MariaDB and MySQL are enough. The other tests use a user who has all rights.
 
-use crate::databases::{Database, has_mysql8};
+use crate::databases::Database;
 use crate::nation::Nation;
 use crate::province::Province;
 use crate::run;
 use bridge::settings::Dialect;
-use tests::harness::report_skipped;
 
 /// The rights in a row of the manual's table, as a list for `GRANT`.
 fn documented_rights(purpose: &str) -> String {
@@ -44,14 +43,13 @@ async fn assert_documented_rights_suffice(seed: u64, mut database: Database) {
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn the_documented_rights_suffice_in_mariadb() {
     run(async |seed| assert_documented_rights_suffice(seed, Database::start(Dialect::Mysql).await).await);
 }
 
 #[test]
+#[ignore = "needs MySQL 8"]
 fn the_documented_rights_suffice_in_mysql() {
-    if !has_mysql8() {
-        return report_skipped("it needs MySQL 8");
-    }
     run(async |seed| assert_documented_rights_suffice(seed, Database::start_mysql8().await).await);
 }

@@ -1,6 +1,6 @@
 //! Databases as provinces set them up: behind a pooler, in other encodings, with their own certificates, or too old.
 
-use crate::databases::{Database, PASSWORD, POOL_SIZE, has_mysql8, program};
+use crate::databases::{Database, PASSWORD, POOL_SIZE};
 use crate::nation::Nation;
 use crate::province::Province;
 use crate::{run, until};
@@ -9,7 +9,6 @@ use bridge::procedures::database::{Column, Connection, Table};
 use bridge::settings::{DatabaseSettings, Dialect};
 use serde_json::{Value, json};
 use std::time::Duration;
-use tests::harness::report_skipped;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
@@ -166,6 +165,7 @@ async fn store_rare_characters(settings: &DatabaseSettings, column: &str) -> Str
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn postgresql_stores_any_text_and_keeps_no_lock_of_a_statement_that_was_given_up() {
     run(async |_| {
         let database = Database::start(Dialect::Postgresql).await;
@@ -182,6 +182,7 @@ fn postgresql_stores_any_text_and_keeps_no_lock_of_a_statement_that_was_given_up
 }
 
 #[test]
+#[ignore = "needs database servers"]
 fn mariadb_stores_any_text_and_keeps_no_lock_of_a_statement_that_was_given_up() {
     run(async |_| {
         let mut database = Database::start(Dialect::Mysql).await;
@@ -218,10 +219,8 @@ fn mariadb_stores_any_text_and_keeps_no_lock_of_a_statement_that_was_given_up() 
 }
 
 #[test]
+#[ignore = "needs MySQL 8"]
 fn mysql_8_works_with_the_certificates_that_it_makes_itself() {
-    if !has_mysql8() {
-        return report_skipped("it needs MySQL 8");
-    }
     run(async |seed| {
         let (nation, database) = tokio::join!(Nation::start(1), Database::start_mysql8());
         assert_locks_are_released(&database, &database.settings, ENDINGS, MYSQL_UNLIMITED).await;
@@ -232,10 +231,8 @@ fn mysql_8_works_with_the_certificates_that_it_makes_itself() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn behind_a_pooler_the_bridge_works_and_leaves_nothing_in_its_sessions() {
-    if program("pgbouncer").is_none() {
-        return report_skipped("it needs pgbouncer");
-    }
     run(async |seed| {
         let (nation, database) = tokio::join!(Nation::start(1), Database::start(Dialect::Postgresql));
         let pooler = database.start_pgbouncer().await;

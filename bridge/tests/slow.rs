@@ -7,6 +7,7 @@ use crate::run;
 use bridge::settings::Dialect;
 
 #[test]
+#[ignore = "needs database servers"]
 fn a_backlog_that_exceeds_the_timeout_is_booked_in_smaller_parts() {
     run(async |seed| {
         let (nation, database) = tokio::join!(Nation::start(1), Database::start(Dialect::Postgresql));

@@ -11,11 +11,10 @@ mod site;
 mod till;
 
 use crate::nation::{AREAS, Nation};
-use crate::{databases, run_without_databases, until};
+use crate::{run, until};
 use family::{Habit, Load};
 use site::{Release, Site};
 use std::time::Instant;
-use tests::harness::report_skipped;
 use tokio::task::LocalSet;
 
 const VOTERS: usize = 3;
@@ -176,8 +175,5 @@ async fn upgrade(seed: u64) {
 #[test]
 #[ignore = "needs the programs of two versions: run scripts/upgrade.sh"]
 fn nodes_gateways_and_bridges_are_upgraded_under_load_forth_and_back() {
-    if databases::program("postgres").is_none() {
-        return report_skipped("it needs postgres");
-    }
-    run_without_databases(async |seed| LocalSet::new().run_until(upgrade(seed)).await);
+    run(async |seed| LocalSet::new().run_until(upgrade(seed)).await);
 }

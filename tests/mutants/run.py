@@ -124,7 +124,7 @@ def output(command: list[str], mutant: str) -> str:
 
 def found_by_test(program: str, mutant: Mutant) -> str | None:
     """The test, if it passes without the bug and fails with it."""
-    command = [program, "--exact", str(mutant.fails)]
+    command = [program, "--include-ignored", "--exact", str(mutant.fails)]
     passes = f"test {mutant.fails} ... ok" in output(command, "")
     return mutant.fails if passes and f"test {mutant.fails} ... FAILED" in output(command, mutant.name) else None
 

@@ -1,4 +1,4 @@
-//! The harness of every test: a printed seed, a lock on the machine, a timeout, and waiting for
+//! The harness of every test: a printed seed, a lock against other tests, a timeout, and waiting for
 //! conditions.
 
 use crate::sim::command::PROFILE_FLAG;
@@ -9,10 +9,8 @@ use rand::rngs::StdRng;
 use std::fmt::Display;
 use std::fs::File;
 use std::future::Future;
-use std::io::Write;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::pin::pin;
-use std::process::Command;
 use std::time::{Duration, Instant};
 use testbed::checker::Violations;
 
@@ -21,6 +19,10 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 /// Tests by the beginning of their names, each with a seed with which it has once failed.
 const FAILED_SEEDS: &[(&str, u64)] = &[
+    // A refund could not be undone once the bridge had debited it.
+    ("all_books_agree_for_a_month", 13),
+    // A cancellation at a hospital with a new code paid the aid out in cash.
+    ("all_books_agree_for_three_months", 20),
     // After a restore, a node that had just joined refused a transaction for its rule level.
     ("http_chaos::", 1_885_935_197_801_859),
     // A crash image was taken while the log was being written.
@@ -35,7 +37,7 @@ pub fn run<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
     run_now(TEST_TIMEOUT, Box::new(|seed| Box::pin(test(seed))));
 }
 
-/// Runs a test that judges timing, while no other test runs on this machine.
+/// Runs a test that judges timing, while no other test runs of this build.
 pub fn run_alone<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
     run_alone_within(TEST_TIMEOUT, test);
 }
@@ -78,25 +80,6 @@ pub fn replay_command(seed: u64) -> String {
     )
 }
 
-/// True if a program is installed. Otherwise, the test is reported as [`report_skipped`].
-pub fn has_program(program: &str) -> bool {
-    let is_installed = Command::new(program).arg("--version").output().is_ok();
-    if !is_installed {
-        report_skipped(&format!("it needs {program}"));
-    }
-    is_installed
-}
-
-/// Says that this test cannot run here. That is a failure if `GONGJI_TEST_SKIP_NONE` is set, as in CI.
-pub fn report_skipped(reason: &str) {
-    assert!(
-        std::env::var_os("GONGJI_TEST_SKIP_NONE").is_none(),
-        "this test may not be skipped, but {reason}"
-    );
-    // The test runner would hide what `eprintln!` writes.
-    writeln!(std::io::stderr(), "SKIPPED {}: {reason}", test_name()).expect("stderr takes a line");
-}
-
 /// Runs `work` with a time limit. On a timeout it panics before `work` is dropped, so that
 /// everything a failed test leaves behind is kept; see [`Cluster`](crate::cluster::Cluster).
 pub async fn within<T>(limit: Duration, what: impl Display, work: impl Future<Output = T>) -> T {
@@ -119,8 +102,7 @@ fn other_settings() -> String {
     for (name, value) in std::env::vars_os() {
         let Some(name) = name.to_str() else { continue };
         let Some(value) = value.to_str() else { continue };
-        if name.starts_with("GONGJI_TEST_") && !["GONGJI_TEST_SEED", "GONGJI_TEST_SKIP_NONE"].contains(&name)
-        {
+        if name.starts_with("GONGJI_TEST_") && name != "GONGJI_TEST_SEED" {
             settings += &format!("{name}={value} ");
         }
     }
@@ -138,19 +120,20 @@ pub fn rng(seed: u64, stream: u64) -> StdRng {
     StdRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(stream))
 }
 
-/// Waits until no test on this machine runs alone. The lock is released when the file is dropped.
+/// Waits until no test of this build runs alone. The lock is released when the file is dropped.
 pub fn lock_shared() -> File {
-    lock_machine(File::lock_shared)
+    lock_tests(File::lock_shared)
 }
 
-/// Waits until no other test on this machine runs. Others then wait until the file is dropped.
+/// Waits until no other test of this build runs. Others then wait until the file is dropped.
 pub fn lock_exclusive() -> File {
-    lock_machine(File::lock)
+    lock_tests(File::lock)
 }
 
-fn lock_machine(lock: fn(&File) -> std::io::Result<()>) -> File {
+fn lock_tests(lock: fn(&File) -> std::io::Result<()>) -> File {
     let locked = |name: &str, lock: fn(&File) -> std::io::Result<()>| {
-        let path = std::env::temp_dir().join(name);
+        // In the temporary folder, the files of one user would lock out all others.
+        let path = std::env::current_exe().expect("a test knows its own path").with_file_name(name);
         let file = File::options().create(true).append(true).open(&path);
         let file = file.and_then(|file| lock(&file).map(|()| file));
         file.unwrap_or_else(|error| panic!("lock {}: {error}", path.display()))

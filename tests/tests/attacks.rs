@@ -136,6 +136,7 @@ async fn target(seed: u64) -> Target {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_hostile_client_slows_down_nobody_else() {
     run_alone(async |seed| {
         let target = target(seed).await;

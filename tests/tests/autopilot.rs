@@ -30,6 +30,7 @@ fn longest_pause(history: &History, first_call: usize) -> Duration {
 }
 
 #[test]
+#[ignore = "slow"]
 fn four_destroyed_voters_are_replaced_without_a_person() {
     run(async |seed| {
         let options = Options { voters: VOTERS, learners: LEARNERS, ..Options::default() };

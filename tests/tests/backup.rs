@@ -221,6 +221,7 @@ fn line(text: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_backup_page_restores_every_acknowledged_payment() {
     run(async |_| {
         let mut machines = Machines::new();

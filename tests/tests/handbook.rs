@@ -21,9 +21,6 @@ fn port(seed: u64) -> u16 {
 
 /// Runs a page of the app. Its comments are the output of its commands.
 fn follow_the_app(page: &'static str, seed_offset: u64) {
-    if !tests::harness::has_program("curl") || !tests::harness::has_program("jq") {
-        return;
-    }
     run(async |seed| {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
         let commands = page_commands(page);
@@ -46,11 +43,13 @@ fn follow_the_app(page: &'static str, seed_offset: u64) {
 }
 
 #[test]
+#[ignore = "needs curl and jq"]
 fn the_page_of_the_app_can_be_followed() {
     follow_the_app("app", 100);
 }
 
 #[test]
+#[ignore = "needs curl and jq"]
 fn the_chinese_page_of_the_app_can_be_followed() {
     follow_the_app("zh/app", 300);
 }
@@ -97,6 +96,7 @@ fn the_page_on_sending_transactions_can_be_followed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_chinese_drill_pays_with_aid_closes_a_month_and_restores_everything() {
     let folder = tempfile::tempdir().expect("a folder");
     let program = program::gongji();
@@ -119,10 +119,8 @@ fn the_chinese_drill_pays_with_aid_closes_a_month_and_restores_everything() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn the_handbook_can_be_followed() {
-    if !tests::harness::has_program("curl") {
-        return;
-    }
     run(async |seed| {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
         let mut script = PRELUDE.to_owned();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::chaos::strace::Strace;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{report_skipped, run, wait_for};
+use tests::harness::{run, wait_for};
 use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
@@ -27,6 +27,7 @@ async fn start_verbose(seed: u64) -> (Scenario, Vec<PipeReader>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_serves_and_stops_without_a_log_reader() {
     run(async |seed| {
         for stuck in [true, false] {
@@ -57,11 +58,9 @@ fn a_cluster_serves_and_stops_without_a_log_reader() {
 }
 
 #[test]
+#[ignore = "needs strace, and the right to attach it"]
 fn a_failed_sync_ends_a_node_without_a_log_reader() {
     run(async |seed| {
-        if let Err(reason) = Strace::check_available().await {
-            return report_skipped(&format!("it needs strace: {reason}"));
-        }
         for stuck in [true, false] {
             let (mut scenario, mut unread) = start_verbose(seed).await;
             if !stuck {

@@ -6,7 +6,7 @@ use std::fs::File;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::history::History;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{report_skipped, run, wait_for};
+use tests::harness::{run, wait_for};
 use tests::log_damage::{EntryDamage, ScatteredDamage, entry_records, tear_last_write};
 use tests::recorder::Recorder;
 use tests::scenario::{Scenario, stream_of};
@@ -23,10 +23,7 @@ const ALL: [usize; 3] = [0, 1, 2];
 fn all_voters_repair_their_logs_at_once_without_a_snapshot() {
     run(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
-        let runner = match bad_sector::runner(scenario.cluster.path()) {
-            Ok(runner) => runner,
-            Err(reason) => return report_skipped(&reason),
-        };
+        let runner = bad_sector::runner(scenario.cluster.path()).expect("a C compiler");
         let load = scenario.load(0, &LoadConfig { timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() });
         wait_for(CONVERGE_TIMEOUT * 3, "a log with room for three bad sectors", async || {
             (scenario.history.last_index() > 200).then_some(())

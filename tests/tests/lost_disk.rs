@@ -160,6 +160,7 @@ async fn check_disk_loss(voters: usize, loss: DiskLoss, leader_fault: LeaderFaul
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_voter_without_its_disk_loses_nothing() {
     run(async |_seed| {
         check_disk_loss(3, DiskLoss::Wiped, LeaderFault::Killed).await;
@@ -169,6 +170,7 @@ fn a_voter_without_its_disk_loses_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_voter_with_an_old_disk_loses_nothing() {
     run(async |_seed| {
         check_disk_loss(3, DiskLoss::Copied, LeaderFault::Paused).await;

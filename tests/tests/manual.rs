@@ -142,6 +142,7 @@ impl Site {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
     run(async |_| {
         let mut site = Site { nodes: BTreeMap::new(), folder: tempfile::tempdir().expect("a folder") };

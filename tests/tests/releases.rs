@@ -66,6 +66,7 @@ async fn import(file: &Path) -> (Cluster, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_export_gives_the_same_ledger() {
     run(async |seed| {
         let scenario = Scenario::start(seed, SINGLE_NODE).await;

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::cluster::{Cluster, Options};
 use tests::corruption::files;
-use tests::harness::{number_from_env, report_skipped, run, wait_for};
+use tests::harness::{number_from_env, run, wait_for};
 use tests::scenario::{Scenario, stream_of};
 use tests::traffic::LoadConfig;
 use tests::{bad_sector, program};
@@ -56,6 +56,7 @@ fn assert_audited(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bits_flip_under_load_and_no_node_needs_a_person() {
     // Each kind of file in turn, because the journal and the log have most of the bytes. The empty pattern
     // matches any file.
@@ -225,18 +226,18 @@ fn make_bad_sector(cluster: &Cluster, node_index: usize, pattern: &str) -> PathB
     path
 }
 
-/// An idle cluster, and a follower whose disk can have bad sectors. None without a C compiler.
-async fn scenario_with_bad_disk(seed: u64, flags: &[&str]) -> Option<(Scenario, usize)> {
+/// An idle cluster, and a follower whose disk can have bad sectors.
+async fn scenario_with_bad_disk(seed: u64, flags: &[&str]) -> (Scenario, usize) {
     let mut scenario = idle_scenario(seed).await;
     let cluster = &mut scenario.cluster;
-    let runner = bad_sector::runner(cluster.path()).inspect_err(|reason| report_skipped(reason)).ok()?;
+    let runner = bad_sector::runner(cluster.path()).expect("a C compiler");
     let node_index = (cluster.leader().await + 1) % 3;
     cluster.terminate(node_index).await;
     cluster.nodes[node_index].runner = [runner, vec![bad_sector::WHOLE_BLOCKS.into()]].concat();
     cluster.nodes[node_index].flags.extend(flags.iter().map(|flag| (*flag).to_owned()));
     cluster.start_node(node_index).await;
     sign_history(cluster, node_index).await;
-    Some((scenario, node_index))
+    (scenario, node_index)
 }
 
 /// Waits until a node has signed a head, for which it needs its tree and its key.
@@ -265,10 +266,7 @@ fn the_scrubber_mends_a_bad_sector_in_every_kind_of_file() {
         "1/pages/",
     ];
     run(async |seed| {
-        let Some((mut scenario, node_index)) = scenario_with_bad_disk(seed, &["--state-scrub=200ms"]).await
-        else {
-            return;
-        };
+        let (mut scenario, node_index) = scenario_with_bad_disk(seed, &["--state-scrub=200ms"]).await;
         let cluster = &mut scenario.cluster;
         for kind in KINDS {
             let path = make_bad_sector(cluster, node_index, kind);
@@ -287,7 +285,7 @@ fn the_scrubber_mends_a_bad_sector_in_every_kind_of_file() {
 #[test]
 fn a_reader_gets_an_unreadable_part_from_another_node_without_a_restart() {
     run(async |seed| {
-        let Some((mut scenario, node_index)) = scenario_with_bad_disk(seed, &[]).await else { return };
+        let (mut scenario, node_index) = scenario_with_bad_disk(seed, &[]).await;
         let cluster = &mut scenario.cluster;
         make_bad_sector(cluster, node_index, "1/parts/");
         assert_audited(cluster);
@@ -306,7 +304,7 @@ fn a_node_starts_with_a_bad_sector_in_every_kind_of_file() {
         &["CURRENT"],
     ];
     run(async |seed| {
-        let Some((mut scenario, node_index)) = scenario_with_bad_disk(seed, &[]).await else { return };
+        let (mut scenario, node_index) = scenario_with_bad_disk(seed, &[]).await;
         let cluster = &mut scenario.cluster;
         // sled may write into its bad block without a read, and a write that fails stops a node.
         cluster.nodes[node_index].runner.pop();

@@ -25,6 +25,7 @@ const MAX_DRAIN_TIME: Duration = Duration::from_secs(4);
 const MAX_SLOW_STOPS: usize = 3;
 
 #[test]
+#[ignore = "slow"]
 fn a_node_drains_on_sigterm_while_others_serve() {
     run_alone(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;

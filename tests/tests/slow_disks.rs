@@ -5,7 +5,7 @@ use std::time::Duration;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::chaos::strace::Strace;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{has_program, run, wait_for};
+use tests::harness::{run, wait_for};
 
 /// Delays every sync of a node, until the result is dropped.
 async fn slow_down(cluster: &Cluster, node_index: usize, delay: Duration) -> Strace {
@@ -23,11 +23,9 @@ async fn register_area(cluster: &Cluster, node_index: usize, area: &str) {
 
 /// Kills the leader of three voters, while each sync of the other two is slow.
 #[test]
+#[ignore = "needs strace, and the right to attach it"]
 fn voters_with_slow_disks_elect_a_leader() {
     let delay = Duration::from_millis(300);
-    if !has_program("strace") {
-        return;
-    }
     run(async |_| {
         let mut cluster = Cluster::start(Options::default()).await;
         cluster.converged().await;
@@ -53,10 +51,8 @@ async fn all_decide(cluster: &Cluster, node_indexes: &[usize]) -> bool {
 /// Each sync takes longer than a leader's lease. A busy machine may cause an election, so the test waits for a term
 /// without one.
 #[test]
+#[ignore = "needs strace, and the right to attach it"]
 fn a_cluster_whose_syncs_take_two_seconds_forms_keeps_its_leader_and_names_its_disks() {
-    if !has_program("strace") {
-        return;
-    }
     run(async |_| {
         let mut cluster = Cluster::create(Options::default());
         cluster.start_all().await.expect("they start");
@@ -95,10 +91,8 @@ fn a_cluster_whose_syncs_take_two_seconds_forms_keeps_its_leader_and_names_its_d
 
 /// The candidate cannot tell from its own syncs how long it must wait. The other voter lacks an entry, so it cannot win.
 #[test]
+#[ignore = "needs strace, and the right to attach it"]
 fn a_fast_candidate_waits_for_a_slow_voter() {
-    if !has_program("strace") {
-        return;
-    }
     run(async |_| {
         let mut cluster = Cluster::start(Options::default()).await;
         cluster.converged().await;
@@ -125,10 +119,8 @@ fn log_bytes(cluster: &Cluster, node_index: usize) -> u64 {
 /// The wait for an election doubles after each failure, and would soon be longer than this test. But a candidate has no
 /// reason to wait for a voter that is down.
 #[test]
+#[ignore = "needs strace, and the right to attach it"]
 fn a_voter_that_crashes_in_each_election_does_not_delay_the_next_one() {
-    if !has_program("strace") {
-        return;
-    }
     run(async |_| {
         let flags = vec!["--raft-election=30m".to_owned()];
         let mut cluster = Cluster::start(Options { flags, ..Options::default() }).await;

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::server;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{has_program, run, wait_for};
+use tests::harness::{run, wait_for};
 use tests::program;
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
@@ -48,10 +48,8 @@ fn a_killed_leader_is_replaced_without_waiting_for_the_timeout() {
 }
 
 #[test]
+#[ignore = "needs strace, and the right to attach it"]
 fn a_leader_whose_journal_hangs_hands_over() {
-    if !has_program("strace") {
-        return;
-    }
     run(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
         let leader = scenario.cluster.leader().await;

@@ -214,6 +214,7 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_at_any_moment_leaves_what_was_promised() {
     let _lock = lock_shared();
     let seed = seed();

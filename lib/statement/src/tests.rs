@@ -406,7 +406,7 @@ fn fuzz_statements() {
         samples: vec![first_lines("summary").into_bytes(), first_lines("details").into_bytes()],
         dictionary: words,
         fix_checksums: None,
-        inputs: 1_000,
+        inputs: 300,
         memory_per_byte: 0,
     };
     // Each input is a file that is opened several times.

@@ -1,4 +1,4 @@
-//! The whole country in one test: three months go by, and the books of all parties must agree.
+//! The whole country in one test: months go by, and the books of all parties must agree.
 //!
 //! * [`deployment`] runs the real programs, each role with its own certificate: nodes, gateways, bridges and desks.
 //! * [`parties`] are those who use them, each with books of its own: provinces, clerks, platforms, hospitals and people.
@@ -30,12 +30,20 @@ const PARALLEL_SEEDS: u64 = 3;
 /// From this number of seeds on, every kind of step and of trouble must have occurred.
 const SEEDS_FOR_COVERAGE: u64 = 20;
 
-/// Plays one seed, or as many as `GONGJI_TEST_COUNTRIES` says.
 #[test]
-fn all_books_agree() {
-    if !harness::has_program("faketime") {
-        return;
-    }
+fn all_books_agree_for_a_month() {
+    play_seeds(1);
+}
+
+#[test]
+#[ignore = "slow"]
+fn all_books_agree_for_three_months() {
+    play_seeds(3);
+}
+
+/// Plays one seed, or as many as `GONGJI_TEST_COUNTRIES` says.
+fn play_seeds(months: usize) {
+    let test = std::thread::current().name().expect("a test's thread has its name").to_owned();
     let _lock = harness::lock_shared();
     let first = harness::seed();
     let count = harness::number_from_env("GONGJI_TEST_COUNTRIES", 1);
@@ -46,7 +54,7 @@ fn all_books_agree() {
         for _ in 0..PARALLEL_SEEDS {
             scope.spawn(|| {
                 while let Some(seed) = next_seed() {
-                    let counts = play(seed);
+                    let counts = play(&test, seed, months);
                     results.lock().insert(seed, counts);
                 }
             });
@@ -68,15 +76,15 @@ fn all_books_agree() {
 }
 
 /// Plays a seed. Returns what has occurred, or none after a failure.
-fn play(seed: u64) -> Option<Counts> {
+fn play(test: &str, seed: u64, months: usize) -> Option<Counts> {
     let replay = format!(
-        "replay: GONGJI_TEST_SEED={seed} cargo test{PROFILE_FLAG} --workspace --test whole_country -- --nocapture"
+        "replay: GONGJI_TEST_SEED={seed} cargo test{PROFILE_FLAG} --workspace --test whole_country {test} -- --include-ignored --nocapture"
     );
     eprintln!("seed {seed}; {replay}");
     let started = Instant::now();
     let counts = std::panic::catch_unwind(|| {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-        runtime.expect("a runtime needs a thread").block_on(run::three_months(seed))
+        runtime.expect("a runtime needs a thread").block_on(run::play(seed, months))
     });
     match counts {
         Ok(_) => eprintln!("seed {seed} has passed in {} s", started.elapsed().as_secs()),

@@ -1,4 +1,4 @@
-//! Lets three months go by: draws the working days, their steps and the kills from a seed, and calls the judge.
+//! Lets months go by: draws the working days, their steps and the kills from a seed, and calls the judge.
 
 use crate::calendar::{self, Clock};
 use crate::country::Country;
@@ -17,7 +17,6 @@ use std::time::Duration;
 use tests::harness;
 use time::Date;
 
-const MONTHS: usize = 3;
 const WORKING_DAYS_PER_MONTH: usize = 3;
 /// The judge comes after each round.
 const ROUNDS_PER_DAY: usize = 2;
@@ -26,7 +25,7 @@ const STEPS_PER_ROUND: usize = 30;
 const COMMON_WEIGHT: u32 = 10;
 /// The share of the steps in the middle of which processes are killed.
 const KILL_PROBABILITY: f64 = 0.06;
-/// The day of the fourth month on which the last one is cleared. No refund can be undone by then.
+/// The day of the following month on which the last one is cleared. No refund can be undone by then.
 const LAST_DAY: i64 = 10;
 /// The time limit of a seed. It only ends one that hangs.
 const SEED_TIMEOUT: Duration = Duration::from_secs(1_200);
@@ -56,7 +55,7 @@ fn draw_weight(step: &Step, rng: &mut StdRng) -> u32 {
 }
 
 /// Plays a seed. After a failure, the folder with the logs and the whole story stays.
-pub async fn three_months(seed: u64) -> Counts {
+pub async fn play(seed: u64, months: usize) -> Counts {
     let mut folder = tempfile::Builder::new().prefix("gongji-country-").tempdir().expect("a folder");
     let clock = Clock::default();
     clock.jump_to(calendar::first_of_next_month(calendar::add_days(clock.today(), 1)));
@@ -66,7 +65,7 @@ pub async fn three_months(seed: u64) -> Counts {
     let mix = STEPS.iter().map(|step| (step, draw_weight(step, &mut rng))).collect();
     let mut run = Run { country, processes, mix, rng };
 
-    let months = harness::within(SEED_TIMEOUT, format!("seed {seed}"), run.all_months());
+    let months = harness::within(SEED_TIMEOUT, format!("seed {seed}"), run.all_months(months));
     if let Err(panic) = AssertUnwindSafe(months).catch_unwind().await {
         std::fs::write(folder.path().join("story.txt"), run.country.story.whole()).expect("written");
         folder.disable_cleanup(true);
@@ -77,7 +76,7 @@ pub async fn three_months(seed: u64) -> Counts {
 }
 
 impl Run {
-    async fn all_months(&mut self) {
+    async fn all_months(&mut self, months: usize) {
         let mut first = self.country.clock.today();
         founding::register(&mut self.country).await;
         let Country { ledger, provinces, hospitals, .. } = &self.country;
@@ -86,7 +85,7 @@ impl Run {
         }
 
         let mut last_month = None;
-        for _ in 0..MONTHS {
+        for _ in 0..months {
             let mut offsets = (1..28).sample(&mut self.rng, WORKING_DAYS_PER_MONTH);
             offsets.sort_unstable();
             for offset in offsets {

@@ -33,7 +33,6 @@ pub struct Chaos {
 
 impl Chaos {
     pub fn run(self) -> ExitCode {
-        let _lock = harness::lock_shared();
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
         let runtime = runtime.expect("a runtime needs two threads");
         let passed = runtime.block_on(async {

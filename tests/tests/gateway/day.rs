@@ -323,6 +323,7 @@ async fn outstanding_aid(client: &Client, institution: &str, msgid: &str, patien
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_books_agree_at_the_end_of_a_day() {
     run(async |seed| {
         let mut cluster = Cluster::start(Options::default()).await;

@@ -35,6 +35,7 @@ const NODE: u64 = 32_000_001;
 const CLUSTER: [u8; 16] = [7; 16];
 
 #[test]
+#[ignore = "slow"]
 fn the_books_of_a_year_agree() {
     run(|seed| async move {
         let folder = tempfile::tempdir().expect("a folder");

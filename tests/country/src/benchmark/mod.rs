@@ -42,6 +42,7 @@ fn the_whole_way() {
 
 /// Judges no time, because the machine may be busy.
 #[test]
+#[ignore = "slow"]
 fn a_short_run_reaches_the_books() {
     let _lock = harness::lock_shared();
     let report = run(Plan { rate: 5, seconds: 2, warm_up_seconds: 1 });

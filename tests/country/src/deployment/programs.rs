@@ -1,4 +1,4 @@
-//! Runs the programs by the country's clock. Only nodes have a flag for that, so libfaketime sets it for the others.
+//! Runs the programs by the country's clock. Only nodes have a flag for that, so a preloaded library sets it for the others.
 
 use crate::calendar::Clock;
 use std::ffi::OsStr;
@@ -9,15 +9,15 @@ use testbed::cluster::READY_TIMEOUT;
 use testbed::server::Server;
 use tests::program;
 
-/// The library that `faketime` preloads. That command is not used itself, because a kill would leave its child running.
-static LIBFAKETIME: LazyLock<String> = LazyLock::new(|| {
-    let ask = |_| {
-        let mut command = Command::new("faketime");
-        command.args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"]);
-        program::finish(command, b"").stdout.trim().to_owned()
-    };
-    // The command fails if a killed process with its id has left shared memory behind. Each attempt has another id.
-    (0..20).map(ask).find(|library| !library.is_empty()).expect("faketime names its library")
+/// The built `clock.c`. Unlike libfaketime, it needs nothing but the C compiler, and leaves nothing behind after a kill.
+static CLOCK_LIBRARY: LazyLock<PathBuf> = LazyLock::new(|| {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let scratch = tempfile::tempdir_in(folder).expect("a folder");
+    program::with_library(scratch.path(), "clock", include_str!("clock.c")).expect("a C compiler");
+    // Another test may be loading it, so it is replaced in one step.
+    let library = folder.join("clock.so");
+    std::fs::rename(scratch.path().join("clock.so"), &library).expect("renamed");
+    library
 });
 
 /// A program with its arguments.
@@ -42,9 +42,8 @@ impl Invocation {
         let mut command = testbed::server::command(&self.program);
         command.args(&self.arguments);
         if clock.is_ahead() {
-            command.env("LD_PRELOAD", &*LIBFAKETIME);
-            command.env("FAKETIME", format!("+{}", clock.lead().as_secs()));
-            command.env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+            command.env("LD_PRELOAD", &*CLOCK_LIBRARY);
+            command.env("CLOCK_LEAD_SECONDS", clock.lead().as_secs().to_string());
         }
         command
     }
@@ -79,16 +78,5 @@ impl Service {
         let mut words = self.ready_line.split(' ');
         let address = words.find_map(|word| word.strip_prefix(name)?.strip_prefix('='));
         address.unwrap_or_else(|| panic!("no address of {name} in {:?}", self.ready_line))
-    }
-}
-
-impl Drop for Service {
-    /// Removes the shared memory that libfaketime leaves after a kill. A later process with the same id would fail on it.
-    fn drop(&mut self) {
-        self.server.kill();
-        for name in ["faketime_shm", "sem.faketime_sem"] {
-            // Not every version of the library makes these files.
-            std::fs::remove_file(format!("/dev/shm/{name}_{}", self.server.id())).ok();
-        }
     }
 }
