@@ -11,6 +11,8 @@ for name in "${chosen[@]}"; do
   grep -q "^part $name " scripts/nightly.sh || { echo "there is no part $name" >&2; exit 2; }
 done
 mkdir -p nightly
+# `.ci/run tools` installs what the parts need, and may put nextest here.
+PATH=$PATH:$PWD/target/nextest/bin
 first=$(date +%s)
 failed=() skipped=()
 gist() { # name, output file: prints its tables and counts
@@ -28,7 +30,7 @@ gist() { # name, output file: prints its tables and counts
 build_for() { # command: builds what it runs, before its time counts
   case $1 in
     *target/release/*) cargo build --quiet --release -p gongji -p tests ;;
-    *'cargo test'*) cargo test --quiet --workspace --no-run ;;
+    *'cargo test'* | *'cargo nextest'*) cargo test --quiet --workspace --no-run ;;
   esac
 }
 # name, share of the time in percent (0: one run), command. In the command, @seed, @left (minutes) and @strict (if an hour or
@@ -66,22 +68,26 @@ part chaos 25 env "$program" scripts/chaos.sh @seed --minutes @left @strict
 part power 10 env "$program" scripts/power.sh @seed 30
 # With a disk that only pretends to sync, the test must find lost data.
 part power-lie 0 env "$program" scripts/power.sh @seed 5 --lie
+part tests 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_SEEDS=4 GONGJI_TEST_CLERK_BILLS=150 GONGJI_TEST_SLED_ROUNDS=12 \
+  cargo nextest run --workspace --run-ignored all
 part storage 10 env GONGJI_TEST_SEED=@seed GONGJI_TEST_IMAGES=20000 GONGJI_TEST_FLIPS=20000 \
-  cargo test --workspace --test system storage:: --no-fail-fast -- --nocapture
+  cargo test --workspace --test system storage:: --no-fail-fast -- --include-ignored --nocapture
 part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=10 cargo test --workspace --no-fail-fast fuzz_ -- --nocapture
 part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --workspace --test ledger laws::long -- --nocapture
-part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --workspace --test system year:: -- --nocapture
+part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --workspace --test system year:: -- --include-ignored --nocapture
 part hung-readers 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_HOSPITALS=2000 \
   cargo test --workspace --test system hung_readers:: -- --nocapture
 part autopilot 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_MAX_PAUSE_MS=3000 \
-  cargo test --workspace --test system autopilot:: -- --nocapture
+  cargo test --workspace --test system autopilot:: -- --include-ignored --nocapture
 # The judge lists the accounts ten times a second, which costs more as the ledger grows. So each ledger lasts only three rounds.
-part books 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=3 GONGJI_TEST_SKIP_NONE=1 \
-  cargo test --workspace --test bridge http_chaos:: -- --nocapture
-part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 GONGJI_TEST_SKIP_NONE=1 \
-  cargo test --workspace --test whole_country -- --nocapture
+part books 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=3 \
+  cargo test --workspace --test bridge http_chaos:: -- --include-ignored --nocapture
+part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 \
+  cargo test --workspace --test whole_country three_months -- --ignored --nocapture
 part clients 0 env "$program" tests/clients/judge.py --seed @seed
-part builds 0 .ci/run alone doc
+part published 0 tests/published/run.py
+part console 0 env GONGJI_TEST_SEED=@seed "$program" tests/console/run.sh
+part builds 0 .ci/run alone doc sdk
 part upgrade 0 scripts/upgrade.sh
 part mutants 0 tests/mutants/run.py
 part package 0 scripts/package-test.sh

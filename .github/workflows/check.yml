@@ -1,4 +1,4 @@
-# Runs .ci/run for each commit and pull request, and the nightly script once a day.
+# Runs the steps of .ci/run for each commit and pull request, and the nightly script once a day.
 name: check
 
 on:
@@ -17,25 +17,36 @@ on:
 permissions:
   contents: read
 
+env:
+  NIGHTLY: ${{ github.event_name == 'schedule' || inputs.nightly == true }}
+
 jobs:
   check:
     name: check ${{ matrix.parts }}
-    # A job may take six hours, so the parts of the nightly script are shared among four. The job without parts runs .ci/run.
+    # Parallel jobs share the parts of the nightly script, or the steps of .ci/run.
     strategy:
       fail-fast: false
       matrix:
         parts: >-
           ${{ fromJSON((github.event_name == 'schedule' || inputs.nightly) && '[
-            "sim chaos power power-lie clients",
+            "sim chaos power power-lie clients console",
             "storage fuzz laws year hung-readers autopilot books country",
-            "builds upgrade mutants oldest-rust",
+            "tests published builds upgrade mutants oldest-rust",
             "package package-demo install"
-          ]' || '[""]') }}
+          ]' || '[
+            "format patches lint dependencies workflow vectors alerts clippy",
+            "alone sdk",
+            "build tests disk instructions",
+            "build ignored",
+            "simulation power chaos",
+            "tools demo published clients java console"
+          ]') }}
     runs-on: ubuntu-latest
     timeout-minutes: 360
     # The scripts install Debian's packages. Power cuts, full disks and network namespaces need a privileged root.
     container:
-      image: rust:bookworm
+      # The counts of the step `instructions` are those of this compiler.
+      image: rust:1.95.0-bookworm
       options: --privileged --init --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4
@@ -55,18 +66,26 @@ jobs:
           rustup component add clippy rustfmt
           apt-get update --quiet
           apt-get install --yes --quiet --no-install-recommends python3-venv
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.parts }}
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-nextest,cargo-semver-checks@0.51.0
       - name: Check the commit
-        if: matrix.parts == ''
-        run: .ci/run
+        if: env.NIGHTLY != 'true'
+        run: .ci/run ${{ matrix.parts }}
         timeout-minutes: 90
       - name: Run the nightly script
-        if: matrix.parts != ''
+        if: env.NIGHTLY == 'true'
         run: |
           .ci/run tools
           scripts/nightly.sh 4 ${{ matrix.parts }}
-      - name: Keep the output of failed parts
-        if: failure() && matrix.parts != ''
-        uses: actions/upload-artifact@v4
+      - name: Gather the output, and the folders that failed tests have kept
+        if: failure()
+        run: tar --create --gzip --sparse --ignore-failed-read --file logs.tar.gz nightly target/ci /tmp/gongji-*
+      - uses: actions/upload-artifact@v4
+        if: failure()
         with:
-          name: nightly-${{ strategy.job-index }}
-          path: nightly/
+          name: logs-${{ strategy.job-index }}
+          path: logs.tar.gz
