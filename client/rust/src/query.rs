@@ -191,6 +191,18 @@ impl Client {
         ask!(self.get_statistics(request) -> statistics).found("report")
     }
 
+    /// Returns those of at most 1,000 persons whom any agency has enrolled. Only agencies and their staff may ask.
+    pub async fn find_enrolled(&self, persons: Vec<String>) -> Result<Read<Vec<pb::Enrolled>>, Error> {
+        let request = pb::FindEnrolledRequest { persons, consistency: self.consistency.into() };
+        let deadline = Instant::now() + self.settings.deadline;
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
+            let response =
+                querying(channel).find_enrolled(self.request(request.clone(), timeout)).await?.into_inner();
+            Ok(Read::of(response.header, response.enrolled))
+        });
+        attempts.await.map_err(RetryError::into_error)
+    }
+
     /// Returns the outcome that a transaction would have now (预结算), without changing anything. See
     /// [`Call::forecast`](crate::Call::forecast).
     pub async fn forecast(&self, prepared: &Prepared) -> Result<Read<Outcome>, Error> {

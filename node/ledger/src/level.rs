@@ -24,7 +24,7 @@ pub const BEFORE_GENESIS: u16 = 0;
 pub const GENESIS: u16 = 1;
 
 /// The highest level that this program knows. The first change of a rule after a release raises it.
-pub const LATEST: u16 = 6;
+pub const LATEST: u16 = 7;
 
 // Level 2.
 
@@ -219,3 +219,28 @@ pub const SENDERS: u16 = 6;
 /// The end of a relation counts the donor's record as changed, even if the whole quota returns late. Only the digest
 /// shows this.
 pub const RELEASE_TOUCHES_DONOR: u16 = 6;
+
+// Level 7.
+
+/// One table says who may replace a person's insurance, and money in the old area prevents no enrolment (rules
+/// `person-insurer` and `person-one-insurance`).
+pub const INSURER_TABLE: u16 = 7;
+
+/// A frozen insurance is not terminated (rule `person-termination`).
+pub const FREEZE_BLOCKS_TERMINATION: u16 = 7;
+
+/// The transfer of an account that was left behind does not affect the aid that its owner receives, and its failure
+/// allows no payout (rule `transfer-left-account`).
+pub const ACCOUNT_TRANSFER_KEEPS_AID: u16 = 7;
+
+/// A donor pays a premium in full or not at all (rule `premium-payers`).
+pub const DONOR_PAYS_WHOLE_PREMIUM: u16 = 7;
+
+/// Money returns to a province's book only once a changeover has begun (rule `account-debit`).
+pub const RETURN_NEEDS_BOOK: u16 = 7;
+
+/// A calendar may have past days, and holidays on weekends (rule `time-working-days`).
+pub const PUBLISHED_CALENDARS: u16 = 7;
+
+/// The name of a cancellation does not block a bill with the same number (rule `payment-bill-once`).
+pub const CANCELLATION_CLAIMS_NO_BILL: u16 = 7;

@@ -2,7 +2,7 @@
 //!
 //! A donor binds a relative alone, so the relative has never agreed to show her the bill. She sees the day, the
 //! institution and her amount. The area whose accounts have paid also sees what its statement has: the reference,
-//! the number of the bill and the fee. Everybody who reads for the patient or the payee sees all of it.
+//! the number of the bill, the fee and the case of a recovery. Everybody who reads for the patient or the payee sees all of it.
 //!
 //! A reduced record is built from the fields that may be shown, so a new field stays hidden until it is listed
 //! here. Its amounts still add up: the amount is the sum of its legs, and nothing is paid otherwise.
@@ -267,7 +267,7 @@ impl DonorParts {
             undoes: whole.undoes,
             undone: whole.undone,
             recovered_by: whole.recovered_by,
-            file: whole.file,
+            file: whole.file.filter(|_| self.has_invoice),
             ..Default::default()
         })
     }
@@ -310,6 +310,7 @@ impl DonorParts {
                 *amount = wire::format_fen(returned);
                 *own = ZERO.into();
             }
+            Kind::Recovered(recovered) if !self.has_invoice => recovered.file.clear(),
             _ => {}
         }
         Some(message)

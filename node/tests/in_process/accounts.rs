@@ -35,7 +35,7 @@ async fn accounts_and_references_are_shown_to_their_keepers_only() {
             [(Keeper::Area(SUZHOU.into()), area), (Keeper::Province("32".into()), province)]
         {
             match client.account_totals(keeper).await.map(|read| read.value) {
-                Ok(pb::AccountTotals { count, available, reserved, held, credited, debited }) => {
+                Ok(pb::AccountTotals { count, available, reserved, held, credited, debited, .. }) => {
                     assert!(is_allowed && count == 1, "{reader}");
                     let expected = ["601.00", "400.00", "0.00", "1001.50", "0.50"];
                     assert_eq!([available, reserved, held, credited, debited], expected);

@@ -36,6 +36,9 @@ ListMessage { name: "SubmitRequest", is_request: true, fields: &[
 Field { number: 1, name: "transaction", is_list: false, inner: Some(6) },
 Field { number: 2, name: "seal", is_list: false, inner: Some(4) },
 ] },
+ListMessage { name: "FindEnrolledRequest", is_request: true, fields: &[
+Field { number: 1, name: "persons", is_list: true, inner: None },
+] },
 ListMessage { name: "ForecastRequest", is_request: true, fields: &[
 Field { number: 1, name: "transaction", is_list: false, inner: Some(6) },
 ] },

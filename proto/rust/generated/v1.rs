@@ -1500,7 +1500,7 @@ impl ::prost::Name for RegisterInstitution {
     }
 }
 /// Enrols a person (参保), or changes the person's insurance. With employee insurance (310), the
-/// person gets a personal account. This replaces a provisional enrolment, in whichever area it is.
+/// person gets a personal account. It replaces a stopped or terminated insurance of another area.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct EnrolPerson {
     /// The person: a UUID. Identity numbers are refused.
@@ -1620,7 +1620,8 @@ impl ::prost::Name for ProposeRelation {
     }
 }
 /// The same as ProposeRelation, with the insurance of one party or of both. A party whom the ledger does
-/// not know is enrolled provisionally with it. Needs rule level 6.
+/// not know is enrolled provisionally with it. Needs rule level 6. From level 7 on, the app also moves a
+/// party whose insurance in another area is stopped or terminated.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct EnrolAndPropose {
     /// The donor (共济人): a UUID.
@@ -1636,7 +1637,7 @@ pub struct EnrolAndPropose {
     /// There is no quota. Only inside a province that allows it.
     #[prost(message, optional, tag = "4")]
     pub direct: ::core::option::Option<DirectLimits>,
-    /// The donor's insurance, in case the ledger does not know the donor. It changes no known person.
+    /// The donor's insurance, in case the ledger has none that is in force.
     #[prost(message, optional, tag = "5")]
     pub donor_enrolment: ::core::option::Option<Enrolment>,
     /// The same for the beneficiary.
@@ -2496,13 +2497,13 @@ impl ::prost::Name for SetTariff {
         "/gongji.v1.SetTariff".into()
     }
 }
-/// Sets the calendar of a year as a whole. Days up to today do not change.
+/// Sets the calendar of a year as a whole. No deadline that is running changes.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SetCalendar {
     /// The year, 2000 to 9999.
     #[prost(uint32, tag = "1")]
     pub year: u32,
-    /// The holidays from Monday to Friday, in order: "2026-10-01".
+    /// The holidays, in order: "2026-10-01".
     #[prost(string, repeated, tag = "2")]
     pub holidays: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// The working days on weekends, in order.
@@ -6984,6 +6985,66 @@ impl ::prost::Name for GetPersonResponse {
         "/gongji.v1.GetPersonResponse".into()
     }
 }
+/// A request for those of some persons who are enrolled.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FindEnrolledRequest {
+    /// At most 1,000 persons: UUIDs.
+    #[prost(string, repeated, tag = "1")]
+    pub persons: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "2")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for FindEnrolledRequest {
+    const NAME: &'static str = "FindEnrolledRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.FindEnrolledRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.FindEnrolledRequest".into()
+    }
+}
+/// The persons of a request who are enrolled.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct FindEnrolledResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The persons, in the order of the request.
+    #[prost(message, repeated, tag = "2")]
+    pub enrolled: ::prost::alloc::vec::Vec<Enrolled>,
+}
+impl ::prost::Name for FindEnrolledResponse {
+    const NAME: &'static str = "FindEnrolledResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.FindEnrolledResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.FindEnrolledResponse".into()
+    }
+}
+/// A person whom some agency has enrolled.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Enrolled {
+    /// The id in the request: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// False if the insurance is stopped or terminated, or the person has died.
+    #[prost(bool, tag = "2")]
+    pub in_force: bool,
+}
+impl ::prost::Name for Enrolled {
+    const NAME: &'static str = "Enrolled";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Enrolled".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Enrolled".into()
+    }
+}
 /// An insured person.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Person {
@@ -7268,6 +7329,9 @@ pub struct AccountTotals {
     /// The sum of `debited`.
     #[prost(string, tag = "6")]
     pub debited: ::prost::alloc::string::String,
+    /// The number of persons whom the area or the province insures, with or without an account.
+    #[prost(uint64, tag = "7")]
+    pub insured: u64,
 }
 impl ::prost::Name for AccountTotals {
     const NAME: &'static str = "AccountTotals";
@@ -7401,6 +7465,9 @@ pub struct OpenApplication {
     /// The time from which it cannot be funded.
     #[prost(message, optional, tag = "3")]
     pub lapses_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The area that kept the donor's account when it was made, by its six digits.
+    #[prost(string, tag = "4")]
+    pub area: ::prost::alloc::string::String,
 }
 impl ::prost::Name for OpenApplication {
     const NAME: &'static str = "OpenApplication";
@@ -12563,6 +12630,32 @@ pub mod query_client {
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "Forecast"));
             self.inner.unary(req, path, codec).await
         }
+        /// Those of some persons whom any agency has enrolled. For agencies and their staff, who find the
+        /// participants in an export with it. It tells no more than the answer to an enrolment would.
+        pub async fn find_enrolled(
+            &mut self,
+            request: impl tonic::IntoRequest<super::FindEnrolledRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::FindEnrolledResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/FindEnrolled",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "FindEnrolled"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -12973,6 +13066,17 @@ pub mod query_server {
             request: tonic::Request<super::ForecastRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ForecastResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// Those of some persons whom any agency has enrolled. For agencies and their staff, who find the
+        /// participants in an export with it. It tells no more than the answer to an enrolment would.
+        async fn find_enrolled(
+            &self,
+            request: tonic::Request<super::FindEnrolledRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::FindEnrolledResponse>,
             tonic::Status,
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
@@ -14715,6 +14819,51 @@ pub mod query_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ForecastSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/FindEnrolled" => {
+                    #[allow(non_camel_case_types)]
+                    struct FindEnrolledSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::FindEnrolledRequest>
+                    for FindEnrolledSvc<T> {
+                        type Response = super::FindEnrolledResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FindEnrolledRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::find_enrolled(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = FindEnrolledSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

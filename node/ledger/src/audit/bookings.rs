@@ -55,10 +55,17 @@ impl Auditor<'_, '_> {
 
     /// Checks invariant 8 for the next changes of areas.
     pub(super) fn check_moves(&mut self, range: Range<usize>) {
-        for (number, id, record) in self.state.moves.within(range) {
-            let follows =
-                self.append_to_history(PersonSum::LastMove.of(record.person), record.previous, number);
-            self.audit.check(Invariant::OneEffect, id, follows, "a move is missing in its person's history");
+        for (number, id, first) in self.state.moves.within(range) {
+            for record in core::iter::once(first).chain(first.second.as_deref()) {
+                let follows =
+                    self.append_to_history(PersonSum::LastMove.of(record.person), record.previous, number);
+                self.audit.check(
+                    Invariant::OneEffect,
+                    id,
+                    follows,
+                    "a move is missing in its person's history",
+                );
+            }
         }
     }
 }

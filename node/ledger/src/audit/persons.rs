@@ -6,6 +6,7 @@ use crate::command::{Insurance, InsuranceStatus};
 use crate::id::{Area, Person};
 use crate::level;
 use crate::money::Fen;
+use crate::rules::release::is_donor;
 use crate::state::{
     Account, CaseState, DirectSweep, OfferState, PersonNo, PersonRecord, RelationRecord, RelationState,
 };
@@ -76,7 +77,10 @@ impl Auditor<'_, '_> {
     fn check_no_surviving_relations(&mut self, person: PersonNo, record: &PersonRecord) {
         let ended = matches!(record.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased);
         if ended || record.transfer.is_some() {
-            let has_live_relation = self.state.has_relations(person) && record.releasing.is_none();
+            let may_receive = !ended && self.state.transfers_only_account(record);
+            let has_relations =
+                if may_receive { is_donor(self.state, person) } else { self.state.has_relations(person) };
+            let has_live_relation = has_relations && record.releasing.is_none();
             let id = self.state.persons.key(person);
             let message = "the insurance has ended or moves, but a relation is still active";
             self.audit.check(Invariant::NoSurvivors, &id, !has_live_relation, message);

@@ -1,5 +1,6 @@
 //! The accounts that an area or a province keeps, and their sums.
 
+use crate::command::InsuranceStatus;
 use crate::id::{Area, Person, Province};
 use crate::money::Sum;
 use crate::state::{Account, State};
@@ -14,6 +15,25 @@ pub enum Keeper {
     Province(Province),
 }
 
+impl Keeper {
+    fn has(self, area: Area) -> bool {
+        match self {
+            Keeper::Area(own) => area == own,
+            Keeper::Province(province) => area.province() == province,
+        }
+    }
+}
+
+/// The number of persons in this range of rows whom a keeper insures, with or without an account.
+pub fn count_insured(state: &State, keeper: Keeper, range: Range<usize>) -> u64 {
+    let insured = state.persons.within(range).filter(|(.., record)| {
+        record.life().joined_to.is_none()
+            && !matches!(record.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
+            && keeper.has(state.effective_area(record.area))
+    });
+    insured.count() as u64
+}
+
 /// The accounts of a keeper in this range of rows of the persons, in the order of their enrolment. Ids and
 /// areas are the current ones.
 pub fn accounts(
@@ -25,10 +45,7 @@ pub fn accounts(
     let accounts = persons.filter_map(|(person, _, record)| {
         Some((person, Account { area: state.account_area(person), ..record.account? }))
     });
-    let selected = accounts.filter(move |(_, account)| match keeper {
-        Keeper::Area(area) => account.area == area,
-        Keeper::Province(province) => account.area.province() == province,
-    });
+    let selected = accounts.filter(move |(_, account)| keeper.has(account.area));
     selected.map(|(person, account)| (state.current_id(person), account))
 }
 
@@ -47,6 +64,8 @@ pub struct AccountSums {
     pub credited: Sum,
     /// All debits.
     pub debited: Sum,
+    /// The number of persons whom the keeper insures.
+    pub insured: u64,
 }
 
 impl AccountSums {

@@ -42,6 +42,8 @@ pub struct OpenApplication {
     pub amount: Fen,
     /// From this moment on, it cannot be answered.
     pub lapses: Stamp,
+    /// The area that kept the account when it was made.
+    pub area: Area,
 }
 
 /// A part of the list.
@@ -158,10 +160,19 @@ impl Reader<'_> {
         for (_, relation) in state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX)) {
             for number in state.applications_of(relation) {
                 self.records_read += 1;
-                if self.has(state.area_applied_to(number)) {
+                let area = state.effective_area_in(
+                    state.area_applied_to(number),
+                    state.applications[number].made.month(),
+                );
+                if self.has(area) {
                     let record = &state.applications[number];
                     let application = state.applications.key(number);
-                    open.push(OpenApplication { application, amount: record.amount, lapses: record.lapses });
+                    open.push(OpenApplication {
+                        application,
+                        amount: record.amount,
+                        lapses: record.lapses,
+                        area,
+                    });
                 }
             }
         }

@@ -137,7 +137,14 @@ pub fn main_event(events: &[Event]) -> usize {
 pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Option<Vec<Concerned>> {
     let mut all: Vec<Concerned> = Vec::with_capacity(events.len());
     for event in events {
-        let mut resolver = Resolver { state, context, found: Concerned::default() };
+        let follows_move = matches!(
+            event,
+            Event::EnrolledProvisionally { .. }
+                | Event::RelationProposed { .. }
+                | Event::WalletActivated { .. }
+                | Event::RelationAccepted { .. }
+        );
+        let mut resolver = Resolver { state, context, follows_move, found: Concerned::default() };
         resolver.add_event(event, all.last())?;
         all.push(resolver.found);
     }
@@ -148,6 +155,8 @@ pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Opti
 struct Resolver<'a> {
     state: &'a State,
     context: EventContext,
+    /// True if the event belongs to the areas to which its binding has moved the parties, if it has.
+    follows_move: bool,
     found: Concerned,
 }
 
@@ -385,8 +394,9 @@ impl<'a> Resolver<'a> {
         before: Position,
     ) -> FeedParty {
         let person = self.state.owner_before(person, before);
+        let moment = if self.follows_move { self.context.position.next() } else { before };
         let areas =
-            self.state.effective_areas_in(self.state.areas_before(person, before), self.context.at.month());
+            self.state.effective_areas_in(self.state.areas_before(person, moment), self.context.at.month());
         let party = FeedParty { person: self.state.id_before(person, before), role, areas, relation };
         self.found.parties.push(party);
         party

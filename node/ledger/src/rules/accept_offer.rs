@@ -43,7 +43,7 @@ impl Verb for AcceptOffer {
         ensure_none(&[
             donor.why_cannot_act(),
             donor.why_cannot_give(&state.policy),
-            beneficiary.why_cannot_act(),
+            state.as_beneficiary(beneficiary).why_cannot_act(),
             overflow,
         ])?;
         ensure(quota.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;

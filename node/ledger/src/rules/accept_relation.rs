@@ -1,6 +1,7 @@
 //! A proposed relation is accepted.
 
-use super::propose_relation::{Candidate, activate, check_parties, ensure_donor_capacity};
+use super::candidate::Candidate;
+use super::propose_relation::{activate, check_parties, ensure_donor_capacity};
 use super::release::{self, is_party};
 use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
 use crate::command::Caller;

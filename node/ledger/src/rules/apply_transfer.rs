@@ -56,7 +56,11 @@ impl Verb for ApplyTransfer {
 
         // From here on the application must succeed.
         let mut events = release_expired(state, expired_holds);
-        release::end_all(state, person, ReleaseCause::Transfer, &mut events);
+        if moves_account_only && state.rule_level() >= level::ACCOUNT_TRANSFER_KEEPS_AID {
+            release::end_given(state, person, ReleaseCause::Transfer, &mut events);
+        } else {
+            release::end_all(state, person, ReleaseCause::Transfer, &mut events);
+        }
         let opened = CaseRecord {
             person,
             from,

@@ -41,9 +41,9 @@ pub(super) fn find_by_reference(state: &State, person: PersonNo, reference: Refe
 
 /// The areas that keep or have recently kept an account of the person, under any id.
 fn known_account_areas(state: &State, person: PersonNo) -> impl Iterator<Item = Area> {
-    state.records_of(person).flat_map(|record| {
+    state.records_of(person).flat_map(move |record| {
         let moves = state.moves_of(record).take(MAX_MOVES_FOLLOWED);
-        let previous_areas = moves.map(|change| state.moves[change].left.account);
+        let previous_areas = moves.map(move |change| state.moves[change].of(record).left.account);
         core::iter::once(state.persons[record].paying_area()).chain(previous_areas)
     })
 }
@@ -76,8 +76,15 @@ pub(super) fn store(
 ) {
     let position = state.position;
     let at = state.now;
-    let name = reference.map_or(BookingName::Position(position), BookingName::Reference);
-    let key = (state.account_area(person), name);
+    let area = state.account_area(person);
+    let name = match reference {
+        Some(reference) => BookingName::Reference(reference),
+        None if state.bookings.find((area, BookingName::Position(position))).is_some() => {
+            BookingName::Second(position)
+        }
+        None => BookingName::Position(position),
+    };
+    let key = (area, name);
     let booking = state.bookings.add(key, BookingRecord { person, booked, amount, position, at });
     state.bookings_by_person.add((person, Reverse(booking)));
 }

@@ -45,6 +45,9 @@ impl Verb for DebitAccount {
         ensure(state.persons[person].account.is_some(), Refusal::AccountMissing)?;
         let available = state.persons[person].removable_balance(state.now);
         ensure_none(&[booking::why_reference_used(state, person, reference)])?;
+        if reason == DebitReason::Returned && state.rule_level() >= level::RETURN_NEEDS_BOOK {
+            ensure(has_own_book(state, person), Refusal::AccountInside)?;
+        }
         if reason != DebitReason::Returned || !has_own_book(state, person) {
             ensure_none(&[why_suspended(state, person)])?;
         }
@@ -56,9 +59,12 @@ impl Verb for DebitAccount {
     }
 }
 
-/// True if the province of the account has ever set a changeover to its own book. Its bridge returns money there
-/// shortly before a changeover and after a hand-back, too.
+/// True if the province of the account has ever changed over to its own book. Its bridge returns money there after a
+/// hand-back, too. Below `level::RETURN_NEEDS_BOOK`, a changeover in the future counts.
 fn has_own_book(state: &State, person: PersonNo) -> bool {
     let province = state.provinces.get(state.account_area(person).province());
-    province.is_some_and(|record| record.keeping.iter().flatten().any(|(_, keeping)| keeping.outside))
+    let counts = |from| from <= state.now || state.rule_level() < level::RETURN_NEEDS_BOOK;
+    province.is_some_and(|record| {
+        record.keeping.iter().flatten().any(|(from, keeping)| keeping.outside && counts(*from))
+    })
 }

@@ -1,18 +1,20 @@
 //! A person is enrolled (参保), or changes to another insurance.
 
 use super::hold::{ensure_no_open_hold, release_expired};
+use super::insurer::Claimant;
 use super::{RuleResult, Verb, booking, coverage, done, ensure, insures, insures_now, release, retention};
-use crate::command::{Caller, Insurance, InsuranceStatus};
-use crate::decision::{Event, Refusal, ReleaseCause};
+use crate::command::{Caller, Enrolment, Insurance, InsuranceStatus};
+use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{Area, Person};
 use crate::level;
-use crate::state::{Account, Areas, PersonNo, PersonRecord, State};
+use crate::state::{Account, Areas, HoldNo, PersonNo, PersonRecord, State};
+use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Enrols a person. Insurance 310 comes with a personal account. A person has one insurance at a
 /// time (rule `person-one-insurance`). For a known person, this changes the kind or the area, or begins again after a
 /// termination. From `level::AGENCY_COUNTERS` on, the national agency may enrol, too (rules `person-enrolment` and
-/// `outside-leaving`). It replaces a provisional enrolment, whatever that says (rule `person-provisional`).
+/// `outside-leaving`). [`insurer`](super::insurer) says who may replace which insurance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrolPerson {
     /// The person.
@@ -38,12 +40,12 @@ impl Verb for EnrolPerson {
         *caller == Caller::National || insures_now(state, caller, self.area)
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
         let area = state.effective_area(area);
         if let Some(number) = state.find_person(person) {
-            return EnrolPerson { area, ..*self }.enrol_again(state, number);
+            return EnrolPerson { area, ..*self }.enrol_again(state, caller, number);
         }
 
         // From here on the enrolment must succeed.
@@ -56,7 +58,7 @@ impl Verb for EnrolPerson {
 /// can bring it later (rule `transfer-left-account`).
 fn may_keep_account_elsewhere(state: &State, current: &PersonRecord, areas: Areas) -> bool {
     let is_left_behind = current.status == InsuranceStatus::Terminated || areas.account != areas.insurance;
-    is_left_behind && state.rule_level() >= level::LEFT_ACCOUNTS
+    state.rule_level() >= level::INSURER_TABLE || is_left_behind && state.rule_level() >= level::LEFT_ACCOUNTS
 }
 
 /// The effects of enrolling a known person.
@@ -68,43 +70,80 @@ struct Effects {
     takes_account: bool,
 }
 
+/// The replacement of an insurance that has passed all checks.
+pub(super) struct Replacement {
+    effects: Effects,
+    expired_holds: Vec<HoldNo>,
+}
+
+impl Replacement {
+    /// True if the new area will keep the account.
+    pub(super) fn takes_account(&self) -> bool {
+        self.effects.takes_account
+    }
+}
+
 impl EnrolPerson {
-    /// Enrols a known person. Relations end with the old insurance, before the new one begins.
-    /// The wallet and a suspension stay.
-    fn enrol_again(&self, state: &mut State, number: PersonNo) -> RuleResult {
+    /// Enrols a known person.
+    fn enrol_again(&self, state: &mut State, caller: &Caller, number: PersonNo) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         let record = &state.persons[number];
-        let areas = state.effective_areas_in(record.areas(), state.month);
-        let enrolled = Event::PersonEnrolled { person, insurance, area };
-        if record.is_provisional() && record.insurance == insurance && areas.insurance == area {
+        // Only the insurer and the nation can name the present area.
+        if record.is_provisional() && record.insurance == insurance && state.home_area(number) == area {
             state.persons[number].confirm_enrolment();
             state.persons[number].retired = retired;
-            return done(enrolled);
+            return done(Event::PersonEnrolled { person, insurance, area });
         }
+        let replacement = self.check(state, Claimant::of_enrolment(state, caller, number), number)?;
 
+        // From here on the enrolment must succeed.
+        Ok(self.replace(state, number, replacement))
+    }
+
+    /// Checks that a claimant can replace the insurance of a known person by this one.
+    pub(super) fn check(
+        &self,
+        state: &State,
+        claimant: Claimant,
+        number: PersonNo,
+    ) -> RuleResult<Replacement> {
+        let record = &state.persons[number];
+        let areas = state.effective_areas_in(record.areas(), state.month);
         ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
-        ensure(record.is_provisional() || !self.is_barred_by(record, areas), Refusal::PersonEnrolled)?;
+        let may_replace = if state.rule_level() >= level::INSURER_TABLE {
+            claimant.may_replace(state, number, Enrolment { insurance: self.insurance, area: self.area })
+        } else {
+            !self.is_barred_by(record, areas)
+        };
+        ensure(may_replace, Refusal::PersonEnrolled)?;
         let expired_holds = ensure_no_open_hold(state, number)?;
-        let Effects { ends_relations, mut leaves_money, mut takes_account } = if record.is_provisional() {
+        let mut effects = if record.is_provisional() {
             self.effects_of_correction(state, number, areas)
         } else {
             self.effects_of_change(state, record, areas)
         };
         // Money of an account that is kept outside stays in that book (rules `person-enrolment` and `outside-leaving`).
-        let previous_areas = record.areas();
         let may_leave_money = || state.is_outside(number) && release::all_end_at_once(state, number);
-        if leaves_money && !may_leave_money() {
+        if effects.leaves_money && !may_leave_money() {
             ensure(may_keep_account_elsewhere(state, record, areas), Refusal::TransferNeeded)?;
-            leaves_money = false;
-            takes_account = false;
+            effects.leaves_money = false;
+            effects.takes_account = false;
         }
-        if leaves_money {
+        if effects.leaves_money {
             retention::ensure_none_retained(state, number)?;
         }
+        Ok(Replacement { effects, expired_holds })
+    }
 
-        // From here on the enrolment must succeed.
+    /// Replaces the insurance. Relations end with the old one, before the new one begins. The wallet and a suspension
+    /// stay.
+    pub(super) fn replace(&self, state: &mut State, number: PersonNo, replacement: Replacement) -> Events {
+        let &EnrolPerson { person, insurance, area, retired } = self;
+        let Replacement { effects, expired_holds } = replacement;
+        let Effects { ends_relations, leaves_money, takes_account } = effects;
+        let previous_areas = state.persons[number].areas();
         let mut events = release_expired(state, expired_holds);
         if ends_relations {
             release::end_all(state, number, ReleaseCause::InsuranceChange, &mut events);
@@ -133,9 +172,9 @@ impl EnrolPerson {
             account.area = area;
         }
         state.record_move(number, previous_areas);
-        events.push(enrolled);
+        events.push(Event::PersonEnrolled { person, insurance, area });
         events.extend(coverage::end_after_move(state, number, previous_areas.account));
-        Ok(events)
+        events
     }
 
     /// The effects of a new insurance after one that an agency has enrolled.
@@ -165,10 +204,9 @@ impl EnrolPerson {
         Effects { ends_relations, leaves_money, takes_account }
     }
 
-    /// True if the current insurance prevents this one. A terminated insurance never does. In the same area,
-    /// only one of the same kind does. In another area, any does except a stopped employee insurance (310).
+    /// True if the current insurance prevents this one below `level::INSURER_TABLE` (rule `earlier-insurer`).
     fn is_barred_by(&self, current: &PersonRecord, areas: Areas) -> bool {
-        if current.status == InsuranceStatus::Terminated {
+        if current.is_provisional() || current.status == InsuranceStatus::Terminated {
             return false;
         }
         if areas.insurance == self.area {

@@ -3,6 +3,7 @@
 //!
 //! This file has no verb. It runs after a verb was refused, and serves all verbs.
 
+use super::candidate::Candidate;
 use super::{
     AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
     FundApplication, FundPrepayment, FundQuota, ImportQuota, ImportRelation, PayClearing, PayPremium, Payout,
@@ -38,7 +39,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             frozen_hint(state, state.find_person(*person)?)
         }
         (Refusal::MoneyRetained, _) => {
-            retention::last_end(state, retaining_person(state, call)?).map(Hint::From)
+            retention::last_end(state, retaining_person(state, caller, call)?).map(Hint::From)
         }
         (Refusal::ReferenceUsed, _) => used_reference_hint(state, call),
         (Refusal::ClosedHours, Call::SetQuota(_) | Call::FundQuota(_)) => {
@@ -163,10 +164,15 @@ fn unknown_party(state: &State, call: &Call) -> Option<UnknownParty> {
 }
 
 /// The person whose retained money keeps a call waiting.
-fn retaining_person(state: &State, call: &Call) -> Option<PersonNo> {
+fn retaining_person(state: &State, caller: &Caller, call: &Call) -> Option<PersonNo> {
     match call {
         Call::SendTransfer(transfer) => Some(state.cases.get(transfer.case)?.person),
         Call::EnrolPerson(enrolment) => state.find_person(enrolment.person),
+        Call::ProposeRelation(proposal) => {
+            let waits_for_donor =
+                Candidate::find(state, caller, proposal.donor, proposal.donor_enrolment).is_err();
+            state.find_person(if waits_for_donor { proposal.donor } else { proposal.beneficiary })
+        }
         Call::UndoJoin(undoing) => state.find_person(undoing.person),
         _ => None,
     }

@@ -51,7 +51,7 @@ pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleRes
     let beneficiary = &state.persons[record.beneficiary];
     ensure_none(&[
         donor.why_not_insured(),
-        beneficiary.why_not_insured(),
+        state.as_beneficiary(beneficiary).why_not_insured(),
         record.why_cannot_add(amount),
         why_suspended(state, record.donor),
     ])?;

@@ -1,6 +1,7 @@
 //! A relation that exists in the books of a province is imported.
 
-use super::propose_relation::{Candidate, Parties, activate, check_kinship, open_wallet};
+use super::candidate::Candidate;
+use super::propose_relation::{Parties, activate, check_kinship, open_wallet};
 use super::{
     ProposeRelation, RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of, why_suspended,
 };
@@ -55,7 +56,10 @@ impl Verb for ImportRelation {
         ensure(since <= state.now.day(), Refusal::DateInFuture)?;
         let donor = state.require_person(donor)?;
         let beneficiary = state.require_person(beneficiary)?;
-        ensure_none(&[state.persons[donor].why_not_insured(), state.persons[beneficiary].why_not_insured()])?;
+        ensure_none(&[
+            state.persons[donor].why_not_insured(),
+            state.as_beneficiary(&state.persons[beneficiary]).why_not_insured(),
+        ])?;
         ensure_none(&[why_suspended(state, donor), why_suspended(state, beneficiary)])?;
         let candidate = |person| Candidate::known(state, person);
         check_kinship(state, &candidate(donor), &candidate(beneficiary), kinship)?;

@@ -83,10 +83,13 @@ pub(crate) fn claims(
     let keys = bill
         .into_iter()
         .flat_map(move |bill| state.codes_sharing_bills(institution).map(move |code| (code, bill)));
-    keys.filter_map(|key| match state.invoices.get(key)?.billed? {
+    keys.filter_map(move |key| match state.invoices.get(key)?.billed? {
         Spent::Held(hold) => state.holds[hold].is_open(state.now).then(|| state.holds.key(hold).0),
         Spent::Paid(payment) => {
-            (!state.payments[payment].unrefunded().is_zero()).then(|| state.payments.key(payment).0)
+            let record = &state.payments[payment];
+            let is_of_bill = record.invoice.as_ref().is_some_and(|invoice| invoice.bill == bill)
+                || state.rule_level() < level::CANCELLATION_CLAIMS_NO_BILL;
+            (is_of_bill && !record.unrefunded().is_zero()).then(|| state.payments.key(payment).0)
         }
     })
 }

@@ -120,7 +120,7 @@ pub(crate) fn usage(kind: InstitutionKind, med_type: MedType) -> Use {
 /// The person's number, if the person may spend.
 pub(crate) fn require_spender(state: &State, person: Person) -> RuleResult<PersonNo> {
     let person = state.require_person(person)?;
-    match state.persons[person].why_cannot_act() {
+    match state.as_beneficiary(&state.persons[person]).why_cannot_act() {
         Some(refusal) => Err(refusal),
         None => Ok(person),
     }
@@ -131,7 +131,7 @@ pub(crate) fn require_spender(state: &State, person: Person) -> RuleResult<Perso
 fn require_patient(state: &State, person: Person, treated: Option<Day>) -> RuleResult<PersonNo> {
     let person = state.require_person(person)?;
     let record = &state.persons[person];
-    let Some(refusal) = record.why_cannot_act() else { return Ok(person) };
+    let Some(refusal) = state.as_beneficiary(record).why_cannot_act() else { return Ok(person) };
 
     // A last bill is for treatment up to the day of the death, and arrives soon after it.
     let Some(death) = record.life().death else { return Err(refusal) };
@@ -202,6 +202,9 @@ fn own_account(state: &State, bill: &Bill) -> OwnAccount {
     }
     if state.is_outside(bill.beneficiary) {
         return OwnAccount { spendable: Fen::ZERO, skipped: Some(Refusal::AccountOutside) };
+    }
+    if beneficiary.transfer.is_some() {
+        return OwnAccount { spendable: Fen::ZERO, skipped: Some(Refusal::CaseOpen) };
     }
     if !beneficiary.can_use_own_account() {
         let is_named = state.rule_level() >= level::SHORTFALL_REASONS;

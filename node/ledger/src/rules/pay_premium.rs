@@ -102,6 +102,8 @@ impl PayPremium {
             ensure(amount == price, Refusal::PremiumDiffers)?;
         }
         let only_relation = self.relation_of(state, caller);
+        // Nobody collects cash in the app.
+        let must_cover = only_relation.is_some() && state.rule_level() >= level::DONOR_PAYS_WHOLE_PREMIUM;
         Ok(Bill {
             beneficiary,
             payee: Payee::Premium(premium, year),
@@ -110,7 +112,7 @@ impl PayPremium {
             amount,
             use_own_account: self.use_own_account && only_relation.is_none(),
             only_relation,
-            all_or_nothing: self.all_or_nothing,
+            all_or_nothing: self.all_or_nothing || must_cover,
             quota_first: self.quota_first,
             invoice: self.invoice.clone(),
         })

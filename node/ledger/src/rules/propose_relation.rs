@@ -1,5 +1,6 @@
 //! A relation (共济关系) between a donor and a beneficiary is proposed.
 
+use super::candidate::{Candidate, enrol_provisionally};
 use super::{RuleResult, Verb, acts_for, changeover, ensure, ensure_none, insures_now, is_agency, release};
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Enrolment, Insurance, Kinship, KinshipScope};
@@ -12,7 +13,6 @@ use crate::stamp::DAY_MS;
 use crate::state::{
     Direct, PersonNo, PersonRecord, RecordNo, RelationNo, RelationRecord, RelationState, State,
 };
-use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 use thin_vec::ThinVec;
@@ -20,7 +20,8 @@ use thin_vec::ThinVec;
 /// One party proposes a relation, which the other one accepts or declines. All conditions of an
 /// acceptance are checked already now. If the policy lets donors bind alone, a donor's proposal
 /// begins the relation at once and opens both wallets (rule `relation-binding`). A party whom the ledger does
-/// not know is enrolled provisionally, if the request names the insurance (rule `relation-enrolment`).
+/// not know is enrolled provisionally, if the request names the insurance. So is one who has left a stopped or
+/// terminated insurance for it (rule `relation-enrolment`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposeRelation {
     /// The donor (共济人).
@@ -32,7 +33,7 @@ pub struct ProposeRelation {
     /// Set for direct aid (家庭共济): the beneficiary draws on the donor's account within these limits,
     /// and there is no quota.
     pub direct: Option<DirectLimits>,
-    /// The donor's insurance, in case the ledger does not know the donor.
+    /// The donor's insurance, in case the ledger has none in force.
     #[serde(with = "codec::later")]
     pub donor_enrolment: Option<Enrolment>,
     /// The same for the beneficiary.
@@ -63,11 +64,13 @@ impl Verb for ProposeRelation {
         // An agency that insures both parties acts for the donor.
         let by_donor = acts_for_candidate(state, caller, self.donor, self.donor_enrolment);
         let binds_alone = by_donor && state.policy.donor_binds_alone;
-        let donor = Candidate::find(state, self.donor, self.donor_enrolment);
-        let beneficiary = Candidate::find(state, self.beneficiary, self.beneficiary_enrolment);
+        let donor = Candidate::find(state, caller, self.donor, self.donor_enrolment);
+        let beneficiary = Candidate::find(state, caller, self.beneficiary, self.beneficiary_enrolment);
         ensure_none(&[donor.as_ref().err().copied(), beneficiary.as_ref().err().copied()])?;
         let donor = donor?;
         let beneficiary = beneficiary?;
+        let enrols = donor.enrolment.is_some() || beneficiary.enrolment.is_some();
+        ensure(!enrols || donor.id != beneficiary.id, Refusal::SamePerson)?;
         check_parties(state, &donor, &beneficiary, self.kinship, binds_alone)?;
         self.check_can_add(state, &donor, &beneficiary)?;
         if !binds_alone && let Some(beneficiary) = beneficiary.number {
@@ -75,10 +78,14 @@ impl Verb for ProposeRelation {
         }
 
         // From here on the proposal must succeed.
-        let proposer_is_new = if by_donor { donor.number.is_none() } else { beneficiary.number.is_none() };
+        let proposer_is_new =
+            state.find_person(if by_donor { self.donor } else { self.beneficiary }).is_none();
         let mut events = Events::new();
-        let donor = find_or_enrol(state, self.donor, self.donor_enrolment, &mut events);
-        let beneficiary = find_or_enrol(state, self.beneficiary, self.beneficiary_enrolment, &mut events);
+        for enrolment in [donor.enrolment, beneficiary.enrolment].iter().flatten() {
+            enrol_provisionally(state, caller, enrolment, &mut events);
+        }
+        let [donor, beneficiary] =
+            [self.donor, self.beneficiary].map(|id| state.find_person(id).expect("both are enrolled now"));
         if proposer_is_new && !binds_alone {
             // The request is the proposer's consent. The other party gives it before the acceptance.
             open_wallet(state, if by_donor { donor } else { beneficiary }, &mut events);
@@ -97,25 +104,6 @@ impl Verb for ProposeRelation {
 fn acts_for_candidate(state: &State, caller: &Caller, person: Person, enrolment: Option<Enrolment>) -> bool {
     let is_named = enrolment.is_some_and(|enrolment| insures_now(state, caller, enrolment.area));
     acts_for(state, caller, person) || is_named && state.find_person(person).is_none()
-}
-
-/// The record of a party. One whom the ledger does not know is enrolled provisionally.
-fn find_or_enrol(
-    state: &mut State,
-    person: Person,
-    enrolment: Option<Enrolment>,
-    events: &mut Events,
-) -> PersonNo {
-    if let Some(known) = state.find_person(person) {
-        return known;
-    }
-    let Enrolment { insurance, area } = enrolment.expect("`Candidate::find` has refused an unknown person");
-    let area = state.effective_area(area);
-    let mut record = PersonRecord::new(insurance, area);
-    record.change_life(|life| life.provisional = Some(state.position));
-    events.push(Event::PersonEnrolled { person, insurance, area });
-    events.push(Event::EnrolledProvisionally { person });
-    state.add_person(person, record)
 }
 
 /// Opens a wallet, unless it is active.
@@ -206,35 +194,6 @@ pub(super) struct Parties {
     pub beneficiary: PersonNo,
 }
 
-/// A party of a relation that is about to begin.
-pub(super) struct Candidate<'a> {
-    id: Person,
-    /// None for a person whom the request enrols.
-    number: Option<PersonNo>,
-    /// The record, or the one that the checks assume for a new person.
-    record: Cow<'a, PersonRecord>,
-}
-
-impl<'a> Candidate<'a> {
-    /// A person who is enrolled.
-    pub(super) fn known(state: &'a State, person: PersonNo) -> Candidate<'a> {
-        let record = Cow::Borrowed(&state.persons[person]);
-        Candidate { id: state.current_id(person), number: Some(person), record }
-    }
-
-    /// A person who is enrolled, or else can be with this insurance.
-    fn find(state: &'a State, id: Person, enrolment: Option<Enrolment>) -> RuleResult<Candidate<'a>> {
-        if let Some(person) = state.find_person(id) {
-            return Ok(Candidate::known(state, person));
-        }
-        let Enrolment { insurance, area } = enrolment.ok_or(Refusal::PersonUnknown)?;
-        ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        // Nobody can activate a wallet before being enrolled, so the proposal does not ask for that.
-        let record = PersonRecord { wallet_active: true, ..PersonRecord::new(insurance, area) };
-        Ok(Candidate { id, number: None, record: Cow::Owned(record) })
-    }
-}
-
 /// The relation of two parties that is active or proposed. A new person has none.
 fn relation_between(state: &State, donor: &Candidate, beneficiary: &Candidate) -> Option<RelationNo> {
     release::find_between(state, donor.number?, beneficiary.number?)
@@ -256,7 +215,12 @@ pub(super) fn check_parties(
     let must_give = binds_alone || state.rule_level() >= level::DONOR_STATUS_CHECKS;
     let cannot_give = if must_give { donor.record.why_cannot_give(&state.policy) } else { None };
     let wallet_closed = beneficiary.record.wallet_closed.then_some(Refusal::WalletInactive);
-    ensure_none(&[why_barred(&donor.record), cannot_give, why_barred(&beneficiary.record), wallet_closed])?;
+    ensure_none(&[
+        why_barred(&donor.record),
+        cannot_give,
+        why_barred(&state.as_beneficiary(&beneficiary.record)),
+        wallet_closed,
+    ])?;
 
     check_kinship(state, donor, beneficiary, kinship)
 }

@@ -131,6 +131,20 @@ pub(super) fn end_all(state: &mut State, person: PersonNo, cause: ReleaseCause, 
     }
 }
 
+/// Ends the relations and proposals in which a person gives. Ticks can only end all of a person's, so that is what happens
+/// if there are too many for one step.
+pub(super) fn end_given(state: &mut State, donor: PersonNo, cause: ReleaseCause, events: &mut Events) {
+    let given = state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX));
+    let given: Vec<RelationNo> = given.map(|(_, relation)| relation).take(RELEASES_PER_STEP + 1).collect();
+    if given.len() > RELEASES_PER_STEP {
+        return end_all(state, donor, cause, events);
+    }
+    return_all_delayed(state, donor, events);
+    for relation in given {
+        end_or_close(state, relation, cause, Some(donor), events);
+    }
+}
+
 /// Continues with a person whose relations are being released, and returns the number of relations
 /// that ended. Ticks call this.
 pub(super) fn continue_ending(state: &mut State, person: PersonNo, events: &mut Events) -> usize {
@@ -178,7 +192,7 @@ pub(super) fn has_no_live_relation(state: &State, person: PersonNo) -> bool {
 }
 
 /// True if the person is the donor of an active relation or a proposal.
-pub(super) fn is_donor(state: &State, person: PersonNo) -> bool {
+pub(crate) fn is_donor(state: &State, person: PersonNo) -> bool {
     state.relations_by_donor.range((person, RecordNo::MIN)..=(person, RecordNo::MAX)).next().is_some()
 }
 

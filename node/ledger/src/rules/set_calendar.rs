@@ -3,19 +3,20 @@
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
+use crate::level;
 use crate::limits::MAX_CALENDAR_DAYS;
 use crate::stamp::Day;
 use crate::state::{CalendarRecord, State};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// Sets all holidays and extra working days of a year. Days up to today cannot change, because
-/// deadlines may depend on them.
+/// Sets all holidays and extra working days of a year. Deadlines are stored, so none of them changes (rule
+/// `time-working-days`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetCalendar {
     /// The year.
     pub year: u16,
-    /// Weekdays that are holidays, in order.
+    /// The holidays, in order.
     pub holidays: Vec<Day>,
     /// Weekend days that are working days, in order.
     pub workdays: Vec<Day>,
@@ -32,10 +33,11 @@ impl Verb for SetCalendar {
         let today = state.now.day();
         let past_is_unchanged =
             same_until(today, &current.holidays, holidays) && same_until(today, &current.workdays, workdays);
-        ensure(past_is_unchanged, Refusal::EffectiveInPast)?;
+        let takes_any_day = state.rule_level() >= level::PUBLISHED_CALENDARS;
+        ensure(takes_any_day || past_is_unchanged, Refusal::EffectiveInPast)?;
         let is_valid = are_ascending_days_of(*year, holidays)
             && are_ascending_days_of(*year, workdays)
-            && holidays.iter().all(|day| !day.is_weekend())
+            && holidays.iter().all(|day| takes_any_day || !day.is_weekend())
             && workdays.iter().all(|day| day.is_weekend());
         ensure(is_valid, Refusal::CalendarInvalid)?;
 

@@ -83,7 +83,7 @@ impl Raise {
         ensure_none(&[
             donor.why_cannot_act(),
             donor.why_cannot_give(policy),
-            beneficiary.why_not_insured(),
+            state.as_beneficiary(beneficiary).why_not_insured(),
             wallet,
             overflow,
         ])?;

@@ -1,9 +1,9 @@
 //! An insurance is terminated.
 
 use super::set_insurance_status::require_insured;
-use super::{RuleResult, Verb, is_agency, is_insurer_of, release};
+use super::{RuleResult, Verb, ensure, is_agency, is_insurer_of, release};
 use crate::command::{Caller, InsuranceStatus, Termination};
-use crate::decision::{Event, Events, ReleaseCause};
+use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::Person;
 use crate::level;
 use crate::state::State;
@@ -30,6 +30,9 @@ impl Verb for TerminateInsurance {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let person = require_insured(state, self.person)?;
+        if state.rule_level() >= level::FREEZE_BLOCKS_TERMINATION {
+            ensure(state.persons[person].status != InsuranceStatus::Frozen, Refusal::AccountFrozen)?;
+        }
 
         // From here on the termination must succeed.
         let mut events = Events::new();

@@ -116,10 +116,11 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
         CaseState::Completed | CaseState::Abandoned | CaseState::Failed => return,
     };
 
+    let allows_payout = ended == CaseState::Failed && !state.transfers_only_account(&state.persons[person]);
     let owner = &mut state.persons[person];
     owner.transfer = None;
     owner.account_mut().restore(returned);
-    if ended == CaseState::Failed {
+    if allows_payout {
         owner.failed_transfer = Some(case);
     }
     if ended == CaseState::Completed {

@@ -8,6 +8,7 @@ use crate::id::{Area, Position, Province, Reference};
 use crate::level;
 use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
@@ -24,6 +25,8 @@ pub enum BookingName {
     Reference(Reference),
     /// The position at which the ledger returned money by itself.
     Position(Position),
+    /// The same for a second account of the area, because a binding can move both its parties.
+    Second(Position),
 }
 
 /// The direction of a booking, with its reason.
@@ -63,7 +66,7 @@ pub struct Areas {
 
 /// A change of a person's areas. Events belong to the areas of their moment (rule `report-areas`), so the old ones are
 /// kept.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveRecord {
     /// The person.
     pub person: PersonNo,
@@ -71,6 +74,16 @@ pub struct MoveRecord {
     pub left: Areas,
     /// The person's change before this one.
     pub previous: Option<MoveNo>,
+    /// The change of the other party, if a binding has moved both.
+    #[serde(with = "crate::codec::later")]
+    pub second: Option<Box<MoveRecord>>,
+}
+
+impl MoveRecord {
+    /// The change of this person.
+    pub(crate) fn of(&self, person: PersonNo) -> &MoveRecord {
+        self.second.as_deref().filter(|second| second.person == person).unwrap_or(self)
+    }
 }
 
 impl State {
@@ -112,13 +125,15 @@ impl State {
     /// not known.
     pub fn areas_before(&self, person: PersonNo, position: Position) -> Areas {
         let since = self.moves_of(person).take_while(|change| self.moves.key(*change) >= position);
-        since.last().map_or(self.persons[person].areas(), |change| self.moves[change].left)
+        since.last().map_or(self.persons[person].areas(), |change| self.moves[change].of(person).left)
     }
 
     /// The changes of a person's areas, the newest first. The audit also calls this on corrupt states, so it
     /// follows only links to earlier records, and cannot loop.
     pub(crate) fn moves_of(&self, person: PersonNo) -> impl Iterator<Item = MoveNo> {
-        let earlier = |change: &MoveNo| self.moves[*change].previous.filter(|previous| previous < change);
+        let earlier = move |change: &MoveNo| {
+            self.moves[*change].of(person).previous.filter(|previous| previous < change)
+        };
         core::iter::successors(self.persons[person].moved, earlier)
     }
 
@@ -130,7 +145,7 @@ impl State {
         position: Position,
     ) -> impl Iterator<Item = Area> {
         let earlier = self.moves_of(record).filter(move |change| self.moves.key(*change) < position);
-        let left = earlier.map(|change| self.moves[change].left.account);
+        let left = earlier.map(move |change| self.moves[change].of(record).left.account);
         core::iter::once(self.areas_before(record, position).account).chain(left)
     }
 
@@ -138,8 +153,15 @@ impl State {
     pub(crate) fn record_move(&mut self, person: PersonNo, left: Areas) {
         let record = &self.persons[person];
         if self.rule_level() >= level::MOVE_HISTORY && record.areas() != left {
-            let moved = MoveRecord { person, left, previous: record.moved };
-            self.persons[person].moved = Some(self.moves.add(self.position, moved));
+            let moved = MoveRecord { person, left, previous: record.moved, second: None };
+            let change = match self.moves.find(self.position) {
+                Some(change) => {
+                    self.moves[change].second = Some(Box::new(moved));
+                    change
+                }
+                None => self.moves.add(self.position, moved),
+            };
+            self.persons[person].moved = Some(change);
         }
     }
 }

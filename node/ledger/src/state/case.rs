@@ -1,12 +1,14 @@
 //! Transfers of an insurance to another province (转移接续).
 
-use super::{CaseNo, PersonNo, Use};
+use super::{CaseNo, PersonNo, PersonRecord, State, Use};
 use crate::codec;
 use crate::command::InsuranceStatus;
 use crate::decision::CaseStep;
 use crate::id::Area;
+use crate::level;
 use crate::money::Fen;
 use crate::stamp::{Day, Stamp};
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -61,6 +63,24 @@ impl CaseRecord {
         let sending = deadline(CaseStep::Send, awaits_sending, self.source_due);
         let completion = deadline(CaseStep::Complete, awaits_completion, self.due);
         sending.into_iter().chain(completion)
+    }
+}
+
+impl State {
+    /// True if a person's open transfer moves only an account, and leaves the insurance usable (rule
+    /// `transfer-left-account`).
+    pub(crate) fn transfers_only_account(&self, record: &PersonRecord) -> bool {
+        record.transfer.is_some_and(|case| self.cases[case].kept_status.is_some())
+            && self.rule_level() >= level::ACCOUNT_TRANSFER_KEEPS_AID
+    }
+
+    /// A person's record for the checks of a patient or a beneficiary, whom such a transfer does not hinder.
+    pub(crate) fn as_beneficiary<'a>(&self, record: &'a PersonRecord) -> Cow<'a, PersonRecord> {
+        if self.transfers_only_account(record) {
+            Cow::Owned(PersonRecord { transfer: None, ..record.clone() })
+        } else {
+            Cow::Borrowed(record)
+        }
     }
 }
 

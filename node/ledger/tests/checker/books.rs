@@ -147,6 +147,7 @@ fn apply_event(book: &mut Book, province: Province, event: &Event, postings: &[P
                 application,
                 amount,
                 lapses,
+                area,
             });
         }
         Event::ApplicationDeclined { application, .. }

@@ -35,6 +35,14 @@ pub fn touched_relations(model: &Model, call: &Call, events: &[Event]) -> Vec<Re
     for event in events.iter().filter(|event| !(moves && matches!(event, Event::HoldReleased { .. }))) {
         collect_relations(event, &mut found);
     }
+    // The relations that end because a binding moves a party are those of an enrolment, and count there.
+    if matches!(call, Call::ProposeRelation(_))
+        && let Some(last) =
+            events.iter().rposition(|event| matches!(event, Event::EnrolledProvisionally { .. }))
+    {
+        found.clear();
+        events[last..].iter().for_each(|event| collect_relations(event, &mut found));
+    }
     // Direct aid that a changeover has ended may go at any point of its life, so that counts for no pair.
     for event in events {
         if let Event::RelationReleased { relation, cause: ReleaseCause::Changeover, .. } = event {

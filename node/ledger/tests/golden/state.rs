@@ -291,7 +291,7 @@ fn books(state: &mut State, person: PersonNo, relation: RelationNo) {
     };
     state.applications.add(ApplicationId(HOLD.0), application);
     let left = Areas { insurance: area(410_100), account: area(410_300) };
-    state.moves.add(REFUND.0, MoveRecord { person, left, previous: None });
+    state.moves.add(REFUND.0, MoveRecord { person, left, previous: None, second: None });
     state.aliases.add(Person([0xa1; 16]), AliasRecord { person, holders: None });
     state.mergers.set(area(320_700), MergerRecord { pool: area(320_500), month: MONTH });
 }

@@ -215,11 +215,8 @@ impl Model {
         same!(grants, self.grants.len(), |at| self.expected_grant(state, at));
         same!(bookings, self.bookings.len(), |(area, name)| self.expected_booking(state, area, name));
         same!(applications, self.applications.len(), |id| self.expected_application(state, id));
-        same!(moves, self.moves.len(), |at| {
-            let (person, left) = *self.moves.get(&at)?;
-            let previous = self.move_before(at, person).and_then(|at| state.moves.find(at));
-            Some(MoveRecord { person: state.persons.find(person)?, left, previous })
-        });
+        let moving_transactions = self.moves.chunk_by(|first, next| first.0 == next.0).count();
+        same!(moves, moving_transactions, |at| self.expected_move(state, at));
         same!(aliases, self.aliases.len(), |id| Some(AliasRecord {
             person: state.persons.find(*self.aliases.get(&id)?)?,
             holders: self.holders.get(&id).map(|holders| {
@@ -297,12 +294,34 @@ impl Model {
         }
     }
 
+    /// The moves of a transaction, that of a donor first.
+    fn expected_move(&self, state: &State, at: Position) -> Option<MoveRecord> {
+        let donor = self.relations.get(&RelationId(at)).map(|relation| relation.donor);
+        let mut moves: Vec<_> = self.moves.iter().filter(|(moved, _)| *moved == at).collect();
+        moves.sort_by_key(|(_, (person, _))| Some(*person) == donor);
+        moves.into_iter().fold(None, |second, &(_, (person, left))| {
+            let previous = self.move_before(at, person).and_then(|at| state.moves.find(at));
+            Some(MoveRecord {
+                person: state.persons.find(person)?,
+                left,
+                previous,
+                second: second.map(Box::new),
+            })
+        })
+    }
+
     fn expected_booking(&self, state: &State, area: Area, name: BookingName) -> Option<BookingRecord> {
-        let matches = |(at, booking): &(&Position, &Booking)| {
+        let mut named = self.bookings.iter().filter(|(at, booking)| {
             booking.area == area
-                && name == booking.reference.map_or(BookingName::Position(**at), BookingName::Reference)
-        };
-        let (&position, &Booking { person, booked, amount, at, .. }) = self.bookings.iter().find(matches)?;
+                && match name {
+                    BookingName::Reference(reference) => booking.reference == Some(reference),
+                    BookingName::Position(made) | BookingName::Second(made) => {
+                        booking.reference.is_none() && made == *at
+                    }
+                }
+        });
+        let &(position, Booking { person, booked, amount, at, .. }) =
+            named.nth(usize::from(matches!(name, BookingName::Second(_))))?;
         Some(BookingRecord { person: state.persons.find(person)?, booked, amount: fen(amount), position, at })
     }
 

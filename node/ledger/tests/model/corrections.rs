@@ -23,7 +23,7 @@ impl Model {
                 reasons.add_if(!insured.wallet_active, Refusal::WalletInactive);
                 reasons.add_if(insured.suspended.is_some(), Refusal::PersonSuspended);
             }
-            _ => reasons.check_may_act(insured),
+            _ => reasons.check_may_act(&self.receiving(insured)),
         }
     }
 

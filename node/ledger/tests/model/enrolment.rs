@@ -1,11 +1,12 @@
 //! The beginning, the status and the end of an insurance.
 
 use super::relations::MAX_RELEASES_PER_STEP;
+use super::rights::acts_for;
 use super::{Insured, LifeFacts, Model, Reasons, RecordedAreas, RuleResult, level};
-use ledger::command::{Insurance, InsuranceStatus, Termination};
+use ledger::command::{Enrolment, Insurance, InsuranceStatus, Termination};
 use ledger::decision::ReleaseCause;
 use ledger::state::Death;
-use ledger::{Area, Event, Person, Position, Refusal};
+use ledger::{Area, Caller, Event, Person, Position, Refusal};
 
 impl Model {
     /// True if there is money in the account: available, frozen or held.
@@ -16,12 +17,14 @@ impl Model {
     /// True if an account with money may stay in an area that does not insure its owner any more.
     fn may_leave_account(&self, insured: &Insured) -> bool {
         let insurer = insured.is_insured().then_some(insured.area);
-        self.rule_level >= level::LEFT_ACCOUNTS && insured.account != insurer
+        self.rule_level >= level::INSURER_TABLE
+            || self.rule_level >= level::LEFT_ACCOUNTS && insured.account != insurer
     }
 
     pub(super) fn enrol(
         &mut self,
         at: Position,
+        caller: &Caller,
         person: Person,
         insurance: Insurance,
         area: Area,
@@ -54,7 +57,12 @@ impl Model {
             self.persons.insert(person, fresh);
             return Ok(vec![enrolled]);
         };
+        let follows_table = self.rule_level >= level::INSURER_TABLE;
         if insured.life.provisional.is_some() {
+            if follows_table && *caller != Caller::National && !acts_for(caller, insured.area) {
+                reasons.check_insured(&insured);
+                return reasons.refuse(Refusal::PersonEnrolled);
+            }
             return self.replace_provisional(at, person, insurance, area, retired);
         }
         let moves = insured.area != area;
@@ -64,8 +72,12 @@ impl Model {
         reasons.add_if(insured.transfer.is_some(), Refusal::CaseOpen);
         reasons.add_if(insured.releasing.is_some(), Refusal::ReleaseUnderWay);
         reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
-        let stopped = insured.insurance == Insurance::Employee && insured.status == InsuranceStatus::Stopped;
-        let conflicts = if moves { !stopped } else { insured.insurance == insurance };
+        let stopped = insured.status == InsuranceStatus::Stopped;
+        let gives_way = match follows_table {
+            true => stopped || *caller == Caller::National,
+            false => stopped && insured.insurance == Insurance::Employee,
+        };
+        let conflicts = if moves { !gives_way } else { insured.insurance == insurance };
         reasons.add_if(!ended && conflicts, Refusal::PersonEnrolled);
         // Money would be left in another area. That is allowed only if the old insurance is
         // terminated and the new one is 390.
@@ -158,6 +170,27 @@ impl Model {
         Ok(events)
     }
 
+    /// True if the request for a relation moves a known party to the insurance that it names.
+    pub(super) fn is_moved_by(&self, caller: &Caller, person: Person, named: Option<Enrolment>) -> bool {
+        let (Some(insured), Some(named)) = (self.persons.get(&person), named) else { return false };
+        self.rule_level >= level::INSURER_TABLE
+            && matches!(caller, Caller::Person(_))
+            && [InsuranceStatus::Stopped, InsuranceStatus::Terminated].contains(&insured.status)
+            && self.counts_as(named.area) != insured.area
+            && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP
+    }
+
+    /// The reason against such a move.
+    pub(super) fn why_not_moved(
+        &self,
+        caller: &Caller,
+        person: Person,
+        named: Option<Enrolment>,
+    ) -> Option<Refusal> {
+        let Enrolment { insurance, area } = named.filter(|_| self.is_moved_by(caller, person, named))?;
+        self.clone().enrol(Position::MAX, caller, person, insurance, self.counts_as(area), false).err()
+    }
+
     /// Notes that the insuring province has spoken of a person.
     pub(super) fn confirm_enrolment(&mut self, person: Person) {
         self.insured_mut(person).life.provisional = None;
@@ -202,7 +235,10 @@ impl Model {
     }
 
     pub(super) fn terminate(&mut self, person: Person, reason: Termination) -> RuleResult {
-        let (reasons, _) = self.check_still_insured(person)?;
+        let (mut reasons, insured) = self.check_still_insured(person)?;
+        let is_frozen = insured.status == InsuranceStatus::Frozen;
+        reasons
+            .add_if(is_frozen && self.rule_level >= level::FREEZE_BLOCKS_TERMINATION, Refusal::AccountFrozen);
         reasons.check()?;
         let mut events = self.release_all(person, ReleaseCause::Termination);
         self.insured_mut(person).status = InsuranceStatus::Terminated;

@@ -40,6 +40,10 @@ impl Model {
                 Call::EnrolPerson(EnrolPerson { person, .. }) | Call::UndoJoin(UndoJoin { person, .. }),
                 Refusal::MoneyRetained,
             ) => self.retained_until(*person),
+            (Call::ProposeRelation(params), Refusal::MoneyRetained) => {
+                let of_donor = self.why_not_moved(caller, params.donor, params.donor_enrolment);
+                self.retained_until(of_donor.map_or(params.beneficiary, |_| params.donor))
+            }
             (Call::BookCredit(params), Refusal::ReferenceUsed) => {
                 self.first_use(params.person, params.reference)
             }

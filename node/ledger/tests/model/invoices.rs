@@ -59,7 +59,10 @@ impl Model {
     pub(super) fn bill_claims(&self, institution: Institution, facts: Option<&Invoice>) -> Vec<Position> {
         let Some(name) = facts.and_then(|facts| facts.bill) else { return vec![] };
         let is_in_force = |last: &Position| {
-            let is_paid = self.payments.get(&PaymentId(*last)).is_some_and(|payment| refundable(payment) > 0);
+            let is_paid = self.payments.get(&PaymentId(*last)).is_some_and(|payment| {
+                let has_bill = payment.invoice.as_ref().and_then(|facts| facts.bill) == Some(name);
+                refundable(payment) > 0 && (has_bill || self.rule_level < level::CANCELLATION_CLAIMS_NO_BILL)
+            });
             is_paid || self.open_holds().any(|hold| hold.0 == *last && self.now < self.holds[&hold].expires)
         };
         self.codes_sharing_bills(institution)

@@ -68,7 +68,13 @@ impl Model {
         let named = || self.bookings.iter().filter(|(_, booking)| booking.reference == Some(reference));
         let mut known = vec![];
         for id in [person].iter().chain(&self.insured(person).life.joined) {
-            let moves = self.moves.values().rev().filter(|(mover, _)| mover == id).take(MAX_MOVES_FOLLOWED);
+            let moves = self
+                .moves
+                .iter()
+                .map(|(_, change)| change)
+                .rev()
+                .filter(|(mover, _)| mover == id)
+                .take(MAX_MOVES_FOLLOWED);
             for area in [self.areas_of(*id).account].into_iter().chain(moves.map(|(_, left)| left.account)) {
                 known.extend(std::iter::successors(Some(area), |area| {
                     self.mergers.get(area).map(|(pool, _)| *pool)
@@ -101,7 +107,7 @@ impl Model {
         reference: Option<Reference>,
     ) -> Area {
         let area = account_area(self.insured(person));
-        self.bookings.insert(at, Booking { person, area, booked, amount, reference, at: self.now });
+        self.bookings.push((at, Booking { person, area, booked, amount, reference, at: self.now }));
         area
     }
 
@@ -122,7 +128,12 @@ impl Model {
         reasons.add_if(self.insured(person).account.is_none(), Refusal::AccountMissing);
         reasons.add_if(self.booking_with_reference(person, reference).is_some(), Refusal::ReferenceUsed);
         let keeping = self.account_keeping.get(&account_area(self.insured(person)).province());
-        let has_book = keeping.into_iter().flatten().any(|(_, keeping)| keeping.outside);
+        let needs_book = self.rule_level >= level::RETURN_NEEDS_BOOK;
+        let has_book = keeping
+            .into_iter()
+            .flatten()
+            .any(|(from, keeping)| keeping.outside && (*from <= self.now || !needs_book));
+        reasons.add_if(needs_book && reason == DebitReason::Returned && !has_book, Refusal::AccountInside);
         if !(has_book && reason == DebitReason::Returned) {
             self.check_not_suspended(&mut reasons, person);
         }
@@ -171,19 +182,19 @@ impl Model {
     pub(super) fn note_moves(&mut self, at: Position, areas_of_everybody: Vec<(Person, Areas)>) {
         for (person, left) in areas_of_everybody {
             if self.areas_of(person) != left {
-                self.moves.insert(at, (person, left));
+                self.moves.push((at, (person, left)));
             }
         }
     }
 
     /// The areas of a person before the transaction at this position.
     pub fn areas_before(&self, person: Person, at: Position) -> Areas {
-        let next = self.moves.range(at..).find(|(_, (mover, _))| *mover == person);
+        let next = self.moves.iter().find(|(moved, (mover, _))| *moved >= at && *mover == person);
         next.map_or(self.areas_of(person), |(_, (_, left))| *left)
     }
 
     /// The person's last move before this position.
     pub(super) fn move_before(&self, at: Position, person: Person) -> Option<Position> {
-        self.moves.range(..at).rev().find(|(_, (mover, _))| *mover == person).map(|(at, _)| *at)
+        self.moves.iter().rfind(|(moved, (mover, _))| *moved < at && *mover == person).map(|(at, _)| *at)
     }
 }

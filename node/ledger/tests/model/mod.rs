@@ -188,10 +188,10 @@ pub struct Model {
     pub province_terms: BTreeMap<Province, Vec<(Stamp, ProvinceTerms)>>,
     pub account_keeping: BTreeMap<Province, Vec<(Stamp, Keeping)>>,
     pub direct_sweeps: BTreeMap<Province, DirectSweep>,
-    pub bookings: BTreeMap<Position, keeping::Booking>,
+    pub bookings: Vec<(Position, keeping::Booking)>,
     pub applications: BTreeMap<ApplicationId, applications::Application>,
     /// Persons whose areas have changed, with the areas that they have left.
-    pub moves: BTreeMap<Position, (Person, Areas)>,
+    pub moves: Vec<(Position, (Person, Areas))>,
     /// Later ids, with the first id of the person who got each.
     pub aliases: BTreeMap<Person, Person>,
     /// Ids that were taken from their records: when that happened, and who got them next.
@@ -249,9 +249,9 @@ impl Model {
             province_terms: BTreeMap::new(),
             account_keeping: BTreeMap::new(),
             direct_sweeps: BTreeMap::new(),
-            bookings: BTreeMap::new(),
+            bookings: vec![],
             applications: BTreeMap::new(),
-            moves: BTreeMap::new(),
+            moves: vec![],
             aliases: BTreeMap::new(),
             holders: BTreeMap::new(),
             mergers: BTreeMap::new(),

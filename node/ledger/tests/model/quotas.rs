@@ -71,7 +71,7 @@ impl Model {
         let beneficiary_record = self.insured(relation.beneficiary);
         reasons.check_may_act(donor_record);
         reasons.check_may_give(donor_record, &policy);
-        reasons.check_insured(beneficiary_record);
+        reasons.check_insured(&self.receiving(beneficiary_record));
         reasons.add_if(!beneficiary_record.wallet_active, Refusal::WalletInactive);
         reasons.add_if(self.overflows(id, amount), Refusal::AmountOverflow);
         reasons.add_if(!self.is_active(relation), Refusal::RelationNotActive);
@@ -195,7 +195,7 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.add_if(amount == 0, Refusal::AmountZero);
         let Some(relation) = self.relations.get(&id) else { return reasons.refuse(Refusal::RelationUnknown) };
-        let parties = [self.insured(relation.donor), self.insured(relation.beneficiary)];
+        let parties = [self.insured(relation.donor), &self.receiving(self.insured(relation.beneficiary))];
         parties.iter().for_each(|party| reasons.check_insured(party));
         self.check_not_suspended(&mut reasons, relation.donor);
         reasons.add_if(self.overflows(id, amount), Refusal::AmountOverflow);
@@ -243,7 +243,7 @@ impl Model {
         let beneficiary_record = self.insured(relation.beneficiary);
         reasons.check_may_act(donor_record);
         reasons.check_may_give(donor_record, &self.policy());
-        reasons.check_may_act(beneficiary_record);
+        reasons.check_may_act(&self.receiving(beneficiary_record));
         reasons.add_if(self.overflows(offer.relation, offer.amount.get()), Refusal::AmountOverflow);
         reasons.add_if(!self.is_active(relation), Refusal::RelationNotActive);
         reasons.add_if(!self.is_offer_open(&offer), Refusal::OfferNotOpen);

@@ -154,10 +154,11 @@ impl Model {
         let weekend = |day: &Day| matches!(day.0 % 7, 2 | 3);
         let mut reasons = Reasons::new();
         let stays = past(&present.holidays) == past(&holidays) && past(&present.workdays) == past(&workdays);
-        reasons.add_if(!stays, Refusal::EffectiveInPast);
+        let is_strict = self.rule_level < level::PUBLISHED_CALENDARS;
+        reasons.add_if(is_strict && !stays, Refusal::EffectiveInPast);
         reasons.add_if(!holidays.iter().chain(&workdays).all(belongs), Refusal::CalendarInvalid);
         reasons.add_if(!ascends(&holidays) || !ascends(&workdays), Refusal::CalendarInvalid);
-        reasons.add_if(holidays.iter().any(weekend), Refusal::CalendarInvalid);
+        reasons.add_if(is_strict && holidays.iter().any(weekend), Refusal::CalendarInvalid);
         reasons.add_if(!workdays.iter().all(weekend), Refusal::CalendarInvalid);
         reasons.check()?;
         self.calendars.insert(year, CalendarRecord { holidays, workdays });

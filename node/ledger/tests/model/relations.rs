@@ -78,6 +78,7 @@ impl Model {
         else {
             return reasons.refuse(Refusal::PersonUnknown);
         };
+        let beneficiary_record = &self.receiving(beneficiary_record);
         if consent == Consent::Earlier {
             reasons.check_insured(donor_record);
             reasons.check_insured(beneficiary_record);
@@ -118,7 +119,7 @@ impl Model {
         Ok(())
     }
 
-    /// Enrols the unknown parties, and takes that back if the relation is refused (rule `relation-enrolment`).
+    /// Enrols or moves the parties, and takes that back if the relation is refused (rule `relation-enrolment`).
     pub(super) fn propose_relation(
         &mut self,
         at: Position,
@@ -126,10 +127,17 @@ impl Model {
         params: &ProposeRelation,
     ) -> RuleResult {
         let by_donor = self.speaks_for_party(caller, params.donor, params.donor_enrolment);
-        let mut unknown =
-            vec![(params.donor, params.donor_enrolment), (params.beneficiary, params.beneficiary_enrolment)];
+        let parties =
+            [(params.donor, params.donor_enrolment), (params.beneficiary, params.beneficiary_enrolment)];
+        let mut unknown = parties.to_vec();
         unknown.retain(|(person, _)| !self.persons.contains_key(person));
+        let mut enrolled = parties.to_vec();
+        enrolled.retain(|party| unknown.contains(party) || self.is_moved_by(caller, party.0, party.1));
         let mut reasons = Reasons::new();
+        for reason in parties.iter().filter_map(|(person, named)| self.why_not_moved(caller, *person, *named))
+        {
+            reasons.add_if(true, reason);
+        }
         for (_, named) in &unknown {
             reasons.add_if(named.is_none(), Refusal::PersonUnknown);
             reasons.add_if(
@@ -138,22 +146,32 @@ impl Model {
             );
         }
         reasons.check()?;
-        reasons.add_if(!unknown.is_empty() && params.donor == params.beneficiary, Refusal::SamePerson);
+        reasons.add_if(!enrolled.is_empty() && params.donor == params.beneficiary, Refusal::SamePerson);
         reasons.check()?;
 
         let mut events = vec![];
         let newcomers: Vec<Person> = unknown.iter().map(|(person, _)| *person).collect();
-        for (person, named) in unknown {
+        let before = (!enrolled.is_empty()).then(|| self.clone());
+        for (person, named) in enrolled {
             let named = named.expect("checked");
-            events.extend(self.enrol(at, person, named.insurance, self.counts_as(named.area), false)?);
+            events.extend(self.enrol(
+                at,
+                caller,
+                person,
+                named.insurance,
+                self.counts_as(named.area),
+                false,
+            )?);
             events.push(Event::EnrolledProvisionally { person });
             self.insured_mut(person).life.provisional = Some(at);
             // A newcomer needs no active wallet yet.
-            self.insured_mut(person).wallet_active = true;
+            self.insured_mut(person).wallet_active |= newcomers.contains(&person);
         }
         let binds_alone = self.policy().donor_binds_alone && by_donor;
         if let Err(reason) = self.check_proposal(params, binds_alone) {
-            self.persons.retain(|person, _| !newcomers.contains(person));
+            if let Some(before) = before {
+                *self = before;
+            }
             return Err(reason);
         }
 
@@ -426,6 +444,18 @@ impl Model {
         if more {
             events.push(Event::ReleasesUnderWay { person });
         }
+        events
+    }
+
+    /// Ends the relations and proposals in which a person gives, or all if these are too many for one step.
+    pub(super) fn release_given(&mut self, person: Person, cause: ReleaseCause) -> Vec<Event> {
+        let mut given = self.open_relations(person);
+        given.retain(|id| self.relations[id].donor == person);
+        if given.len() > MAX_RELEASES_PER_STEP {
+            return self.release_all(person, cause);
+        }
+        let mut events = self.return_delayed(|_, donor| donor == person);
+        events.extend(given.into_iter().flat_map(|id| self.end_or_lapse(id, cause, Some(person))));
         events
     }
 

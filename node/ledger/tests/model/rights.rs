@@ -15,7 +15,7 @@ enum CaseParty {
 }
 
 /// An agency acts for its area, a province for its areas.
-fn acts_for(caller: &Caller, area: Area) -> bool {
+pub(super) fn acts_for(caller: &Caller, area: Area) -> bool {
     match caller {
         Caller::Agency(own) => *own == area,
         Caller::Province(own) => area.province() == *own,

@@ -153,7 +153,10 @@ impl Model {
         let insured = self.insured(demand.person);
         let own_first = self.policy().own_account_first && !demand.quota_first;
         let status = insured.life.death.map_or(insured.status, |death| death.before);
-        let usable = demand.use_own && insured.account.is_some() && status != InsuranceStatus::Frozen;
+        let usable = demand.use_own
+            && insured.account.is_some()
+            && status != InsuranceStatus::Frozen
+            && insured.transfer.is_none();
         let is_outside = demand.use_own && self.is_outside(demand.person);
         let own_available = if usable && !is_outside { self.usable(demand.person, None) } else { 0 };
         let mut remaining = demand.amount;
@@ -209,7 +212,13 @@ impl Model {
             && insured.account.is_some()
             && !usable
             && self.rule_level >= level::SHORTFALL_REASONS;
-        let reason = if is_outside { Refusal::AccountOutside } else { Refusal::AccountFrozen };
+        let reason = if is_outside {
+            Refusal::AccountOutside
+        } else if insured.transfer.is_some() {
+            Refusal::CaseOpen
+        } else {
+            Refusal::AccountFrozen
+        };
         let own_skipped = ((is_outside || is_frozen) && (own_first || remaining > 0)).then_some(reason);
         Split { own, own_first, legs, cash: remaining, skipped, own_skipped }
     }
@@ -334,7 +343,7 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.add_if(amount.is_zero(), Refusal::AmountZero);
         let Some(insured) = self.persons.get(&person) else { return reasons.refuse(Refusal::PersonUnknown) };
-        reasons.check_may_act(insured);
+        reasons.check_may_act(&self.receiving(insured));
         let resident = insured.insurance == Insurance::Resident;
         reasons.add_if(premium == Premium::Resident && !resident, Refusal::PremiumNotEligible);
         match self.tariff(insured.area, premium, year) {
@@ -351,7 +360,8 @@ impl Model {
         let demand = Demand::premium(caller, params, area);
         let split = self.split(&demand);
         reasons.add_if(demand.donor.is_some() && split.cash == amount.get(), Refusal::NotCovered);
-        reasons.add_if(params.all_or_nothing && split.cash > 0, Refusal::NotCovered);
+        let must_cover = demand.donor.is_some() && self.rule_level >= level::DONOR_PAYS_WHOLE_PREMIUM;
+        reasons.add_if((params.all_or_nothing || must_cover) && split.cash > 0, Refusal::NotCovered);
         reasons.check()?;
         let usage = match premium {
             Premium::Resident => Use::ResidentPremium,

@@ -15,6 +15,18 @@ fn end_of_day(day: Day) -> Stamp {
 }
 
 impl Model {
+    fn moves_only_account(&self, case: CaseId) -> bool {
+        self.rule_level >= level::ACCOUNT_TRANSFER_KEEPS_AID && self.cases[&case].kept_status.is_some()
+    }
+
+    /// A person as a patient or a beneficiary, for whom the transfer of an account alone does not count.
+    pub(super) fn receiving(&self, insured: &Insured) -> Insured {
+        Insured {
+            transfer: insured.transfer.filter(|case| !self.moves_only_account(*case)),
+            ..insured.clone()
+        }
+    }
+
     pub(super) fn apply_transfer(&mut self, at: Position, person: Person, to: Area) -> RuleResult {
         let mut reasons = Reasons::new();
         reasons.add_if(!self.areas.contains_key(&to), Refusal::AreaUnknown);
@@ -57,8 +69,11 @@ impl Model {
             kept_status: follows_owner.then_some(insured.status),
         };
         let mut events = self.sweep_holds_of(person);
-        events.extend(self.release_all(person, ReleaseCause::Transfer));
         self.cases.insert(case, record);
+        events.extend(match self.moves_only_account(case) {
+            true => self.release_given(person, ReleaseCause::Transfer),
+            false => self.release_all(person, ReleaseCause::Transfer),
+        });
         self.insured_mut(person).transfer = Some(case);
         events.push(Event::TransferApplied { case, person, from, to });
         Ok(events)
@@ -184,7 +199,9 @@ impl Model {
         let from = self.cases[&case].from;
         let returned = self.move_all(Pocket::Transit(case), Pocket::Available(person));
         self.end_case(at, case, CaseState::Failed, from);
-        self.insured_mut(person).failed_transfer = Some(case);
+        if !self.moves_only_account(case) {
+            self.insured_mut(person).failed_transfer = Some(case);
+        }
         Event::TransferFailed { case, returned: fen(returned) }
     }
 

@@ -61,7 +61,7 @@ impl Model {
                 self.register_institution(institution, kind, self.counts_as(area), wallet_open)
             }
             Call::EnrolPerson(EnrolPerson { person, insurance, area, retired }) => {
-                self.enrol(at, person, insurance, self.counts_as(area), retired)
+                self.enrol(at, caller, person, insurance, self.counts_as(area), retired)
             }
             Call::CreditAccount(CreditAccount { person, amount, .. }) => {
                 self.credit(person, amount.get(), None)

@@ -202,7 +202,11 @@ impl Model {
     /// Moves the debits of a returning record back to it, and the credits that explain them and its payments.
     fn return_history(&mut self, survivor: Person, absorbed: Person) {
         let returning = self.records(absorbed);
-        let bookings = self.bookings.values().filter(|booking| returning.contains(&booking.person));
+        let bookings = self
+            .bookings
+            .iter()
+            .map(|(_, booking)| booking)
+            .filter(|booking| returning.contains(&booking.person));
         let debits = bookings.filter(|booking| matches!(booking.booked, Booked::Debit(_)));
         let debited: u64 = debits.map(|booking| booking.amount).sum();
         let payer = |pocket: &Pocket| match pocket {

@@ -145,7 +145,7 @@ verbs! {
 pub struct Start {
     /// True for a ledger without genesis, in which hardly anything is possible.
     pub bare: bool,
-    /// The policy at the start. It also says if the history begins at level 5 or 6.
+    /// The policy at the start. It also says if the history begins at level 5, 6 or 7.
     pub policy: u8,
 }
 

@@ -3,7 +3,7 @@
 use super::world::{KINSHIPS, PERSON_COUNT, amount, area, person};
 use super::{RequestPlan, Sender, Verb};
 use crate::model::{Model, Relation, RelationPhase};
-use ledger::command::{DirectLimits, Enrolment, Expiry, Insurance, Kinship};
+use ledger::command::{DirectLimits, Enrolment, Expiry, Insurance, InsuranceStatus, Kinship};
 use ledger::rules::{
     AcceptOffer, AcceptRelation, DeclineOffer, DeclineRelation, ImportQuota, ProposeRelation, ReduceQuota,
     ReleaseRelation, SetDirectLimits, SetPriority, SetQuota,
@@ -193,10 +193,16 @@ impl Sender {
             ..,
             unknown_pick,
         ] = plan.picks;
-        let strangers: Vec<Person> = (0..PERSON_COUNT)
-            .map(person)
-            .filter(|id| !model.persons.contains_key(&model.leads_to(*id)))
-            .collect();
+        // The request may also move those who have no insurance in force.
+        let prefers_leavers = model.rule_level >= 7 && unknown_pick < 50;
+        let fits = |id: &Person| match model.persons.get(&model.leads_to(*id)) {
+            Some(insured) => {
+                prefers_leavers
+                    && matches!(insured.status, InsuranceStatus::Stopped | InsuranceStatus::Terminated)
+            }
+            None => !prefers_leavers,
+        };
+        let strangers: Vec<Person> = (0..PERSON_COUNT).map(person).filter(fits).collect();
         let stranger = |pick: u8| strangers.get(usize::from(pick) % strangers.len().max(1)).copied();
         if unknown_pick.is_multiple_of(2) {
             proposal.donor = stranger(donor_pick).unwrap_or(proposal.donor);

@@ -235,7 +235,17 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
     }
     // In every fourth history, a province with quotas and balances changes over at once.
     if first_policy % 4 == 3 {
-        calls.push((national, ActivateRules { level: if first_policy < 128 { 5 } else { 6 } }.into()));
+        calls.push((
+            national,
+            ActivateRules {
+                level: match first_policy {
+                    ..128 => 5,
+                    128..160 => 6,
+                    160.. => 7,
+                },
+            }
+            .into(),
+        ));
         let province = province(first_policy / 4 % 6);
         let outside = true;
         calls.push((

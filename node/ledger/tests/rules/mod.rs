@@ -4,6 +4,7 @@
 //! first line, as in `# [refund-order, refund-month] A sentence.` A comment cites one by the word "rule" and the id in
 //! backticks, as in "rule `refund-order`".
 
+mod insurer;
 mod rights;
 
 use crate::scripts::script_paths;

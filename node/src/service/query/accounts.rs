@@ -4,7 +4,7 @@ mod list;
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
-use ::ledger::query::accounts::{AccountSums, Keeper, accounts};
+use ::ledger::query::accounts::{AccountSums, Keeper, accounts, count_insured};
 use ::ledger::query::book;
 use ::ledger::state::BookingName;
 use ::ledger::{Caller, Province, State};
@@ -110,6 +110,7 @@ impl AccountList for Balances {
 
     fn read(&mut self, state: &State, first: usize, rows: &mut Vec<pb::AccountRow>) -> usize {
         let end = state.persons.len().min(first + RECORDS_PER_STEP);
+        self.sums.insured += count_insured(state, self.keeper, first..end);
         for (person, account) in accounts(state, self.keeper, first..end) {
             self.sums.add(&account);
             if !self.totals_only {

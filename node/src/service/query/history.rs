@@ -73,7 +73,7 @@ impl QueryCall<'_> {
             let (area, name) = state.bookings.key(booking);
             let reference = match name {
                 BookingName::Reference(reference) => Some(reference),
-                BookingName::Position(_) => None,
+                BookingName::Position(_) | BookingName::Second(_) => None,
             };
             wire::booking_to_proto(&state, area, reference, &state.bookings[booking])
         };

@@ -297,4 +297,12 @@ impl pb::query_server::Query for QueryService {
         let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
         call.forecast(asked.into_inner()).await.map(Response::new)
     }
+
+    async fn find_enrolled(
+        &self,
+        asked: Request<pb::FindEnrolledRequest>,
+    ) -> Answered<Response<pb::FindEnrolledResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.find_enrolled(asked.into_inner()).await.map(Response::new)
+    }
 }

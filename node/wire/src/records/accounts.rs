@@ -34,6 +34,7 @@ pub fn account_sums_to_proto(sums: &AccountSums) -> pb::AccountTotals {
         held: format_sum(sums.held),
         credited: format_sum(sums.credited),
         debited: format_sum(sums.debited),
+        insured: sums.insured,
     }
 }
 
@@ -43,6 +44,7 @@ pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
         application: format_application(open.application),
         amount: format_yuan(open.amount),
         lapses_at: Some(stamp_to_proto(open.lapses)),
+        area: format_area(open.area),
     });
     let freed_ids = account.freed_ids.iter().map(|lost| pb::FreedId {
         id: format_person(lost.id),

@@ -1,0 +1,94 @@
+//! A party to a relation that is about to begin. The request may enrol the party, or move it to the insurance that it
+//! names (rule `relation-enrolment`). All checks come before that, so they see the record as it will be.
+//!
+//! This file has no verb. `ProposeRelation`, `AcceptRelation` and `ImportRelation` share it.
+
+use super::insurer::Claimant;
+use super::{EnrolPerson, RuleResult, ensure, release};
+use crate::command::{Caller, Enrolment};
+use crate::decision::{Event, Events, Refusal};
+use crate::id::Person;
+use crate::level;
+use crate::state::{PersonNo, PersonRecord, State};
+use alloc::borrow::Cow;
+
+pub(super) struct Candidate<'a> {
+    pub id: Person,
+    /// None for a person whom the request enrols or moves, and who therefore will have no other relation.
+    pub number: Option<PersonNo>,
+    pub record: Cow<'a, PersonRecord>,
+    /// The provisional enrolment that must precede the relation.
+    pub enrolment: Option<EnrolPerson>,
+}
+
+impl<'a> Candidate<'a> {
+    /// A person who is enrolled.
+    pub(super) fn known(state: &'a State, person: PersonNo) -> Candidate<'a> {
+        let record = Cow::Borrowed(&state.persons[person]);
+        Candidate { id: state.current_id(person), number: Some(person), record, enrolment: None }
+    }
+
+    /// A person who is enrolled, or can be with the insurance that the caller names.
+    pub(super) fn find(
+        state: &'a State,
+        caller: &Caller,
+        id: Person,
+        named: Option<Enrolment>,
+    ) -> RuleResult<Candidate<'a>> {
+        let known = state.find_person(id);
+        let claimant = Claimant::of_binding(caller);
+        let moves = |person: PersonNo| {
+            state.rule_level() >= level::INSURER_TABLE
+                && named.is_some_and(|named| claimant.may_replace(state, person, named))
+                && release::all_end_at_once(state, person)
+        };
+        if let Some(person) = known.filter(|person| !moves(*person)) {
+            return Ok(Candidate::known(state, person));
+        }
+
+        let Enrolment { insurance, area } = named.ok_or(Refusal::PersonUnknown)?;
+        ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
+        let enrolment =
+            EnrolPerson { person: id, insurance, area: state.effective_area(area), retired: false };
+        // Nobody can activate a wallet before being enrolled, so the proposal does not ask for that.
+        let mut record = PersonRecord { wallet_active: true, ..PersonRecord::new(insurance, area) };
+        if let Some(person) = known {
+            let present = &state.persons[person];
+            if !enrolment.check(state, claimant, person)?.takes_account() {
+                record.account = present.account;
+            }
+            record.wallet_active = present.wallet_active;
+            record.wallet_closed = present.wallet_closed;
+            record.suspended.clone_from(&present.suspended);
+        }
+        let id = known.map_or(id, |person| state.current_id(person));
+        Ok(Candidate { id, number: None, record: Cow::Owned(record), enrolment: Some(enrolment) })
+    }
+}
+
+/// Carries out the enrolment of a candidate.
+pub(super) fn enrol_provisionally(
+    state: &mut State,
+    caller: &Caller,
+    enrolment: &EnrolPerson,
+    events: &mut Events,
+) {
+    let &EnrolPerson { person, insurance, area, .. } = enrolment;
+    let position = state.position;
+    if let Some(known) = state.find_person(person) {
+        // The move of the other party may have released a hold of both, so the first check's result is not kept.
+        let replacement = enrolment.check(state, Claimant::of_binding(caller), known);
+        events.extend(enrolment.replace(
+            state,
+            known,
+            replacement.expect("`Candidate::find` has checked it"),
+        ));
+        state.persons[known].change_life(|life| life.provisional = Some(position));
+    } else {
+        let mut record = PersonRecord::new(insurance, area);
+        record.change_life(|life| life.provisional = Some(position));
+        state.add_person(person, record);
+        events.push(Event::PersonEnrolled { person, insurance, area });
+    }
+    events.push(Event::EnrolledProvisionally { person });
+}

@@ -1,0 +1,42 @@
+//! The query for those of many persons who are enrolled. An export has millions who take no part.
+
+use super::{Answered, QueryCall, invalid_field};
+use ::ledger::rules::insurer::Standing;
+use proto::status;
+use proto::v1 as pb;
+
+const MAX_PERSONS: usize = 1_000;
+/// The persons that are looked up at a time. Payments wait meanwhile.
+const PERSONS_PER_STEP: usize = 50;
+
+impl QueryCall<'_> {
+    pub async fn find_enrolled(
+        &self,
+        request: pb::FindEnrolledRequest,
+    ) -> Answered<pb::FindEnrolledResponse> {
+        if request.persons.len() > MAX_PERSONS {
+            return Err(status::bad_field("persons", "has more than 1000 persons"));
+        }
+        let header = self.read_state(request.consistency).await?.1;
+        let mut enrolled = Vec::new();
+        for ids in request.persons.chunks(PERSONS_PER_STEP) {
+            self.add_enrolled(ids, &mut enrolled)?;
+            tokio::task::yield_now().await;
+        }
+        self.note_access(&format!("whether {} persons are enrolled", request.persons.len()));
+        Ok(pb::FindEnrolledResponse { header, enrolled })
+    }
+
+    fn add_enrolled(&self, ids: &[String], enrolled: &mut Vec<pb::Enrolled>) -> Answered<()> {
+        let state = self.shared.reader()?;
+        for id in ids {
+            let person = wire::person_from_proto("persons", id).map_err(invalid_field)?;
+            if let Some(person) = state.find_person(person) {
+                let in_force =
+                    matches!(Standing::of(&state.persons[person]), Standing::Provisional | Standing::InForce);
+                enrolled.push(pb::Enrolled { person: id.clone(), in_force });
+            }
+        }
+        Ok(())
+    }
+}
