@@ -7,7 +7,7 @@ import java.sql.SQLException;
 final class Book {
     enum Action { FREEZE, SPEND, GIVE_BACK, UNFREEZE }
 
-    enum Result { OK, VERSION_DIFFERS, BALANCE_EXCEEDED, BELOW_FLOOR, ACCOUNT_UNKNOWN, ACCOUNT_BLOCKED }
+    enum Result { OK, VERSION_DIFFERS, BALANCE_EXCEEDED, BELOW_FLOOR, ACCOUNT_UNKNOWN, ACCOUNT_BLOCKED, OTHER }
 
     static final class Call {
         String person;
@@ -16,6 +16,8 @@ final class Book {
         Boolean isApplication;
         String expectedVersion;
         String version;
+        // From the header Gongji-Area, which only applications have.
+        transient String area;
 
         boolean isValid() {
             return person != null && amount != null && amount >= 0 && reference != null && isApplication != null
@@ -31,6 +33,7 @@ final class Book {
         // Transient fields are left out of the answer.
         transient long minimum;
         transient boolean blocked;
+        transient String area;
     }
 
     static final class Answer {
@@ -73,6 +76,10 @@ final class Book {
                 if (call.isApplication && account.blocked) {
                     return Result.ACCOUNT_BLOCKED;
                 }
+                // No city may give the money of another city's insured.
+                if (call.area != null && account.area != null && !call.area.equals(account.area)) {
+                    return Result.OTHER;
+                }
                 if (left < 0) {
                     return Result.BALANCE_EXCEEDED;
                 }
@@ -98,7 +105,7 @@ final class Book {
 
     /** Locks an account until the transaction ends. Returns null if the person has none. */
     private static Account lock(Connection database, String person) throws SQLException {
-        String sql = "SELECT balance, frozen, spent, version, minimum, blocked FROM accounts WHERE person = ? FOR UPDATE";
+        String sql = "SELECT balance, frozen, spent, version, minimum, blocked, area FROM accounts WHERE person = ? FOR UPDATE";
         try (PreparedStatement statement = Database.prepare(database, sql, person);
                 ResultSet row = statement.executeQuery()) {
             if (!row.next()) {
@@ -111,6 +118,7 @@ final class Book {
             account.version = row.getString("version");
             account.minimum = row.getLong("minimum");
             account.blocked = row.getBoolean("blocked");
+            account.area = row.getString("area");
             return account;
         }
     }

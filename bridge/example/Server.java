@@ -63,6 +63,7 @@ public final class Server {
                 send(exchange, 400, "{}");
                 return;
             }
+            call.area = exchange.getRequestHeaders().getFirst("Gongji-Area");
             Book.Answer answer = database.transaction(connection -> Book.decide(connection, action, call));
             send(exchange, 200, JSON.toJson(answer));
         } catch (JsonParseException malformed) {

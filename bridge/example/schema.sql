@@ -1,11 +1,13 @@
 -- The tables of the example book, for PostgreSQL and MySQL 8. Amounts are fen.
 -- Both tables begin their key with the person, so they can be sharded by that column.
 
+-- A row is never deleted. A person who returns gets the same row again.
 CREATE TABLE accounts (
   person  VARCHAR(36) NOT NULL PRIMARY KEY, -- the ledger's id of the owner
   balance BIGINT NOT NULL DEFAULT 0,        -- with the frozen part
   minimum BIGINT NOT NULL DEFAULT 0,        -- the floor that an application must leave
-  blocked BOOLEAN NOT NULL DEFAULT FALSE,
+  blocked BOOLEAN NOT NULL DEFAULT FALSE,   -- also while the account is closed
+  area    VARCHAR(6),                       -- the pooling area; without it, any area may apply
   -- Only the bridge's four calls change these three columns.
   frozen  BIGINT NOT NULL DEFAULT 0,
   spent   BIGINT NOT NULL DEFAULT 0,

@@ -36,6 +36,15 @@ pub enum Command {
         /// A shell command by which your own program pays 0.01 yuan from the test account
         #[arg(long, value_name = "COMMAND", requires = "account")]
         pay_command: Option<String>,
+        /// The floor of the test account in yuan, which an application must leave
+        #[arg(long, value_name = "YUAN", requires = "account")]
+        floor: Option<client::Yuan>,
+        /// The pooling area of the test account, by its six digits
+        #[arg(long, requires = "account", value_parser = clap::value_parser!(u32).range(100_000..=999_999))]
+        area: Option<u32>,
+        /// A second test account, which is closed or blocked
+        #[arg(long, value_name = "PERSON", requires = "account")]
+        closed_account: Option<String>,
     },
     /// Freeze the quotas in force in the book, and debit what is available in the ledger
     TakeOver {

@@ -103,6 +103,9 @@ impl World {
             reported,
             must_read: !self.has_faults,
             is_established: false,
+            // This person has only ever had one account.
+            may_adjust: true,
+            area: None,
             applications: Applications::Fund,
             now_ms: 0,
         }

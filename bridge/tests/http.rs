@@ -3,7 +3,9 @@
 use crate::memory_book::MemoryProvince;
 use crate::nation::{Nation, refund};
 use crate::{run, until};
+use axum::http::StatusCode;
 use bridge::call::Action;
+use bridge::http::book::Answer;
 use bridge::settings::Settings;
 use client::Caller;
 use client::v1::transaction::Call;
@@ -148,6 +150,86 @@ fn a_new_store_unfreezes_the_quota_of_a_donor_who_has_left_with_nothing_spent() 
         let _bridge = province.run().await;
         province.await_balance(donor, OWN, 0).await;
     });
+}
+
+#[test]
+fn a_new_account_pays_for_the_past_only_after_the_sum_was_shown() {
+    run(async |seed| {
+        let (nation, province, families) = taken_over(seed, 3).await;
+        let everybody = &nation.everybody;
+        let [returned, restored, _] = &families[..] else { panic!("three donors") };
+        let bridge = province.run().await;
+        for family in [returned, restored] {
+            everybody.await_application(&everybody.apply(family, 40_000).await).await;
+            everybody.pay(family, HELD + 30_000).await;
+            province.await_balance(&family.donor, 20_000, 0).await;
+        }
+        drop(bridge);
+
+        // To the bridge, a second account looks like one whose calls a restore has lost.
+        province.book.lock().open(&returned.donor, 70_000);
+        province.book.lock().open(&restored.donor, OWN);
+        fs::remove_dir_all(&province.store).expect("removed");
+        let bridge = province.run().await;
+        until("both to wait", async || bridge.metric("refused_accounts").await == 2.0).await;
+        province.expect(&["compare"], 8, ",NEW_ACCOUNT,0.00,0.00,0.00,300.00").await;
+        drop(bridge);
+        province.expect(&["take-over", "--adjust-balances"], 8, "take 600.00 yuan").await;
+        province.book.lock().account(&returned.donor).spent = 30_000;
+        province.expect(&["take-over"], 8, "take 300.00 yuan").await;
+        province.expect(&["take-over", "--adjust-balances"], 0, "taken over").await;
+        province.await_balance(&restored.donor, 20_000, 0).await;
+
+        // The consent does not hold for the next account.
+        province.book.lock().open(&restored.donor, OWN);
+        province.expect(&["take-over", "--adjust-balances"], 8, "take 300.00 yuan").await;
+        let _bridge = province.run().await;
+        everybody.apply(returned, 10_000).await;
+        province.await_balance(&returned.donor, 70_000, 10_000).await;
+        province.await_balance(&restored.donor, OWN, 0).await;
+    });
+}
+
+#[test]
+fn the_book_learns_the_area_of_an_application_from_the_list_and_from_the_feed() {
+    run(async |seed| {
+        let (nation, province, families) = taken_over(seed, 1).await;
+        let everybody = &nation.everybody;
+        province.book.lock().area = Some("329900".into());
+        let listed = everybody.apply(&families[0], 100).await;
+        fs::remove_dir_all(&province.store).expect("removed");
+        let _bridge = province.run().await;
+        assert_eq!(everybody.await_application(&listed).await.reason(), DeclineReason::Other);
+        let apply = async || everybody.await_application(&everybody.apply(&families[0], 100).await).await;
+        assert_eq!(apply().await.reason(), DeclineReason::Other);
+        province.book.lock().area = Some(families[0].donor_area.into());
+        assert_eq!(apply().await.state(), ApplicationState::Funded);
+    });
+}
+
+#[test]
+fn an_account_that_was_not_read_is_no_difference() {
+    run(async |seed| {
+        let (_nation, province, families) = taken_over(seed, 3).await;
+        let turn_away = |donor: usize, status, calls| {
+            province.book.lock().turned_away.insert(families[donor].donor.clone(), (status, calls));
+        };
+        turn_away(0, StatusCode::TOO_MANY_REQUESTS, 20);
+        turn_away(1, StatusCode::SERVICE_UNAVAILABLE, 2);
+        turn_away(2, StatusCode::SERVICE_UNAVAILABLE, 5);
+        province.expect(&["compare"], 0, "the books agree").await;
+        turn_away(2, StatusCode::SERVICE_UNAVAILABLE, usize::MAX);
+        province.expect(&["compare"], 10, "has not answered for 1 of 3 accounts").await;
+    });
+}
+
+#[test]
+fn amounts_may_be_texts_and_a_wrapped_answer_is_named() {
+    let answer = Answer::parse(br#"{"result":"OK","account":{"balance":"100","frozen":"0","spent":"-5"}}"#);
+    assert_eq!(answer.expect("an answer").account.map(|account| account.spent), Some(-5));
+    Answer::parse(br#"{"result":"OK","account":{"balance":"1.00","frozen":0,"spent":0}}"#).expect_err("yuan");
+    let error = Answer::parse(br#"{"code":0,"data":{"result":"OK"},"110105":1}"#).expect_err("a wrapper");
+    assert!(error.to_string().ends_with(": code, data"), "{error}");
 }
 
 #[test]

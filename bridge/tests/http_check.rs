@@ -5,6 +5,7 @@ use crate::nation::Nation;
 use std::time::Duration;
 
 const PERSON: &str = "00000000-0000-4000-8000-000000000001";
+const CLOSED: &str = "00000000-0000-4000-8000-000000000002";
 
 #[test]
 #[ignore = "needs curl"]
@@ -24,15 +25,34 @@ fn the_check_names_what_is_wrong() {
             (Defect::FreezesTooMuch, "/freeze freezes more than the balance"),
             (Defect::DoublesAmounts, "by the wrong amount"),
             (Defect::PaysFrozenMoney, "the province's own payment spends frozen money"),
+            (Defect::RemembersExcesses, "/spend does not do a call that it has refused before"),
+            (Defect::CutsReferences, "all 64 characters"),
+            (Defect::CountsInFloats, "by the wrong amount"),
+            (Defect::IgnoresApplications, "go below the floor"),
+            (Defect::IgnoresApplications, "in the closed account: /freeze accepts"),
+            (Defect::IgnoresAreas, "names another area"),
+            (Defect::BlocksAllCalls, "in the closed account: /give_back answers ACCOUNT_BLOCKED"),
             (Defect::ReadsFromAStaleCopy, "does not store the version as it is"),
         ];
-        for (defect, words) in defects {
+        let whole = [&check[..], &["--floor", "10", "--area", "320500", "--closed-account", CLOSED]].concat();
+        let install = |defect| {
             let mut book = MemoryBook::default();
-            book.defect = Some(defect);
+            book.defect = defect;
+            book.floor = 1_000;
+            book.area = Some("320500".into());
             book.open(PERSON, 10_000);
+            book.open(CLOSED, 0);
+            book.closed.insert(CLOSED.into());
             *province.book.lock() = book;
-            province.expect(&check, 8, words).await;
+        };
+        for (defect, words) in defects {
+            install(Some(defect));
+            province.expect(&whole, 8, words).await;
         }
+        install(None);
+        let output = province.expect(&whole, 0, "they decline applications").await;
+        assert!(!output.stdout.contains("NOT EXAMINED"), "{output:?}");
+        province.await_balance(CLOSED, 0, 0).await;
 
         *province.book.lock() = MemoryBook::default();
         province.expect(&check, 2, "the book has no such account").await;
@@ -41,5 +61,6 @@ fn the_check_names_what_is_wrong() {
         province.expect(&["check", "--account", PERSON, "--pay-command", "true"], 2, "pays nothing").await;
         province.expect(&check, 0, "the province's own payment does not take it").await;
         province.await_balance(PERSON, 9_999, 0).await;
+        province.expect(&check, 0, "floors: NOT EXAMINED").await;
     });
 }

@@ -4,7 +4,7 @@ use crate::nation::Nation;
 use crate::province::{Running, gongji_bridge};
 use crate::until;
 use axum::extract::Path;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
 use bridge::call::{Action, reason_word};
 use bridge::http::book::{Answer, Call, Decision, Figures};
@@ -32,6 +32,12 @@ pub enum Defect {
     FreezesTooMuch,
     DoublesAmounts,
     PaysFrozenMoney,
+    RemembersExcesses,
+    CutsReferences,
+    CountsInFloats,
+    IgnoresApplications,
+    IgnoresAreas,
+    BlocksAllCalls,
     /// It books every call, and always reports the account as it was opened.
     ReadsFromAStaleCopy,
 }
@@ -53,6 +59,12 @@ pub struct MemoryBook {
     pub journal: Vec<Booked>,
     pub defect: Option<Defect>,
     pub is_down: bool,
+    /// The floor of all accounts, and their area if the book checks it.
+    pub floor: i64,
+    pub area: Option<String>,
+    pub closed: HashSet<String>,
+    /// The status with which each account's first calls are turned away, and how many are left for it.
+    pub turned_away: HashMap<String, (StatusCode, usize)>,
     references: HashSet<String>,
     opened: HashMap<String, Figures>,
 }
@@ -85,7 +97,16 @@ impl MemoryBook {
         let Some(account) = self.accounts.get_mut(person) else {
             return Answer { decision: Decision::Refused(DeclineReason::AccountUnknown), account: None };
         };
-        let amount = if has(Defect::DoublesAmounts) { call.amount * 2 } else { call.amount };
+        let amount = match self.defect {
+            Some(Defect::DoublesAmounts) => call.amount * 2,
+            Some(Defect::CountsInFloats) => (call.amount as f64 / 100.0 * 100.0) as i64,
+            _ => call.amount,
+        };
+        let mut call = call.clone();
+        call.is_application &= !has(Defect::IgnoresApplications);
+        call.reference.truncate(if has(Defect::CutsReferences) { 50 } else { 64 });
+        let is_other_area =
+            self.area.as_ref().zip(call.area.as_ref()).is_some_and(|(own, named)| own != named);
         let limit = match call.action {
             Action::Freeze if !has(Defect::FreezesTooMuch) => account.balance - account.frozen,
             Action::Freeze | Action::GiveBack => i64::MAX,
@@ -97,9 +118,16 @@ impl MemoryBook {
         } else if call.expected_version != account.version && (checks_version || call.expected_version == "?")
         {
             Decision::VersionDiffers
+        } else if self.closed.contains(person) && (call.is_application || has(Defect::BlocksAllCalls)) {
+            Decision::Refused(DeclineReason::AccountBlocked)
+        } else if is_other_area && !has(Defect::IgnoresAreas) {
+            Decision::Refused(DeclineReason::Other)
         } else if amount > limit {
+            self.references.extend(has(Defect::RemembersExcesses).then(|| call.reference.clone()));
             account.balance -= i64::from(has(Defect::ChangesBeforeRefusing));
             Decision::Refused(DeclineReason::BalanceExceeded)
+        } else if call.is_application && limit - amount < self.floor {
+            Decision::Refused(DeclineReason::BelowFloor)
         } else {
             *account = account.after(call.action, amount, &call.version);
             if has(Defect::CutsVersions) {
@@ -122,6 +150,7 @@ async fn answer(
     book: Arc<Mutex<MemoryBook>>,
     delay: Duration,
     path: String,
+    headers: HeaderMap,
     body: String,
 ) -> (StatusCode, String) {
     let body: Value = serde_json::from_str(&body).expect("JSON");
@@ -135,10 +164,19 @@ async fn answer(
         amount: body["amount"].as_i64().expect("an amount"),
         reference: text("reference"),
         is_application: body["is_application"].as_bool().expect("a flag"),
+        area: headers.get("gongji-area").map(|area| area.to_str().expect("digits").into()),
         expected_version: text("expected_version"),
         version: text("version"),
     };
     assert!(call.reference.len() <= 64 && call.amount >= 0, "{call:?}");
+    assert!(
+        headers.contains_key("user-agent") && body.as_object().is_some_and(|fields| fields.len() == 6),
+        "{body}"
+    );
+    if let Some((status, left @ 1..)) = book.lock().turned_away.get_mut(&call.person) {
+        *left -= 1;
+        return (*status, String::new());
+    }
     tokio::time::sleep(delay).await;
     if book.lock().is_down {
         return (StatusCode::SERVICE_UNAVAILABLE, String::new());
@@ -169,7 +207,9 @@ impl MemoryProvince {
     pub async fn start(nation: &Nation, delay: Duration) -> MemoryProvince {
         let book = Arc::new(Mutex::new(MemoryBook::default()));
         let shared = book.clone();
-        let handler = move |Path(path): Path<String>, body: String| answer(shared.clone(), delay, path, body);
+        let handler = move |Path(path): Path<String>, headers: HeaderMap, body: String| {
+            answer(shared.clone(), delay, path, headers, body)
+        };
         let routes = axum::Router::new().route("/gongji/{call}", post(handler));
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let url = format!("http://{}/gongji", listener.local_addr().expect("an address"));

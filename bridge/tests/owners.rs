@@ -7,7 +7,7 @@ use bridge::http::booking::{Applications, book};
 use bridge::http::mirror;
 use bridge::http::parties::{Obstacle, Parties};
 use bridge::http::schedule::{Schedule, check};
-use bridge::http::store::TemporaryStore;
+use bridge::http::store::Store;
 use bridge::request::LedgerRequest;
 use client::FeedPage;
 use client::v1::event::Kind;
@@ -31,7 +31,7 @@ impl Parties for Book {
 
 struct World {
     book: Book,
-    temporary: TemporaryStore,
+    store: Store,
     index: u64,
     now_ms: u64,
 }
@@ -42,12 +42,12 @@ impl World {
         let mut book = MemoryBook::default();
         book.open("hers", 1_000);
         book.open("his", 700);
-        let mut temporary = TemporaryStore::new().expect("a store");
-        let state = &mut temporary.store.state;
+        let mut store = Store::temporary().expect("a store");
+        let state = &mut store.state;
         state.province = "32".into();
         state.is_outside = true;
         state.next_index = Some(1);
-        World { book: Book(Mutex::new(book)), temporary, index: 0, now_ms: 0 }
+        World { book: Book(Mutex::new(book)), store, index: 0, now_ms: 0 }
     }
 
     fn read(&mut self, kind: Option<Kind>, postings: Vec<Posting>) {
@@ -56,7 +56,7 @@ impl World {
         let event = Some(v1::Event { kind });
         let event = FeedEvent { id: format!("{index}-0-0"), index, event, postings, ..Default::default() };
         let page = FeedPage { events: vec![event], next: index + 1, committed: index };
-        mirror::apply(&mut self.temporary.store.tables().expect("tables"), &page).expect("a known event");
+        mirror::apply(&mut self.store.tables().expect("tables"), &page).expect("a known event");
     }
 
     fn post(&mut self, person: &str, kind: PostingKind, fen: u64) {
@@ -86,7 +86,7 @@ impl World {
     /// Does one job for each account, some seconds later. Returns the obstacles.
     async fn work(&mut self) -> BTreeMap<String, Obstacle> {
         self.now_ms += 10_000;
-        let mut tables = self.temporary.store.tables().expect("tables");
+        let mut tables = self.store.tables().expect("tables");
         for (person, record) in tables.records_after("", usize::MAX).expect("records") {
             check(&mut tables, &person, record).expect("a check");
         }
@@ -134,7 +134,7 @@ async fn a_book_that_gives_a_number_away_first_does_not_charge_its_true_owner() 
     world.alias("right", "hers");
     world.post("wrong", PostingKind::Spent, 50);
     for _ in 0..2 {
-        world.expect(&[("wrong", Obstacle::OtherAccount)], &[("hers", 900, 300), ("his", 700, 0)]).await;
+        world.expect(&[("wrong", Obstacle::NewAccount)], &[("hers", 900, 300), ("his", 700, 0)]).await;
     }
     world.free();
     world.post("wrong", PostingKind::Funded, 20);
@@ -191,4 +191,15 @@ async fn an_account_that_the_book_has_merged_waits_until_it_is_parted() {
     world.alias("idle", "his");
     world.post("donor", PostingKind::Spent, 100);
     world.expect(&[], &[("hers", 900, 300), ("his", 700, 20)]).await;
+}
+
+#[tokio::test]
+async fn a_stranger_does_not_cover_a_quota_that_has_paid_nothing() {
+    let mut world = World::new();
+    world.alias("wrong", "hers");
+    world.post("wrong", PostingKind::Funded, 400);
+    world.expect(&[], &[("hers", 1_000, 400)]).await;
+    world.now_ms += DAY_MS;
+    world.alias("wrong", "his");
+    world.expect(&[("wrong", Obstacle::OtherAccount)], &[("his", 700, 0)]).await;
 }

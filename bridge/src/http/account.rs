@@ -78,6 +78,17 @@ pub struct Target {
     pub entry: Option<Entry>,
 }
 
+impl Target {
+    /// What was spent before the event at this place.
+    pub fn spent_before(&self) -> i64 {
+        match self.entry {
+            Some(Entry { action: Action::Spend, amount, .. }) => self.spent - amount,
+            Some(Entry { action: Action::GiveBack, amount, .. }) => self.spent + amount,
+            _ => self.spent,
+        }
+    }
+}
+
 impl LedgerAccount {
     /// Takes a row of the list of an index.
     pub fn listed(row: &BookAccount, index: u64) -> Result<LedgerAccount> {

@@ -1,5 +1,6 @@
 //! The HTTP client for the four calls of a book. `docs/book-openapi.json` describes them.
 
+use super::throttle::Throttle;
 use crate::call::{Action, UNKNOWN_PERSON, reason_of};
 use crate::error::{BridgeError, Exit, Result, with_causes};
 use crate::settings::{BookSettings, invalid_setting};
@@ -7,12 +8,14 @@ use bytes::Bytes;
 use client::RequestId;
 use client::v1::DeclineReason;
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::header::{ACCEPT, CONTENT_TYPE};
-use hyper::{Request, StatusCode};
+use hyper::body::Incoming;
+use hyper::header::{ACCEPT, CONTENT_TYPE, USER_AGENT};
+use hyper::{Request, Response, StatusCode};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use i18n::{Message, message};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 use tls::{Connector, Identity};
@@ -24,6 +27,10 @@ const MAX_ANSWER_BYTES: usize = 64 << 10;
 const MAX_FEN: u64 = 1 << 56;
 /// The length of the longest version that a book must store.
 pub const MAX_VERSION_LENGTH: usize = 160;
+/// The length of the longest reference.
+pub const MAX_REFERENCE_LENGTH: usize = 64;
+/// The header with the donor's area. It is no field, because a book may reject those that it does not know.
+pub const AREA_HEADER: &str = "Gongji-Area";
 /// The time after which an idle connection is closed. Most servers wait longer, so a call is never sent over a connection
 /// that the server is just closing.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -39,6 +46,9 @@ pub struct Call {
     pub amount: i64,
     pub reference: String,
     pub is_application: bool,
+    /// For an application, the area in which the ledger has the account.
+    #[serde(skip)]
+    pub area: Option<String>,
     pub expected_version: String,
     pub version: String,
 }
@@ -52,6 +62,7 @@ impl Call {
             amount: 0,
             reference: format!("gongji:Q:{}", RequestId::fresh()),
             is_application: false,
+            area: None,
             expected_version: NO_VERSION.into(),
             version: String::new(),
         }
@@ -92,6 +103,11 @@ impl Figures {
         self.has_money() || !self.version.is_empty()
     }
 
+    /// True if the account knows of no past: it is new, or a restore has lost all its calls.
+    pub fn is_new(&self) -> bool {
+        self.version.is_empty() && self.spent == 0
+    }
+
     /// True if anything is frozen or spent for the ledger.
     pub fn has_money(&self) -> bool {
         self.frozen != 0 || self.spent != 0
@@ -128,12 +144,11 @@ impl Answer {
         #[derive(Deserialize)]
         struct Body {
             result: String,
-            account: Option<serde_json::Value>,
+            account: Option<Value>,
         }
 
         let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-        let body: Body =
-            serde_json::from_slice(body).map_err(|_| message!("the answer is not JSON with a `result`"))?;
+        let body: Body = serde_json::from_slice(body).map_err(|_| missing_result(body))?;
         let decision = match body.result.as_str() {
             "OK" => Decision::Done,
             "VERSION_DIFFERS" => Decision::VersionDiffers,
@@ -148,9 +163,15 @@ impl Answer {
         let mut account = body.account.unwrap_or_default();
         // Some databases store an empty text as NULL, and many JSON libraries leave that out.
         if let Some(fields) = account.as_object_mut()
-            && fields.get("version").is_none_or(serde_json::Value::is_null)
+            && fields.get("version").is_none_or(Value::is_null)
         {
             fields.insert("version".into(), "".into());
+        }
+        // Java programs often write 64-bit numbers as texts.
+        for name in ["balance", "frozen", "spent"] {
+            if let Some(fen) = account[name].as_str().and_then(|text| text.parse::<i64>().ok()) {
+                account[name] = fen.into();
+            }
         }
         match serde_json::from_value::<Figures>(account) {
             Ok(account) if account.is_in_range() => Ok(Answer { decision, account: Some(account) }),
@@ -159,12 +180,25 @@ impl Answer {
     }
 }
 
+/// The error for an answer without a result. It names the fields that look like a program's, and no value.
+fn missing_result(body: &[u8]) -> Message {
+    let Ok(Value::Object(fields)) = serde_json::from_slice(body) else {
+        return message!("the answer is not JSON with a `result`");
+    };
+    let is_word = |name: &&str| {
+        name.len() <= 20 && name.chars().all(|letter| letter.is_ascii_alphabetic() || letter == '_')
+    };
+    let names: Vec<&str> = fields.keys().map(String::as_str).filter(is_word).take(10).collect();
+    message!("the answer has no text in `result`; its fields are: {}", names.join(", "))
+}
+
 /// The connections to a book.
 #[derive(Clone)]
 pub struct Book {
     client: Client<Connector, Full<Bytes>>,
     connector: Connector,
     settings: Arc<BookSettings>,
+    throttle: Arc<Throttle>,
 }
 
 fn book_error(cause: Message) -> BridgeError {
@@ -186,7 +220,12 @@ impl Book {
         let connector = Connector::new(read_certificates(settings)?);
         let mut builder = Client::builder(TokioExecutor::new());
         builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT);
-        Ok(Book { client: builder.build(connector.clone()), connector, settings: Arc::new(settings.clone()) })
+        Ok(Book {
+            client: builder.build(connector.clone()),
+            connector,
+            settings: Arc::new(settings.clone()),
+            throttle: Arc::default(),
+        })
     }
 
     /// Reads the certificates again for later connections, so that renewing them needs no restart.
@@ -219,17 +258,32 @@ impl Book {
         }
     }
 
+    async fn post(&self, call: &Call) -> std::result::Result<Response<Incoming>, Message> {
+        let body = serde_json::to_vec(call).expect("a call has only texts and numbers");
+        let mut request =
+            Request::post(format!("{}/{}", self.settings.url.trim_end_matches('/'), call.action.word()))
+                .header(CONTENT_TYPE, "application/json")
+                .header(ACCEPT, "application/json")
+                .header(USER_AGENT, concat!("gongji-bridge/", env!("CARGO_PKG_VERSION")));
+        if let Some(area) = &call.area {
+            request = request.header(AREA_HEADER, area);
+        }
+        let request = request.body(Full::from(body)).expect("the address and the area were checked");
+        let response = self.client.request(request).await;
+        response.map_err(|error| tls::explain(&error).unwrap_or_else(|| with_causes(&error).into()))
+    }
+
     async fn exchange(&self, call: &Call) -> std::result::Result<Answer, Message> {
         let path = call.action.word();
-        let body = serde_json::to_vec(call).expect("a call has only texts and numbers");
-        let request = Request::post(format!("{}/{path}", self.settings.url.trim_end_matches('/')))
-            .header(CONTENT_TYPE, "application/json")
-            .header(ACCEPT, "application/json")
-            .body(Full::from(body))
-            .expect("the settings have a valid address");
-        let response = self.client.request(request).await;
-        let response =
-            response.map_err(|error| tls::explain(&error).unwrap_or_else(|| with_causes(&error).into()))?;
+        let response = loop {
+            self.throttle.wait().await;
+            let response = self.post(call).await?;
+            if response.status() != StatusCode::TOO_MANY_REQUESTS {
+                break response;
+            }
+            self.throttle.slow_down();
+        };
+        self.throttle.speed_up();
 
         let status = response.status();
         let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES).collect().await;

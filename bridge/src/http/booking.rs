@@ -3,11 +3,12 @@
 //! Every call is chosen by the difference between the book's figures and a [`Target`]. Usually that difference is one
 //! posting, and the call has the posting's reference. After a restore on either side, it is whatever was lost.
 //!
-//! Three rules make this safe, however many bridges run, and whatever becomes of a call:
+//! Four rules make this safe, however many bridges run, and whatever becomes of a call:
 //!
 //! 1. A call takes effect only on the [`Version`] from which it was computed.
 //! 2. No account is moved to a target before the position of its version.
 //! 3. No call is made for an account whose figures are not those of its version.
+//! 4. A new account is not called for a person who has spent before, unless an operator has seen the sums.
 
 use super::account::{Application, LedgerAccount, Target};
 use super::book::{Answer, Call, Decision, Figures};
@@ -45,6 +46,10 @@ pub struct Job {
     pub must_read: bool,
     /// True if the account has had a version for so long that no restore of the book should take it away.
     pub is_established: bool,
+    /// True if an operator has agreed that a new account takes the person's past payments.
+    pub may_adjust: bool,
+    /// The area of the first open application.
+    pub area: Option<String>,
     pub applications: Applications,
     /// The time by the ledger's clock.
     pub now_ms: u64,
@@ -205,6 +210,7 @@ impl<P: Parties> Booking<'_, P> {
                 return Ok(());
             }
             let Some((action, amount)) = next_call(&version, target) else { return Ok(()) };
+            self.check_account_fits(target)?;
             let application = frozen_application(&version, target);
             let mut call = self.prepare(&version, target, action, amount, application);
             if let Some(entry) = &target.entry
@@ -222,6 +228,15 @@ impl<P: Parties> Booking<'_, P> {
             result?;
         }
         Err(Obstacle::Delayed)
+    }
+
+    /// Fails if the account lacks the person's past. Even a freeze would give it a version, and the charge would follow.
+    fn check_account_fits(&self, target: &Target) -> Result<(), Obstacle> {
+        let Some(Reported { figures, .. }) = &self.report.reported else { return Ok(()) };
+        if figures.is_new() && target.spent_before() != 0 && !self.job.may_adjust {
+            return Err(Obstacle::NewAccount);
+        }
+        Ok(())
     }
 
     /// Freezes the part of an amount that the account has. Otherwise, its owner could spend every contribution before
@@ -268,6 +283,7 @@ impl<P: Parties> Booking<'_, P> {
             amount,
             reference: format!("gongji:C:{correction}"),
             is_application: false,
+            area: None,
             expected_version: figures.version.clone(),
             version: next.to_string(),
         }
@@ -277,7 +293,7 @@ impl<P: Parties> Booking<'_, P> {
     async fn call(&mut self, call: &Call) -> Result<(), Obstacle> {
         let is_unused = self.report.reported.as_ref().is_some_and(|reported| !reported.figures.is_in_use());
         if is_unused && self.job.is_established {
-            // The province has probably given the id to somebody else, who would pay all that the person has spent.
+            // The province has probably given the id to somebody else, whose money would cover the person's quotas.
             return Err(Obstacle::OtherAccount);
         }
         let Answer { decision, account } = self.parties.call(call).await.map_err(|_| Obstacle::Delayed)?;
@@ -306,7 +322,10 @@ impl<P: Parties> Booking<'_, P> {
             // The next job will tell.
             return !account.is_uncovered;
         }
-        if matches!(result, Err(NO_ACCOUNT | Obstacle::ForeignVersion | Obstacle::OtherAccount)) {
+        if matches!(
+            result,
+            Err(NO_ACCOUNT | Obstacle::ForeignVersion | Obstacle::OtherAccount | Obstacle::NewAccount)
+        ) {
             return false;
         }
         let booked = Version::parse(&figures.version).map_or(figures.spent, |version| version.spent);
@@ -337,6 +356,7 @@ impl<P: Parties> Booking<'_, P> {
             let call = Call {
                 reference: funding_reference(&application.id),
                 is_application: true,
+                area: job.area.clone(),
                 ..self.prepare(&version, latest, Action::Freeze, application.amount, Some(application))
             };
             match self.call(&call).await {

@@ -3,10 +3,11 @@
 //! The ledger's list says what the book must show on either side of a changeover, so these commands only wait for the
 //! date, and then do what the service does.
 
+use super::adjustment::{Balances, ensure_agreed};
 use super::bridge::Bridge;
 use super::mirror;
-use super::store::{Scan, Store, TakeOver, TemporaryStore};
-use super::survey::{ensure_balances_stay, has_been_called};
+use super::store::{Scan, Store, TakeOver};
+use super::survey::has_been_called;
 use crate::error::{BridgeError, Exit, Result};
 use crate::keeping::{AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, release, wait_for_keeping};
 use crate::request::DEBIT_WINDOW;
@@ -18,13 +19,6 @@ use tokio::time::sleep;
 
 /// The wait before the accounts are listed again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-
-/// What a take-over does if it would change balances in the book.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Balances {
-    Keep,
-    Adjust,
-}
 
 /// Fails if the book has refused calls.
 fn ensure_none_refused(store: &Store) -> Result<()> {
@@ -48,20 +42,6 @@ async fn list_after_changeover(bridge: &Bridge, store: &mut Store, keeping: Acco
     }
 }
 
-/// Lets every account without a version count as new, whatever the book has shown before.
-fn forget_first_versions(store: &mut Store) -> Result<()> {
-    let mut scan = Scan::default();
-    while let Some(page) = scan.next(store)? {
-        let mut tables = store.tables()?;
-        for (person, mut record) in page {
-            if record.first_version.take().is_some() {
-                tables.set(&person, Some(&record))?;
-            }
-        }
-    }
-    Ok(())
-}
-
 /// Brings the money that the ledger holds into the book, and fills the service's store.
 pub async fn take_over(bridge: &Bridge, balances: Balances) -> Result<String> {
     let mut store = Store::open(&bridge.settings.store)?;
@@ -74,11 +54,8 @@ pub async fn take_over(bridge: &Bridge, balances: Balances) -> Result<String> {
         TakeOver::Needed => false,
         TakeOver::Unknown => has_been_called(bridge, &mut store).await? == Some(true),
     };
-    if !has_begun && balances == Balances::Keep {
-        ensure_balances_stay(bridge, &mut store).await?;
-    }
+    ensure_agreed(bridge, &mut store, balances, has_begun).await?;
     store.state.take_over = TakeOver::Done;
-    forget_first_versions(&mut store)?;
     store.commit()?;
 
     bridge.catch_up(&mut store, TICK_INTERVAL).await?;
@@ -94,8 +71,7 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     let status = wait_for_keeping(&bridge.ledger, AccountKeeping::Inside).await?;
     sleep((status.since() + DEBIT_WINDOW).duration_since(status.time).unwrap_or_default()).await;
 
-    let mut temporary = TemporaryStore::new()?;
-    let store = &mut temporary.store;
+    let store = &mut Store::temporary()?;
     list_after_changeover(bridge, store, AccountKeeping::Inside).await?;
     bridge.catch_up(store, TICK_INTERVAL).await?;
     ensure_none_refused(store)?;
@@ -113,8 +89,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
         return Err(BridgeError::new(Exit::WrongState, message!("the ledger keeps the accounts"))
             .next("gongji-bridge hand-back"));
     }
-    let mut temporary = TemporaryStore::new()?;
-    let store = &mut temporary.store;
+    let store = &mut Store::temporary()?;
     bridge.catch_up(store, TICK_INTERVAL).await?;
 
     let mut released = 0;

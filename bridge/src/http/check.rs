@@ -1,23 +1,27 @@
 //! `check`: examines a province's implementation of the four calls, on a test account.
 
-use super::book::{Answer, Book, Call, Decision, Figures, MAX_VERSION_LENGTH};
+mod applications;
+
+use super::book::{Answer, Book, Call, Decision, Figures, MAX_REFERENCE_LENGTH, MAX_VERSION_LENGTH};
 use super::bridge::Bridge;
 use super::version::Version;
 use crate::call::{Action, UNKNOWN_PERSON, reason_word};
 use crate::error::{BridgeError, Exit, Result};
 use crate::ledger::{check_ledger, ledger_error};
 use crate::settings::{BookSettings, Settings};
-use client::RequestId;
 use client::v1::DeclineReason;
+use client::{RequestId, Yuan};
 use futures::future::join_all;
 use i18n::{Message, message, tr};
+use proto::amount::format_signed;
 use std::process::Stdio;
 
 /// The least balance of a test account, in fen.
 const MIN_BALANCE: i64 = 100;
-/// The amount of most calls, and the amount that is frozen while they are made.
-const AMOUNT: i64 = 3;
-const FROZEN: i64 = 50;
+/// The amount of most calls, and the amount that is frozen while they are made. Both lose a fen on their way through
+/// a floating-point number of yuan.
+const AMOUNT: i64 = 29;
+const FROZEN: i64 = 57;
 /// The number of calls that are made at the same time.
 const CONCURRENT_CALLS: usize = 8;
 const EXCEEDED: Decision = Decision::Refused(DeclineReason::BalanceExceeded);
@@ -28,6 +32,10 @@ pub struct TestAccount {
     pub person: String,
     /// A shell command by which the province's own program pays from the account.
     pub pay_command: Option<String>,
+    pub floor: Option<Yuan>,
+    pub area: Option<u32>,
+    /// The owner of another test account, which is closed or blocked.
+    pub closed_account: Option<String>,
 }
 
 /// Tries everything that the bridge needs, and prints a line for each thing that works or is wrong.
@@ -101,53 +109,72 @@ struct Examination<'a> {
     /// The account as it was last read.
     figures: Figures,
     faults: Vec<Message>,
+    /// A line for each rule that has held, or could not be examined.
+    findings: Vec<String>,
 }
 
-impl Examination<'_> {
+fn unsuitable_account(what: Message) -> BridgeError {
+    BridgeError::new(Exit::Usage, what).next(message!(
+        "name an account of the book with at least 1.00 yuan, whose owner is not in the ledger"
+    ))
+}
+
+impl<'a> Examination<'a> {
+    async fn begin(book: &'a Book, person: &'a str) -> Result<Option<Examination<'a>>> {
+        let Some(figures) = book.read(person).await? else { return Ok(None) };
+        if Version::parse(&figures.version).is_some() {
+            return Err(unsuitable_account(message!("a bridge books this account")));
+        }
+        Ok(Some(Examination { book, person, figures, faults: Vec::new(), findings: Vec::new() }))
+    }
+
     /// Examines the calls, and leaves the account with nothing frozen. Returns the faults.
     async fn run(book: &Book, account: &TestAccount, print: &impl Fn(String)) -> Result<Vec<Message>> {
-        let usage = |what| {
-            BridgeError::new(Exit::Usage, what).next(message!(
-                "name an account of the book with at least 1.00 yuan, whose owner is not in the ledger"
-            ))
-        };
-        let figures = book.read(&account.person).await?;
-        let figures = figures.ok_or_else(|| usage(message!("the book has no such account")))?;
-        if Version::parse(&figures.version).is_some() {
-            return Err(usage(message!("a bridge books this account")));
-        }
-        if figures.balance < MIN_BALANCE {
-            return Err(usage(message!("the test account has too little money")));
+        let examination = Examination::begin(book, &account.person).await?;
+        let mut examination =
+            examination.ok_or_else(|| unsuitable_account(message!("the book has no such account")))?;
+        let Figures { balance, spent, .. } = examination.figures;
+        print(tr!(
+            "test account: {} yuan; if it has 100 times as much, the book takes fen for yuan",
+            format_signed(balance)
+        ));
+        if balance < MIN_BALANCE + account.floor.map_or(0, |floor| floor.fen().cast_signed()) {
+            return Err(unsuitable_account(message!("the test account has too little money")));
         }
 
-        let spent = figures.spent;
-        let mut examination = Examination { book, person: &account.person, figures, faults: Vec::new() };
-        let result = examination.examine(account.pay_command.as_deref(), spent).await;
+        let result = examination.examine(account, spent).await;
         let restored = examination.bring_to(0, spent).await;
         // A fault may be the reason why later calls have failed.
         if examination.faults.is_empty() {
             result.and(restored)?;
             print(tr!("calls: each is booked once, in order, and a refusal changes nothing"));
+            examination.findings.into_iter().for_each(print);
             print(match account.pay_command {
                 Some(_) => tr!("frozen money: the province's own payment does not take it"),
                 None => tr!("frozen money: your own payments are NOT EXAMINED; name one with --pay-command"),
             });
+            print(tr!(
+                "no check can show: that confirmed calls survive a crash, and that a person's next account keeps `spent`"
+            ));
         }
         Ok(examination.faults)
     }
 
-    async fn examine(&mut self, pay_command: Option<&str>, spent: i64) -> Result<()> {
+    async fn examine(&mut self, account: &TestAccount, spent: i64) -> Result<()> {
         for &action in Action::ALL {
             self.bring_to(FROZEN, spent).await?;
             self.try_call(action).await?;
             self.bring_to(FROZEN, spent).await?;
             self.try_refusals(action).await?;
+            self.try_too_much(action, spent).await?;
             self.bring_to(FROZEN, spent).await?;
             self.try_races(action).await?;
         }
         self.try_long_version().await?;
+        self.try_long_references().await?;
+        self.try_applications(account, spent).await?;
         self.bring_to(self.figures.balance + self.figures.spent - spent, spent).await?;
-        self.try_frozen_money(pay_command, spent).await
+        self.try_frozen_money(account.pay_command.as_deref(), spent).await
     }
 
     fn fault(&mut self, fault: Message) {
@@ -164,6 +191,7 @@ impl Examination<'_> {
             person: self.person.into(),
             amount,
             is_application: false,
+            area: None,
             expected_version: self.figures.version.clone(),
             version: reference.clone(),
             reference,
@@ -258,7 +286,7 @@ impl Examination<'_> {
         self.must_change_nothing(&late, Decision::Done, twice()).await
     }
 
-    /// A call for another version, or for too much, changes nothing, and leaves its reference free.
+    /// A call for another version changes nothing, and leaves its reference free.
     async fn try_refusals(&mut self, action: Action) -> Result<()> {
         let path = action.word();
         let call = self.call(action, AMOUNT);
@@ -271,24 +299,38 @@ impl Examination<'_> {
             }
         }
 
-        let too_much = match action {
-            Action::Freeze => Some(self.figures.balance - self.figures.frozen + 1),
-            Action::Spend | Action::Unfreeze => Some(self.figures.frozen + 1),
-            Action::GiveBack => None,
-        };
-        if let Some(amount) = too_much {
-            let fault = match action {
-                Action::Freeze => message!("/freeze freezes more than the balance"),
-                _ => message!("/{} takes more than is frozen", path),
-            };
-            self.must_change_nothing(&self.call(action, amount), EXCEEDED, fault).await?;
-        }
+        self.repeat_refused(&call).await
+    }
 
+    /// The same for a call for too much, which is repeated when the money is there.
+    async fn try_too_much(&mut self, action: Action, spent: i64) -> Result<()> {
+        self.bring_to(FROZEN, spent).await?;
+        let (amount, sufficient, fault) = match action {
+            Action::Freeze => (
+                self.figures.balance - self.figures.frozen + 1,
+                0,
+                message!("/freeze freezes more than the balance"),
+            ),
+            Action::Spend | Action::Unfreeze => {
+                (FROZEN + 1, FROZEN + 1, message!("/{} takes more than is frozen", action.word()))
+            }
+            Action::GiveBack => return Ok(()),
+        };
+        let refused = self.call(action, amount);
+        self.must_change_nothing(&refused, EXCEEDED, fault).await?;
+        if self.figures.version != refused.expected_version {
+            return Ok(());
+        }
+        self.bring_to(sufficient, spent).await?;
+        self.repeat_refused(&Call { reference: refused.reference, ..self.call(action, amount) }).await
+    }
+
+    async fn repeat_refused(&mut self, call: &Call) -> Result<()> {
         if self.figures.version == call.expected_version {
             let before = self.figures.clone();
-            self.send(&call).await?;
+            self.send(call).await?;
             if self.figures == before {
-                self.fault(message!("/{} does not do a call that it has refused before", path));
+                self.fault(message!("/{} does not do a call that it has refused before", call.action.word()));
             }
         }
         Ok(())
@@ -317,6 +359,19 @@ impl Examination<'_> {
         let call = self.call(Action::Freeze, 0);
         let version = format!("{:x<MAX_VERSION_LENGTH$}", call.version);
         self.must_be_done(&Call { version, ..call }).await
+    }
+
+    /// Two references of the greatest length are different, even if only their last characters are.
+    async fn try_long_references(&mut self) -> Result<()> {
+        let stem =
+            format!("{:0<width$}", self.call(Action::Freeze, 0).reference, width = MAX_REFERENCE_LENGTH - 1);
+        self.must_be_done(&Call { reference: format!("{stem}1"), ..self.call(Action::Freeze, 0) }).await?;
+        let before = self.figures.clone();
+        self.send(&Call { reference: format!("{stem}2"), ..self.call(Action::Freeze, 0) }).await?;
+        if self.figures == before {
+            self.fault(message!("the book does not keep all 64 characters of a reference"));
+        }
+        Ok(())
     }
 
     /// While everything is frozen, the province's own payment must fail. Afterwards it must work, or it proves nothing.

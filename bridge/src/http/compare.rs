@@ -9,7 +9,7 @@ use super::book::Figures;
 use super::bridge::Bridge;
 use super::mirror;
 use super::parties::{Obstacle, Reported};
-use super::store::{Scan, Store, TemporaryStore, Trouble};
+use super::store::{Scan, Store, Trouble};
 use super::survey::{Reading, read_accounts};
 use super::version::Position;
 use crate::error::{BridgeError, Exit, Result};
@@ -22,7 +22,8 @@ use proto::amount::format_signed;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The number of times that an account is read before it counts as different. The service may be a little behind.
+/// The number of rounds after which an account counts as different, because the service may be a little behind. A round
+/// that gets further with the accounts that had no answer does not count.
 const ROUNDS: u32 = 5;
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 const HEADER: &str = "person,cause,book_frozen,ledger_frozen,book_spent,ledger_spent";
@@ -51,6 +52,7 @@ fn difference(store: &mut Store, reading: &Reading) -> Result<Option<String>> {
         Ok(reported) => match reading.owner.version(reported) {
             Err(obstacle) => obstacle.to_string(),
             Ok(_) if targets.iter().any(|target| shows(&reported.figures, target)) => return Ok(None),
+            Ok(_) if reported.figures.is_new() && account.spent != 0 => Obstacle::NewAccount.to_string(),
             Ok(_) if reported.figures.spent != account.spent => "SPENT_DIFFERS".into(),
             Ok(_) => "FROZEN_DIFFERS".into(),
         },
@@ -84,47 +86,95 @@ async fn read_feed(bridge: &Bridge, store: &mut Store, feed: &mut Feed) -> Resul
     }
 }
 
-/// Prints a row of csv for each account that differs. Returns the summary if there is none.
+/// The numbers of accounts in a round.
+#[derive(Default)]
+struct Tally {
+    asked: usize,
+    differing: usize,
+    unread: usize,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Round {
+    /// It reads all accounts.
+    First,
+    /// It reads those that have not agreed yet.
+    Further,
+    /// The same, and it prints them.
+    Last,
+}
+
+async fn compare_round(
+    bridge: &Bridge,
+    store: &mut Store,
+    feed: &mut Feed,
+    round: Round,
+    print: &impl Fn(String),
+) -> Result<Tally> {
+    let mut tally = Tally::default();
+    let mut scan = Scan::default();
+    while let Some(mut page) = scan.next(store)? {
+        page.retain(|(_, record)| round == Round::First || record.trouble.is_some());
+        if page.is_empty() {
+            continue;
+        }
+        tally.asked += page.len();
+        let readings: Vec<Reading> = read_accounts(bridge, store, page)?.collect().await;
+        // The feed is read after the book, so it has every event that the book has booked.
+        read_feed(bridge, store, feed).await?;
+        for reading in &readings {
+            let line = difference(store, reading)?;
+            let person = &reading.owner.ids[0];
+            let mut tables = store.tables()?;
+            if let Some(mut record) = tables.get(person)? {
+                record.trouble = line.is_some().then_some(Trouble::Refused);
+                tables.set(person, Some(&record))?;
+            }
+            let Some(line) = line else { continue };
+            if round == Round::Last {
+                print(if tally.differing + tally.unread == 0 { format!("{HEADER}\n{line}") } else { line });
+            }
+            if reading.reported == Err(Obstacle::Delayed) {
+                tally.unread += 1;
+            } else {
+                tally.differing += 1;
+            }
+        }
+        store.commit()?;
+    }
+    Ok(tally)
+}
+
+/// Prints a row of csv for each account that differs or cannot be read. Returns the summary if there is none.
 pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> {
     bridge.book.probe().await?;
-    let mut temporary = TemporaryStore::new()?;
-    let store = &mut temporary.store;
+    let store = &mut Store::temporary()?;
     mirror::list(&bridge.ledger, store).await?;
     let next_index = store.state.next_index.expect("the accounts are listed");
     let frozen = format_signed(store.state.counts.total);
     let mut feed = bridge.ledger.client.feed(Some(next_index));
 
-    let mut accounts = 0;
-    let mut differing = 0;
-    for round in 1..=ROUNDS {
-        differing = 0;
-        let mut scan = Scan::default();
-        while let Some(mut page) = scan.next(store)? {
-            page.retain(|(_, record)| round == 1 || record.trouble.is_some());
-            accounts += if round == 1 { page.len() } else { 0 };
-            let readings: Vec<Reading> = read_accounts(bridge, store, page)?.collect().await;
-            if readings.is_empty() {
-                continue;
-            }
-            // The feed is read after the book, so it has every event that the book has booked.
-            read_feed(bridge, store, &mut feed).await?;
-            for reading in &readings {
-                let line = difference(store, reading)?;
-                let person = &reading.owner.ids[0];
-                let mut tables = store.tables()?;
-                if let Some(mut record) = tables.get(person)? {
-                    record.trouble = line.is_some().then_some(Trouble::Refused);
-                    tables.set(person, Some(&record))?;
-                }
-                let Some(line) = line else { continue };
-                differing += 1;
-                if round == ROUNDS {
-                    print(if differing == 1 { format!("{HEADER}\n{line}") } else { line });
-                }
-            }
-            store.commit()?;
-        }
-        if differing == 0 {
+    let mut tally = compare_round(bridge, store, &mut feed, Round::First, &print).await?;
+    let accounts = tally.asked;
+    let mut least_unread = tally.unread;
+    let mut counted = 1;
+    while tally.differing + tally.unread > 0 && counted < ROUNDS {
+        sleep(ROUND_INTERVAL).await;
+        let round = if counted + 1 == ROUNDS { Round::Last } else { Round::Further };
+        tally = compare_round(bridge, store, &mut feed, round, &print).await?;
+        counted += u32::from(round == Round::Last || tally.unread >= least_unread);
+        least_unread = least_unread.min(tally.unread);
+    }
+
+    let Tally { differing, unread, .. } = tally;
+    let not_read =
+        message!("the book has not answered for {unread} of {accounts} accounts", unread, accounts);
+    let differ = BridgeError::new(
+        Exit::Differs,
+        message!("{differing} of {accounts} accounts differ", differing, accounts),
+    );
+    let error = match (differing, unread) {
+        (0, 0) => {
             return Ok(tr!(
                 "the books agree in what is frozen and spent: {accounts} accounts, with {frozen} yuan frozen at index {index}",
                 accounts,
@@ -132,11 +182,17 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
                 next_index - 1
             ));
         }
-        if round < ROUNDS {
-            sleep(ROUND_INTERVAL).await;
-        }
-    }
-    let what = message!("{differing} of {accounts} accounts differ", differing, accounts);
-    Err(BridgeError::new(Exit::Differs, what)
-        .next(message!("docs/bridge.md explains each cause, under \"Compare\"")))
+        (0, _) => BridgeError::new(Exit::InputOutput, not_read),
+        (_, 0) => differ,
+        _ => BridgeError::new(
+            Exit::Differs,
+            message!(
+                "{differing} of {accounts} accounts differ, and the book has not answered for {unread}",
+                differing,
+                accounts,
+                unread
+            ),
+        ),
+    };
+    Err(error.next(message!("docs/bridge.md explains each cause, under \"Compare\"")))
 }

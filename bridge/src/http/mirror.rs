@@ -10,6 +10,7 @@ use client::FeedPage;
 use client::v1::event::Kind;
 use client::v1::{FeedEvent, JoinUndone};
 use i18n::message;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 /// The interval of commits while a list arrives.
@@ -39,7 +40,10 @@ pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
     while let Some(rows) = accounts.next().await.map_err(ledger_error)? {
         let mut tables = store.tables()?;
         for row in &rows {
-            take_row(&mut tables, &row.person, LedgerAccount::listed(row, index)?, index, time_ms)?;
+            // Older nodes name no area.
+            let named = row.applications.iter().filter(|open| !open.area.is_empty());
+            let areas = named.map(|open| (open.application.clone(), open.area.clone())).collect();
+            take_row(&mut tables, &row.person, LedgerAccount::listed(row, index)?, areas, index, time_ms)?;
         }
         drop(tables);
         if committed_at.elapsed() >= COMMIT_INTERVAL {
@@ -57,7 +61,7 @@ pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
         let mut tables = store.tables()?;
         for (person, record) in page.iter().filter(|(_, record)| record.listed_index != index) {
             distrust_freed_ids(&mut tables, record)?;
-            take_row(&mut tables, person, LedgerAccount::default(), index, time_ms)?;
+            take_row(&mut tables, person, LedgerAccount::default(), BTreeMap::new(), index, time_ms)?;
         }
     }
 
@@ -94,6 +98,7 @@ fn take_row(
     tables: &mut Tables<'_>,
     person: &str,
     account: LedgerAccount,
+    areas: BTreeMap<String, String>,
     index: u64,
     time_ms: u64,
 ) -> Result<()> {
@@ -114,6 +119,7 @@ fn take_row(
         tables.add_target(person, &account.target(Position::end_of(index), time_ms, None))?;
     }
     record.account = account;
+    record.areas = areas;
     record.listed_index = index;
     if record.trouble.take().is_some() {
         record.due = Some(Due { lane: Lane::Check, time_ms: 0 });
@@ -147,6 +153,7 @@ fn change(
     let mut record = tables.get(person)?.unwrap_or_default();
     let first_application = record.account.applications.first().cloned();
     edit(tables, &mut record)?;
+    record.areas.retain(|id, _| record.account.applications.iter().any(|open| open.id == *id));
 
     tables.state.revision += 1;
     record.revision = tables.state.revision;
@@ -183,6 +190,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
                 lapses_ms: millis(time_of(made.lapses_at)),
             };
             change(tables, &made.donor, time_ms, |_, record| {
+                record.areas.insert(application.id.clone(), made.area.clone());
                 record.account.applications.push(application);
                 record.has_applied = true;
                 Ok(())
@@ -211,7 +219,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
             if joined.account.freed_ids.iter().any(|freed| freed.parting == Parting::WrongNumber) {
                 return Ok(false);
             }
-            part(tables, undone, joined.account, event.index, time_ms)?;
+            part(tables, undone, joined, event.index, time_ms)?;
         }
         // The accounts may have another keeper at the earlier time.
         Some(Kind::TimeSetBack(_)) => return Ok(false),
@@ -274,6 +282,8 @@ fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) 
     tables.set(former_id, None)?;
     change(tables, person, time_ms, |tables, record| {
         record.account.absorb(person, former_id, former.account);
+        record.areas.extend(former.areas);
+        record.adjustment = former.adjustment.or(record.adjustment);
         record.has_applied |= former.has_applied;
         record.reported = None;
         record.first_version = former.first_version.or(record.first_version.take());
@@ -285,7 +295,7 @@ fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) 
 fn part(
     tables: &mut Tables<'_>,
     undone: &JoinUndone,
-    mut account: LedgerAccount,
+    Record { mut account, areas, .. }: Record,
     index: u64,
     time_ms: u64,
 ) -> Result<()> {
@@ -301,7 +311,7 @@ fn part(
     tables.set(&undone.person, None)?;
     for (person, account) in [(&undone.person, account), (&undone.other, other)] {
         change(tables, person, time_ms, |_, record| {
-            *record = Record { account, has_applied: true, ..Record::default() };
+            *record = Record { account, areas: areas.clone(), has_applied: true, ..Record::default() };
             Ok(())
         })?;
     }

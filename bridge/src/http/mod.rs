@@ -8,9 +8,11 @@
 //! * [`schedule`] chooses the accounts to work on, and [`booking`] makes the calls for one of them to the [`parties`].
 //!   Each call leaves a [`version`] in the [`book`], by which the account's [`owner`] is known.
 //! * [`follow`] is the loop around these. It begins once [`survey`] has found that the book was taken over.
-//! * [`changeover`], [`compare`] and [`check`] are the other commands.
+//! * [`changeover`], [`compare`] and [`check`] are the other commands. [`adjustment`] keeps a take-over from changing
+//!   balances unseen.
 
 pub mod account;
+pub mod adjustment;
 pub mod book;
 pub mod booking;
 pub mod bridge;
@@ -24,14 +26,15 @@ pub mod parties;
 pub mod schedule;
 pub mod store;
 pub mod survey;
+mod throttle;
 pub mod version;
 
 use crate::arguments::Command;
 use crate::error::{BridgeError, Exit, Result};
 use crate::service::{self, print};
 use crate::settings::{BookSettings, Settings};
+use adjustment::Balances;
 use bridge::Bridge;
-use changeover::Balances;
 use check::TestAccount;
 use i18n::message;
 use store::Store;
@@ -51,8 +54,9 @@ pub async fn execute(settings: &Settings, book: &BookSettings, command: Command)
         Command::TakeOver { booked_until: Some(_), .. } => {
             return Err(only_with_procedures("--booked-until", "gongji-bridge take-over"));
         }
-        Command::Check { account, pay_command } => {
-            let account = account.map(|person| TestAccount { person, pay_command });
+        Command::Check { account, pay_command, floor, area, closed_account } => {
+            let account =
+                account.map(|person| TestAccount { person, pay_command, floor, area, closed_account });
             check::check(settings, book, account, print).await?;
         }
         // Every take-over begins with a fresh list, so `--again` changes nothing.

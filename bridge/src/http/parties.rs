@@ -38,6 +38,8 @@ pub enum Obstacle {
     SharedAccount,
     /// The account has had a version for long, and now looks as if it had never been called.
     OtherAccount,
+    /// The account knows nothing of what the person has spent. Another one may have paid that.
+    NewAccount,
     /// The balance is less than the frozen part.
     Overdrawn,
 }
@@ -54,6 +56,7 @@ impl fmt::Display for Obstacle {
             Obstacle::FreedId => "FREED_ID",
             Obstacle::SharedAccount => "SHARED_ACCOUNT",
             Obstacle::OtherAccount => "OTHER_ACCOUNT",
+            Obstacle::NewAccount => "NEW_ACCOUNT",
             Obstacle::Overdrawn => "OVERDRAWN",
         })
     }

@@ -6,7 +6,7 @@ use super::account::Target;
 use super::booking::{Applications, Job, Report};
 use super::owner::Owner;
 use super::parties::Obstacle;
-use super::store::{Due, FirstVersion, Lane, Record, Tables, Trouble};
+use super::store::{Adjustment, Due, FirstVersion, Lane, Record, Tables, Trouble};
 use super::version::{Position, Version};
 use crate::error::Result;
 use std::collections::HashMap;
@@ -78,7 +78,11 @@ impl Schedule {
                     is_complete.then(|| account.target(Position::end_of(next_index - 1), now_ms, None));
                 let owner = Owner::load(tables, &person, &account)?;
                 let is_established = record.first_version.is_some_and(|first| {
-                    owner.has_name(&first.owner) && first.seen_ms + ESTABLISHED_MS <= now_ms
+                    // Somebody for whom nothing is frozen may have closed an account, and opened another.
+                    let may_be_reopened = account.total == 0 && first.seen_ms > 0;
+                    !may_be_reopened
+                        && owner.has_name(&first.owner)
+                        && first.seen_ms + ESTABLISHED_MS <= now_ms
                 });
                 let started = Started {
                     lane,
@@ -87,6 +91,7 @@ impl Schedule {
                     owner: owner.clone(),
                     is_complete,
                 };
+                let area = account.applications.first().and_then(|open| record.areas.get(&open.id)).cloned();
                 jobs.push(Job {
                     owner,
                     account,
@@ -95,6 +100,8 @@ impl Schedule {
                     reported: record.reported,
                     must_read: lane == Lane::Check || record.trouble.is_some(),
                     is_established,
+                    may_adjust: record.adjustment == Some(Adjustment::Approved),
+                    area,
                     applications: self.applications,
                     now_ms,
                 });
@@ -129,6 +136,9 @@ impl Schedule {
                 && record.first_version.as_ref().is_none_or(|first| first.owner != owner)
             {
                 record.first_version = Some(FirstVersion { owner, seen_ms: now_ms });
+            }
+            if !reported.figures.is_new() {
+                record.adjustment = None;
             }
             record.reported = Some(reported);
         }

@@ -11,14 +11,16 @@ use i18n::message;
 use redb::{Database, DatabaseError, ReadableTable, StorageError, Table, TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder};
+use std::io;
 use std::ops::Bound;
 use std::os::unix::fs::DirBuilderExt;
 use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
-use tempfile::TempDir;
 
-/// The format of the values. It enters their checksums. Raise it with every change of a stored type.
+/// The format of the values. It enters their checksums. Raise it with every change of a stored type, except for a new last
+/// field of [`Record`] whose default is a zero byte: see [`ADDED_FIELDS`].
 const FORMAT: u32 = 2;
 const FILE: &str = "store.redb";
 const CACHE_BYTES: usize = 64 << 20;
@@ -74,6 +76,14 @@ pub struct FirstVersion {
     pub seen_ms: u64,
 }
 
+/// What `take-over` has said about charging a person's past payments to a new account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Adjustment {
+    /// The operator has seen this amount.
+    Shown(i64),
+    Approved,
+}
+
 /// All that the bridge keeps about a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
@@ -90,6 +100,9 @@ pub struct Record {
     pub trouble: Option<Trouble>,
     /// The number of jobs in a row that have met an obstacle.
     pub failures: u32,
+    pub adjustment: Option<Adjustment>,
+    /// The area of each open application, by its id.
+    pub areas: BTreeMap<String, String>,
 }
 
 /// The numbers of accounts in each condition.
@@ -160,7 +173,8 @@ pub struct Store {
     /// It is declared before the database, because it must end first.
     transaction: Option<WriteTransaction>,
     database: Database,
-    path: PathBuf,
+    /// None for a temporary store.
+    path: Option<PathBuf>,
     pub state: State,
 }
 
@@ -185,15 +199,19 @@ fn encode(key: &str, value: &impl Serialize) -> Vec<u8> {
     bytes
 }
 
+/// The defaults of the last fields of [`Record`], which version 0.4.0 has not written.
+const ADDED_FIELDS: [u8; 2] = [0; 2];
+
 /// Reads a value. If it is damaged, the file is deleted, so that the next start lists the accounts again.
-fn decode<T: DeserializeOwned>(path: &Path, key: &str, bytes: &[u8]) -> Result<T> {
+fn decode<T: DeserializeOwned>(path: Option<&Path>, key: &str, bytes: &[u8]) -> Result<T> {
     if let Some((bytes, sum)) = bytes.split_last_chunk()
         && checksum(key, bytes) == *sum
-        && let Ok((value, _)) = bincode::serde::decode_from_slice(bytes, bincode::config::standard())
+        && let Ok((value, _)) =
+            bincode::serde::decode_from_slice(&[bytes, &ADDED_FIELDS].concat(), bincode::config::standard())
     {
         return Ok(value);
     }
-    fs::remove_file(path).map_err(store_error)?;
+    path.map_or(Ok(()), fs::remove_file).map_err(store_error)?;
     let error = BridgeError::new(Exit::InputOutput, message!("the store was damaged, and is deleted"));
     Err(error.next(message!("start the bridge again")))
 }
@@ -217,7 +235,7 @@ impl Store {
         let path = folder.join(FILE);
         // redb may panic at a damaged page.
         match catch_unwind(|| open_database(&path)) {
-            Ok(Ok(database)) => match Store::begin(database, &path) {
+            Ok(Ok(database)) => match Store::begin(database, Some(&path)) {
                 Ok(store) => return Ok(store),
                 Err(error) => tracing::debug!("{}", error.for_log().summary()),
             },
@@ -227,7 +245,7 @@ impl Store {
                     .next(message!("stop it, or give each bridge its own book.store")));
             }
             Ok(Err(DatabaseError::Storage(StorageError::Io(error))))
-                if error.kind() == std::io::ErrorKind::PermissionDenied =>
+                if error.kind() == io::ErrorKind::PermissionDenied =>
             {
                 return Err(store_error(error));
             }
@@ -238,16 +256,29 @@ impl Store {
         if path.exists() {
             fs::remove_file(&path).map_err(store_error)?;
         }
-        Store::begin(open_database(&path).map_err(store_error)?, &path)
+        Store::begin(open_database(&path).map_err(store_error)?, Some(&path))
     }
 
-    fn begin(database: Database, path: &Path) -> Result<Store> {
+    /// A store for one command, so that the service can run beside it. Its file is unlinked once it is open, so a
+    /// kill leaves nothing.
+    pub fn temporary() -> Result<Store> {
+        let file = tempfile::NamedTempFile::new().map_err(|error| {
+            BridgeError::new(Exit::InputOutput, message!("cannot write {}", std::env::temp_dir().display()))
+                .because(error)
+        })?;
+        Store::begin(
+            Database::builder().set_cache_size(CACHE_BYTES).create(file.path()).map_err(store_error)?,
+            None,
+        )
+    }
+
+    fn begin(database: Database, path: Option<&Path>) -> Result<Store> {
         let transaction = database.begin_write().map_err(store_error)?;
         let state = match transaction.open_table(STATE).map_err(store_error)?.get(()).map_err(store_error)? {
             Some(bytes) => decode(path, "", bytes.value())?,
             None => State::default(),
         };
-        Ok(Store { transaction: Some(transaction), database, path: path.into(), state })
+        Ok(Store { transaction: Some(transaction), database, path: path.map(Path::to_owned), state })
     }
 
     /// Writes all changes to the disk.
@@ -264,7 +295,7 @@ impl Store {
         let transaction = self.transaction.as_ref().expect("no store is used after an error");
         Ok(Tables {
             state: &mut self.state,
-            path: &self.path,
+            path: self.path.as_deref(),
             accounts: transaction.open_table(ACCOUNTS).map_err(store_error)?,
             targets: transaction.open_table(TARGETS).map_err(store_error)?,
             donors: transaction.open_table(DONORS).map_err(store_error)?,
@@ -274,26 +305,10 @@ impl Store {
     }
 }
 
-/// A store for one command, so that the service can run beside it.
-pub struct TemporaryStore {
-    pub store: Store,
-    _folder: TempDir,
-}
-
-impl TemporaryStore {
-    pub fn new() -> Result<TemporaryStore> {
-        let folder = tempfile::Builder::new().prefix("gongji-bridge-").tempdir().map_err(|error| {
-            BridgeError::new(Exit::InputOutput, message!("cannot write {}", std::env::temp_dir().display()))
-                .because(error)
-        })?;
-        Ok(TemporaryStore { store: Store::open(folder.path())?, _folder: folder })
-    }
-}
-
 /// The tables of the open transaction.
 pub struct Tables<'a> {
     pub state: &'a mut State,
-    path: &'a Path,
+    path: Option<&'a Path>,
     accounts: Table<'a, &'static str, &'static [u8]>,
     targets: Table<'a, (&'static str, PositionKey), &'static [u8]>,
     donors: Table<'a, &'static str, &'static str>,

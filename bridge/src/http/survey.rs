@@ -7,7 +7,6 @@ use super::store::{Record, Scan, Store, TakeOver};
 use crate::error::{BridgeError, Exit, Result};
 use futures::{Stream, StreamExt, stream};
 use i18n::message;
-use proto::amount::format_signed;
 use std::pin::pin;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -82,39 +81,4 @@ pub async fn ensure_taken_over(bridge: &Bridge, store: &mut Store) -> Result<()>
     }
     store.state.take_over = TakeOver::Done;
     Ok(())
-}
-
-/// Fails if bringing the book to the store's accounts would change a balance.
-pub async fn ensure_balances_stay(bridge: &Bridge, store: &mut Store) -> Result<()> {
-    let mut accounts = 0;
-    let mut added = 0;
-    let mut taken = 0;
-    let mut scan = Scan::default();
-    while let Some(page) = scan.next(store)? {
-        let with_money = page.into_iter().filter(|(_, record)| record.account.has_money());
-        let mut readings = pin!(read_accounts(bridge, store, with_money)?);
-        while let Some(Reading { record, reported, .. }) = readings.next().await {
-            if reported == Err(Obstacle::Delayed) {
-                let error =
-                    BridgeError::new(Exit::InputOutput, message!("the book has not answered for an account"));
-                return Err(error.next(message!("run the command again: it goes on")));
-            }
-            let unbooked = record.account.spent - reported.map_or(0, |reported| reported.figures.spent);
-            accounts += i64::from(unbooked != 0);
-            added += (-unbooked).max(0);
-            taken += unbooked.max(0);
-        }
-    }
-    if accounts == 0 {
-        return Ok(());
-    }
-    let what = message!(
-        "the take-over would change the balances of {accounts} accounts: it would add {added} yuan, and take {taken} yuan",
-        accounts,
-        format_signed(added),
-        format_signed(taken)
-    );
-    Err(BridgeError::new(Exit::Differs, what).next(message!(
-        "read \"Take over\" in docs/bridge.md; if the book lacks these amounts, add --adjust-balances"
-    )))
 }
