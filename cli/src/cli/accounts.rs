@@ -155,7 +155,7 @@ impl ListWriter {
 async fn sum(target: &AccountsArgs, output: Output) -> Result<Exit, CliError> {
     let (client, scope) = target.connect().await?;
     let read = client.account_totals(scope.keeper()).await?;
-    let v1::AccountTotals { count, available, reserved, held, credited, debited } = &read.value;
+    let v1::AccountTotals { count, available, reserved, held, credited, debited, .. } = &read.value;
     let total = fen(available)? + fen(reserved)? + fen(held)?;
     if output == Output::Json {
         let mut sums = json::with_defaults(&read.value);

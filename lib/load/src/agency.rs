@@ -11,7 +11,7 @@ use i18n::{hint, reason};
 use ledger::{Day, Stamp};
 use runtime::{CliError, Exit};
 use std::cell::Cell;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
@@ -24,6 +24,20 @@ const MAX_ROWS_WITHOUT_FILTER: u64 = 10_000;
 const FILTER_BITS: u64 = 1 << 28;
 /// The number of attempts that fit into the deadline of a call.
 const ATTEMPTS_PER_DEADLINE: u32 = 4;
+
+/// The most persons in one query for those who are enrolled.
+pub(crate) const MAX_PERSONS_PER_SEARCH: usize = 1_000;
+
+/// What any agency may know about a person.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Presence {
+    NotEnrolled,
+    InForce,
+    /// The insurance is stopped or terminated, or the person has died.
+    NotInForce,
+    /// The node is older than the query, so a person of another agency looks like an unknown one.
+    Untold,
+}
 
 /// The index of a row in its batch, and the answer to its call.
 pub type IndexedAnswer = (usize, Result<Receipt, Refused>);
@@ -143,6 +157,33 @@ impl Agency {
     /// A person. None if the ledger has none that this agency may see.
     pub(crate) async fn person(&self, person: Uuid) -> Result<Option<v1::Person>, CliError> {
         optional(self.reader().person(person).await)
+    }
+
+    /// The presence of each of these persons, in their order.
+    pub(crate) async fn presence(&self, persons: &[Uuid]) -> Result<Vec<Presence>, CliError> {
+        let mut presence = Vec::with_capacity(persons.len());
+        for persons in persons.chunks(MAX_PERSONS_PER_SEARCH) {
+            let ids: Vec<String> = persons.iter().map(Uuid::to_string).collect();
+            let (enrolled, otherwise) = match self.reader().find_enrolled(ids.clone()).await {
+                Err(Error::Rejected { code: tonic::Code::Unimplemented, .. }) => {
+                    (Vec::new(), Presence::Untold)
+                }
+                found => (found?.value, Presence::NotEnrolled),
+            };
+            let in_force: HashMap<String, bool> =
+                enrolled.into_iter().map(|found| (found.person, found.in_force)).collect();
+            presence.extend(ids.iter().map(|id| match in_force.get(id) {
+                Some(true) => Presence::InForce,
+                Some(false) => Presence::NotInForce,
+                None => otherwise,
+            }));
+        }
+        Ok(presence)
+    }
+
+    /// The number of persons whom the ledger has as this agency's. The node reads all persons for it.
+    pub(crate) async fn count_insured(&self) -> Result<u64, CliError> {
+        Ok(self.reader().account_totals(self.scope.keeper()).await?.value.insured)
     }
 
     /// The booking that has a reference in an area.

@@ -81,7 +81,7 @@ impl CheckedFile {
                 visit(row, rows.line())?;
             }
         }
-        if checked.count == 0 {
+        if checked.count == 0 && !R::MAY_BE_EMPTY {
             return Err(book.read_error(tr!("it has the headings, but no row below them")));
         }
 

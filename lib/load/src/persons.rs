@@ -1,6 +1,6 @@
 //! A row of persons: an enrolment, and then the status if it is not normal.
 
-use crate::agency::{Agency, describe_refusal, run_concurrently};
+use crate::agency::{Agency, Presence, describe_refusal, run_concurrently};
 use crate::book::BookRows;
 use crate::book::cells::{PERSON, YES_OR_NO};
 use crate::row::{LoadRow, ReadRow, Verdict};
@@ -50,15 +50,28 @@ enum Step {
 }
 
 impl ReadRow for PersonRow {
-    const LAYOUTS: &[&[&str]] = &[&["certno", "insurance", "area"], &["person", "insurance", "area"]];
+    const LAYOUTS: &[&[&str]] = &[
+        &["certno", "insurance", "area"],
+        &["person", "insurance", "area"],
+        &["certno", "insurance", "poolarea_no"],
+        &["person", "insurance", "poolarea_no"],
+        &["certno", "insurance", "insuplc_admdvs"],
+        &["person", "insurance", "insuplc_admdvs"],
+    ];
     const AMOUNT_COLUMNS: &[&str] = &[];
 
     fn read(rows: &BookRows) -> Result<PersonRow, String> {
         let person = rows.person(PERSON)?;
+        if is_void(rows)? {
+            return Err(rows.cell_error("vali_flag", &tr!("the row is void")));
+        }
         let insurance =
             rows.word("insurance", || tr!("310 for employees, or 390 for residents"), INSURANCES)?;
-        let area =
-            rows.value("area", || tr!("the six digits of a pooling area, such as 320500"), parse_area)?;
+        let area = rows.value(
+            area_column(rows),
+            || tr!("the six digits of a pooling area, such as 320500"),
+            parse_area,
+        )?;
         let status = if rows.has("status") {
             Some(rows.word("status", || tr!("normal, stopped, arrears or frozen"), STATUSES)?)
         } else {
@@ -84,12 +97,16 @@ impl LoadRow for PersonRow {
     const NAME: &str = "persons";
     const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
-    async fn prepare(agency: &mut Agency, rows: u64) -> Result<(), CliError> {
-        agency.load_known_persons(rows, |_| true).await
+    async fn prepare(_agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
+        Ok(())
     }
 
     async fn load(agency: &Agency, rows: &[PersonRow]) -> Result<Vec<Verdict>, CliError> {
-        let mut steps = run_concurrently(rows.iter().map(|row| row.first_step(agency))).await?;
+        let presence = agency.presence(&rows.iter().map(|row| row.person).collect::<Vec<_>>()).await?;
+        let mut steps = run_concurrently(
+            rows.iter().zip(presence).map(|(row, presence)| row.first_step(agency, presence)),
+        )
+        .await?;
         enrol(agency, rows, &mut steps).await?;
         set_statuses(agency, rows, &mut steps).await?;
 
@@ -159,22 +176,26 @@ impl PersonRow {
         self.status.is_none_or(|status| status == Status::Normal)
     }
 
-    /// The first step of the row. A person whom the ledger may know is looked up first, because another enrolment would
+    /// The first step of the row. A person whom the ledger knows is looked up first, because another enrolment would
     /// change their insurance and end their relations.
-    async fn first_step(&self, agency: &Agency) -> Result<Step, CliError> {
+    async fn first_step(&self, agency: &Agency, presence: Presence) -> Result<Step, CliError> {
         if !agency.scope.contains(&self.area) {
             return Ok(rejected(tr!("the area {} does not belong to {}", self.area, agency.scope.code)));
         }
-        // Residents have no account, so the list of accounts lacks them.
-        let may_be_resident = self.insurance == Insurance::Employee && !self.is_normal();
-        if !agency.may_know(self.person) && !may_be_resident {
+        if presence == Presence::NotEnrolled {
             return Ok(Step::Enrol);
         }
+        let is_in_force = self.status != Some(Status::Stopped);
+        let may_replace = |person: &v1::Person| {
+            agency.scope.contains(&person.area)
+                && (is_in_force || person.area == self.area && person.insurance() == self.insurance)
+        };
         Ok(match agency.person(self.person).await? {
-            Some(person) if person.provisional => Step::Enrol,
+            Some(person) if person.provisional && may_replace(&person) => Step::Enrol,
             Some(person) if person.area == self.area => self.step_for_enrolled(&person),
-            Some(_) if !self.is_normal() => rejected(tr!("the person is insured in another area")),
-            _ => Step::Enrol,
+            None if presence == Presence::Untold => Step::Enrol,
+            _ if is_in_force && presence != Presence::InForce => Step::Enrol,
+            _ => rejected(tr!("the person is insured in another area")),
         })
     }
 
@@ -211,6 +232,17 @@ impl PersonRow {
 
 fn rejected(reason: String) -> Step {
     Step::Finished(Verdict::Rejected(reason))
+}
+
+/// The column with the area. An export may also have the place of insurance, which is often a district.
+pub(crate) fn area_column(rows: &BookRows) -> &'static str {
+    rows.first_of(&["area", "poolarea_no", "insuplc_admdvs"]).unwrap_or("area")
+}
+
+/// True for a record that the platform keeps, although it was withdrawn.
+pub(crate) fn is_void(rows: &BookRows) -> Result<bool, String> {
+    let words: &[(bool, &[&str])] = &[(false, &["", "1", "有效", "是"]), (true, &["0", "无效", "否"])];
+    rows.word("vali_flag", || tr!("1 for a valid row, or 0 for a void one"), words)
 }
 
 /// The code of an area, from the code or the name.

@@ -11,6 +11,8 @@ pub trait ReadRow: Sized + Send + 'static {
     const LAYOUTS: &[&[&str]];
     /// The columns that may have the amount. The first one that the file has counts.
     const AMOUNT_COLUMNS: &[&str];
+    /// True if a file may have only its headings.
+    const MAY_BE_EMPTY: bool = false;
 
     /// Reads the current row. The error is the reason for which it is rejected.
     fn read(rows: &BookRows) -> Result<Self, String>;

@@ -26,12 +26,12 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// By default, a file may end the insurance of one in so many of its persons in the ledger.
+/// By default, a file may end the insurance of one in so many of the agency's persons in the ledger.
 const PERSONS_PER_ENDING: u64 = 100;
 /// The number of insurances that any file may end by default.
 const MIN_ENDINGS: u64 = 10;
 
-/// The treatment of persons whom the ledger does not show to the agency.
+/// The treatment of persons whom no agency has enrolled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UnknownPersons {
     Enrol,
@@ -86,8 +86,8 @@ struct RejectedLine {
 /// The differences between a file and the ledger.
 pub struct UpdatePlan {
     pub tally: UpdateTally,
-    /// The number of the file's persons who are insured with the agency in the ledger.
-    known: u64,
+    /// The number of persons who would lose their relations.
+    ended: u64,
     changed: ExternalSorter<ChangedPerson>,
     rejected: ExternalSorter<RejectedLine>,
 }
@@ -95,20 +95,22 @@ pub struct UpdatePlan {
 impl UpdatePlan {
     /// Fails if the plan ends more insurances than `max_ended`, or else than is plausible. The relations that end with
     /// them would not come back with a corrected file.
-    pub fn check_endings(&self, book: &Book, max_ended: Option<u64>) -> Result<(), CliError> {
-        let endings = self.tally.changes.iter().filter(|(kind, _)| kind.ends_insurance());
-        let ended: u64 = endings.map(|(_, persons)| persons).sum();
-        let limit = max_ended.unwrap_or(MIN_ENDINGS.max(self.known / PERSONS_PER_ENDING));
+    pub async fn check_endings(&self, update: &Update<'_>, max_ended: Option<u64>) -> Result<(), CliError> {
+        let ended = self.ended;
+        let limit = match max_ended {
+            Some(limit) => limit,
+            None if ended <= MIN_ENDINGS => MIN_ENDINGS,
+            None => MIN_ENDINGS.max(update.agency.count_insured().await? / PERSONS_PER_ENDING),
+        };
         if ended <= limit {
             return Ok(());
         }
-        let message = tr!("{} would end too many insurances; nothing was sent", book.path.display());
+        let message = tr!("{} would end too many insurances; nothing was sent", update.book.path.display());
         Err(CliError::new(Exit::Differs, message)
             .because(tr!(
-                "{ended} of its {known} persons in the ledger would lose their relations by a death, a termination \
-                 or another kind of insurance, and the limit is {limit}",
+                "{ended} persons would lose their relations by a death, a termination, a move or another kind of \
+                 insurance, and the limit is {limit}",
                 ended,
-                self.known,
                 limit
             ))
             .next(tr!("check the rows that --dry-run lists. If they are right, give --max-ended {ended}", ended)))

@@ -102,7 +102,13 @@ impl<R: Read> TableReader<R> {
         let names = self.names();
         for (position, name) in names.iter().enumerate() {
             if !name.is_empty() && names[..position].contains(name) {
-                return Err(tr!("there are two columns {heading:?}", self.heading(name)));
+                let first = self.heading(name);
+                let second = RawCell::new(&self.headings()[position]).text().to_owned();
+                return Err(tr!(
+                    "there are two columns for the same thing: {first:?} and {second:?}",
+                    first,
+                    second
+                ));
             }
         }
         Ok(())

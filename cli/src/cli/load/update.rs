@@ -15,14 +15,14 @@ pub struct UpdateArgs {
     /// Make the ledger say what the file says: status, kind of insurance, area, retirement, termination and death
     #[arg(long)]
     pub update: bool,
-    /// With --update: leave out the persons whom the ledger does not know, or has with another agency
+    /// With --update: leave out the persons whom no agency has enrolled
     #[arg(long, requires = "update")]
     known_only: bool,
     /// With --update: list and count the changes, and send nothing
     #[arg(long, requires = "update", conflicts_with = "check")]
     dry_run: bool,
-    /// With --update: the most deaths, terminations and changes of the kind of insurance that the file may bring
-    /// [default: 1 % of its persons in the ledger, and at least 10]
+    /// With --update: the most persons whose relations the file may end
+    /// [default: 1 % of the agency's persons in the ledger, and at least 10]
     #[arg(long, value_name = "N", requires = "update")]
     max_ended: Option<u64>,
 }
@@ -68,7 +68,7 @@ async fn compare_and_send(
     output: Output,
 ) -> Result<UpdateReport, CliError> {
     let plan = update.compare().await?;
-    let plausible = plan.check_endings(update.book, options.max_ended);
+    let plausible = plan.check_endings(update, options.max_ended).await;
     if options.dry_run {
         let report = update.dry_run(plan, |person| {
             print_person(&person, output);

@@ -85,10 +85,10 @@ async fn the_ledger_follows_the_exports_of_successive_days() {
     let tuesday = "TEST-1,310,320500,正常,否,\nTEST-2,,,,否,\nTEST-3,310,320500,正常,,\nTEST-4,310,320100,正常,,\n\
         TEST-5,310,320500,正常,,\nTEST-6,310,320500,终止,,\nTEST-7,310,320508,正常,,\n";
     let report = secured.update("32", tuesday, KNOWN_ONLY).await.json(3);
-    assert_eq!(counts(&report), [4, 1, 0, 0, 2]);
-    check_reasons(&report, &["revoke_death", "no pooling area 320508"]);
+    assert_eq!(counts(&report), [3, 1, 0, 0, 3]);
+    check_reasons(&report, &["lifts a freeze", "revoke_death", "no pooling area 320508"]);
     assert_eq!(secured.facts("TEST-2").await, "310 320100 Arrears");
-    assert_eq!(secured.facts("TEST-3").await, "310 320500 Normal");
+    assert_eq!(secured.facts("TEST-3").await, "390 320100 Frozen");
     assert_eq!(secured.facts("TEST-4").await, "310 320100 Normal");
     let v1::Account { area, available, .. } = secured.account("TEST-4").await;
     assert_eq!([area, available], ["320100", "9.00"]);
@@ -143,7 +143,7 @@ async fn of_several_rows_for_a_person_the_present_insurance_counts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn persons_of_other_agencies_are_not_taken_and_many_ends_need_consent() {
+async fn moves_are_followed_conflicts_are_listed_and_many_ends_need_consent() {
     let secured = Secured::with_employees(12).await;
     let henan =
         "certno,insurance,area,status\nTEST-41,310,410100,1\nTEST-42,310,410100,2\nTEST-43,310,410100,2\n";
@@ -151,14 +151,19 @@ async fn persons_of_other_agencies_are_not_taken_and_many_ends_need_consent() {
     secured.bind("41", "TEST-42", "TEST-41").await;
     let rows =
         "TEST-41,310,320500,1,,\nTEST-42,310,320500,1,,\nTEST-43,310,320500,2,,\nTEST-44,310,320500,4,,\n";
-    assert_eq!(counts(&secured.update("32", rows, KNOWN_ONLY).await.json(0)), [0, 0, 4, 0, 0]);
-    let report = secured.update("32", &format!("{rows}TEST-1,310,410100,1,,\n"), &[]).await.json(3);
-    assert_eq!(counts(&report), [0, 0, 1, 0, 4]);
-    check_reasons(
-        &report,
-        &["another agency", "another agency", "or is insured elsewhere", "in another province"],
-    );
-    assert_eq!(secured.facts("TEST-42").await, "310 410100 Stopped");
+    secured.update("32", rows, &["--max-ended", "0"]).await.failed(8, "1 persons would lose");
+    let report = secured.update("32", &format!("{rows}TEST-1,310,410100,1,,\n"), KNOWN_ONLY).await.json(3);
+    assert_eq!((counts(&report), &report["changes"]), ([1, 0, 2, 0, 2], &json!({ "arrived": 1 })));
+    check_reasons(&report, &["conflict", "in another province"]);
+    assert_eq!(secured.facts("TEST-42").await, "310 320500 Normal");
+    assert_eq!(secured.facts("TEST-43").await, "310 410100 Stopped");
+
+    // The old province's rows take nobody back, and a death counts even if the arrival was never reported.
+    let report = secured.update("41", "TEST-42,310,410100,2,,\n", KNOWN_ONLY).await.json(0);
+    assert_eq!(counts(&report), [0, 0, 1, 0, 0]);
+    secured.update("32", "TEST-43,390,320500,死亡,,\n", KNOWN_ONLY).await.done("");
+    assert_eq!(secured.facts("TEST-43").await, "390 320500 Deceased");
+    secured.update("41", "TEST-43,310,410100,死亡,,\n", KNOWN_ONLY).await.done("");
 
     // A city makes its other changes before the move, after which it no longer sees the person.
     let rows = "TEST-1,390,320100,欠费,是,\n";
@@ -168,7 +173,7 @@ async fn persons_of_other_agencies_are_not_taken_and_many_ends_need_consent() {
 
     let rows: String = (2..=12).map(|number| format!("TEST-{number},310,320500,死亡,,\n")).collect();
     secured.update("32", &rows, &["--dry-run"]).await.failed(8, "--max-ended 11");
-    secured.update("32", &rows, &[]).await.failed(8, "11 of its 11 persons");
+    secured.update("32", &rows, &[]).await.failed(8, "11 persons would lose");
     assert_eq!(secured.facts("TEST-2").await, "310 320500 Normal");
     let report = secured.update("32", &rows, &["--max-ended", "11"]).await.json(0);
     assert_eq!(report["changes"], json!({ "deceased": 11 }));
@@ -186,11 +191,22 @@ async fn the_export_replaces_what_a_binding_has_said() {
         assert!(secured.person(relative).await.provisional);
     }
 
-    let rows = "TEST-2,390,320500,1,,\nTEST-3,310,320100,欠费,是,\nTEST-4,390,320100,4,,\n";
+    let rows = "TEST-2,390,320500,1,,\nTEST-3,310,320100,欠费,是,\nTEST-4,390,320500,4,,\n";
+    secured.update("32", rows, &["--max-ended", "1"]).await.failed(8, "2 persons would lose");
     let report = secured.update("32", rows, KNOWN_ONLY).await.json(0);
     assert_eq!(report["changes"], json!({ "confirmed": 3, "arrears": 1, "terminated": 1 }));
     assert_eq!(secured.facts("TEST-3").await, "310 320100 Arrears retired");
     assert_eq!(counts(&secured.update("32", rows, KNOWN_ONLY).await.json(0)), [0, 3, 0, 0, 0]);
+
+    // A former insurance replaces nothing, whoever loads it and how.
+    check_reasons(
+        &secured.update("32", "TEST-5,390,320100,4,,\n", &[]).await.json(3),
+        &["another insurance"],
+    );
+    for (who, area) in [("32", "320100"), ("41", "410100")] {
+        let table = format!("certno,insurance,area,status\nTEST-5,390,{area},2\n");
+        check_reasons(&secured.load(who, "persons", "old.csv", table, &[]).await.json(3), &["another area"]);
+    }
 
     // A load without --update is the province's word, too.
     secured.load("32", "persons", "p.csv", "certno,insurance,area\nTEST-5,390,320500\n", &[]).await.done("");
@@ -235,4 +251,37 @@ async fn an_update_that_was_killed_is_finished_by_the_same_command() {
     assert_eq!((last.status(), last.retired, last.area.as_str()), (InsuranceStatus::Arrears, true, "320100"));
     assert_eq!(counts(&cluster.gongji(update).await.json(0)), [0, PERSONS, 0, 0, 0]);
     cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_platforms_daily_changes_need_nobody_unless_a_row_is_ambiguous() {
+    let secured = Secured::with_employees(1_200).await;
+    let load =
+        async |table: &str| secured.load("32", "persons", "day.csv", table.to_owned(), &["--update"]).await;
+    assert_eq!(counts(&secured.update("32", "", KNOWN_ONLY).await.json(0)), [0; 5]);
+
+    let platform = "CERTNO,INSUTYPE,POOLAREA_NO,INSUPLC_ADMDVS,PSN_INSU_STAS,VALI_FLAG,CRTE_TIME\n\
+        TEST-1,390,320500,320505,1,0,\nTEST-2,391,320500,320505,4,1,\nTEST-2,390,320500,320505,0,1,\n\
+        TEST-2,310,320500,320505,4,1,\n";
+    assert_eq!(counts(&load(platform).await.json(0)), [1, 0, 0, 3, 0]);
+    for (table, cause) in [
+        ("certno,insutype,poolarea_no,status\nTEST-1,310,320100,4\n", "another insurance"),
+        ("certno,insutype,poolarea_no,status\nTEST-1,310,320100,2\n", "another insurance"),
+        ("certno,insutype,poolarea_no,status\nTEST-1,310,,4\n", "fill in"),
+        ("certno,insutype,AAB301,status\nTEST-1,310,320100,4\n", "not read: AAB301"),
+        ("certno,insutype,AAB301,status\nTEST-1,310,320100,2\n", "not read: AAB301"),
+        ("certno,insutype,AAB301,status\nTEST-1,390,320100,1\n", "not read: AAB301"),
+    ] {
+        check_reasons(&load(table).await.json(3), &[cause]);
+    }
+    assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
+    load("certno,统筹区,统筹区编码\nTEST-1,1,2\n").await.failed(2, "统筹区编码");
+
+    // The limit is 1 % of the province's 1,199 persons, however few the file has.
+    let ends = |last| {
+        (11..=last).fold("姓名,certno,status\n".to_owned(), |table, n| format!("{table}甲,TEST-{n},4\n"))
+    };
+    load(&ends(22)).await.failed(8, "the limit is 11");
+    assert_eq!(load(&ends(21)).await.json(0)["changes"], json!({ "terminated": 11 }));
+    secured.cluster.node.shutdown().await;
 }

@@ -15,6 +15,8 @@ pub enum ChangeKind {
     Enrolled,
     /// A provisional enrolment is confirmed or corrected.
     Confirmed,
+    /// The insurance replaces one of another agency that is not in force.
+    Arrived,
     InsuredAgain,
     InsuranceChanged,
     Moved,
@@ -35,6 +37,7 @@ impl ChangeKind {
         match self {
             ChangeKind::Enrolled => "enrolled",
             ChangeKind::Confirmed => "confirmed",
+            ChangeKind::Arrived => "arrived",
             ChangeKind::InsuredAgain => "insured_again",
             ChangeKind::InsuranceChanged => "insurance_changed",
             ChangeKind::Moved => "moved",
@@ -55,6 +58,7 @@ impl ChangeKind {
         match self {
             ChangeKind::Enrolled => tr!("new enrolment"),
             ChangeKind::Confirmed => tr!("provisional enrolment replaced"),
+            ChangeKind::Arrived => tr!("move from another agency"),
             ChangeKind::InsuredAgain => tr!("enrolment after a termination"),
             ChangeKind::InsuranceChanged => tr!("other kind of insurance"),
             ChangeKind::Moved => tr!("move to another area"),

@@ -1,14 +1,13 @@
 //! The comparison of a file with the ledger: its rows are sorted by person, and many persons are looked up at a time.
 
-use super::change::ChangedPerson;
+use super::change::{Change, ChangeKind, ChangedPerson};
 use super::plan::{Plan, Planner, Statement, insured_elsewhere, registered_as_dead};
-use super::row::Facts;
+use super::row::{Columns, Facts};
 use super::{RejectedLine, UnknownPersons, Update, UpdatePlan, UpdateTally};
-use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
+use crate::agency::{Agency, MAX_PERSONS_PER_SEARCH, Presence, describe_refusal, optional, run_concurrently};
 use crate::book::cells::PERSON;
 use crate::sorter::{ExternalSorter, SortedRows};
 use client::v1::event::Kind;
-use client::v1::transaction::Call;
 use client::{Outcome, Reason, v1};
 use futures::{StreamExt, TryStreamExt, stream};
 use runtime::CliError;
@@ -41,28 +40,36 @@ enum Round {
 /// The result of looking a person up.
 enum Finding {
     PutOff { current_id: Uuid },
-    Judged { is_known: bool, plan: Result<Plan, String> },
+    Judged { ends_relations: bool, plan: Result<Plan, String> },
 }
 
 pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError> {
     let Update { book, checked, agency, observer, .. } = *update;
     let mut plan = UpdatePlan {
         tally: UpdateTally::default(),
-        known: 0,
+        ended: 0,
         changed: ExternalSorter::beside(&book.path),
         rejected: ExternalSorter::beside(&book.path),
     };
     let (mut lines, areas) = sort_by_person(update, &mut plan)?;
     let pools = pools(agency, areas).await?;
-    let planner = &Planner { scope: &agency.scope, pools, today: wire::format_day(agency.clock.today()) };
+    let columns = Columns::of(&book.rows()?);
+    let planner =
+        &Planner { scope: &agency.scope, columns, pools, today: wire::format_day(agency.clock.today()) };
 
     let mut pass = observer.begin_pass(tr!("comparing with the ledger"), Some(checked.count));
     for round in [Round::FileIds, Round::CurrentIds] {
         let mut sorted = std::mem::replace(&mut lines, ExternalSorter::beside(&book.path)).into_sorted()?;
         let persons = stream::iter(std::iter::from_fn(|| next_person(&mut sorted).transpose()));
-        let lookups = persons.map(|rows| async move {
-            let rows = rows?;
-            Ok::<_, CliError>((look_up(update, planner, &rows, round).await?, rows))
+        let searched = persons.chunks(MAX_PERSONS_PER_SEARCH).then(|persons| async move {
+            let persons = persons.into_iter().collect::<Result<Vec<_>, _>>()?;
+            let ids: Vec<Uuid> = persons.iter().map(|rows| Uuid::from_bytes(rows[0].person)).collect();
+            let presence = agency.presence(&ids).await?;
+            Ok::<_, CliError>(stream::iter(persons.into_iter().zip(presence).map(Ok::<_, CliError>)))
+        });
+        let lookups = searched.try_flatten().map(|searched| async move {
+            let (rows, presence) = searched?;
+            Ok::<_, CliError>((look_up(update, planner, &rows, presence, round).await?, rows))
         });
         let mut findings = pin!(lookups.buffer_unordered(MAX_CONCURRENT_LOOKUPS));
         while let Some((finding, rows)) = findings.try_next().await? {
@@ -71,8 +78,8 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
                     let person = current_id.into_bytes();
                     rows.into_iter().try_for_each(|row| lines.add(PersonLine { person, ..row }))?;
                 }
-                Finding::Judged { is_known, plan: of_person } => {
-                    plan.known += u64::from(is_known);
+                Finding::Judged { ends_relations, plan: of_person } => {
+                    plan.ended += u64::from(ends_relations);
                     plan.add(rows, of_person)?;
                 }
             }
@@ -146,10 +153,11 @@ async fn look_up(
     update: &Update<'_>,
     planner: &Planner<'_>,
     rows: &[PersonLine],
+    presence: Presence,
     round: Round,
 ) -> Result<Finding, CliError> {
     let id = Uuid::from_bytes(rows[0].person);
-    let person = update.agency.person(id).await?;
+    let person = if presence == Presence::NotEnrolled { None } else { update.agency.person(id).await? };
     if let Some(v1::Person { person, former_ids, .. }) = &person
         && round == Round::FileIds
         && !former_ids.is_empty()
@@ -157,8 +165,9 @@ async fn look_up(
     {
         return Ok(Finding::PutOff { current_id });
     }
-    if person.is_none() && update.unknown == UnknownPersons::LeaveOut {
-        return Ok(Finding::Judged { is_known: false, plan: Ok(Plan::LeftOut) });
+    let is_unknown = person.is_none() && matches!(presence, Presence::NotEnrolled | Presence::Untold);
+    if is_unknown && update.unknown == UnknownPersons::LeaveOut {
+        return Ok(Finding::Judged { ends_relations: false, plan: Ok(Plan::LeftOut) });
     }
 
     // A row that cannot be read may be the one that counts, so nothing follows from the others.
@@ -166,30 +175,50 @@ async fn look_up(
         Ok(facts) => Ok(Statement { line: row.line, facts: facts.clone() }),
         Err(_) => Err(tr!("line {} has the same person, and cannot be read", row.line)),
     });
-    let mut plan = statements.collect::<Result<_, _>>().and_then(|rows| planner.plan(rows, person.as_ref()));
-    if person.is_none()
-        && let Ok(Plan::Changes { changes, .. }) = &plan
-        && let Some(reason) = why_not_enrolled(update.agency, changes[0].call(id)).await?
-    {
-        plan = Err(reason);
+    let plan =
+        statements.collect::<Result<_, _>>().and_then(|rows| planner.plan(rows, person.as_ref(), presence));
+    let Ok(Plan::Changes { changes, .. }) = &plan else {
+        return Ok(Finding::Judged { ends_relations: false, plan });
+    };
+
+    let mut ends_relations = changes.iter().any(|change| change.kind().ends_insurance());
+    match changes.first() {
+        Some(Change::Enrol { kind: ChangeKind::Confirmed, insurance, .. }) => {
+            ends_relations |= person.is_some_and(|person| person.insurance() != *insurance);
+        }
+        // The record is another agency's, so only a forecast tells what the enrolment would do.
+        Some(enrolment @ Change::Enrol { kind: ChangeKind::Arrived | ChangeKind::Enrolled, .. })
+            if presence != Presence::NotEnrolled =>
+        {
+            match update.agency.forecast(enrolment.call(id)).await? {
+                Outcome::Done(receipt) => {
+                    ends_relations |= receipt
+                        .events
+                        .iter()
+                        .any(|event| matches!(event.kind, Some(Kind::RelationReleased(_))));
+                }
+                outcome => {
+                    return Ok(Finding::Judged {
+                        ends_relations: false,
+                        plan: plan_after_refusal(&outcome, changes),
+                    });
+                }
+            }
+        }
+        _ => {}
     }
-    let is_known = person.is_some_and(|person| update.agency.scope.contains(&person.area));
-    Ok(Finding::Judged { is_known, plan })
+    Ok(Finding::Judged { ends_relations, plan })
 }
 
-/// The reason against the enrolment of a person whom the ledger does not show, and whom another agency may insure: the
-/// ledger would refuse it, or it would do more than enrol, such as end relations.
-async fn why_not_enrolled(agency: &Agency, enrolment: Call) -> Result<Option<String>, CliError> {
-    let is_enrolment = |event: &v1::Event| matches!(event.kind, Some(Kind::PersonEnrolled(_)));
-    Ok(match agency.forecast(enrolment).await? {
-        Outcome::Done(receipt) if receipt.events.iter().all(is_enrolment) => None,
-        Outcome::Refused(refused) => Some(match refused.reason {
-            Reason::PersonDeceased => registered_as_dead(),
-            Reason::PersonEnrolled | Reason::TransferNeeded => insured_elsewhere(),
-            _ => describe_refusal(&refused),
-        }),
-        _ => Some(insured_elsewhere()),
-    })
+/// What becomes of the rows of a person whom the ledger would not enrol.
+fn plan_after_refusal(outcome: &Outcome, changes: &[Change]) -> Result<Plan, String> {
+    let Outcome::Refused(refused) = outcome else { return Err(insured_elsewhere()) };
+    match refused.reason {
+        Reason::PersonDeceased if changes.contains(&Change::RegisterDeath) => Ok(Plan::LeftOut),
+        Reason::PersonDeceased => Err(registered_as_dead()),
+        Reason::PersonEnrolled => Err(insured_elsewhere()),
+        _ => Err(describe_refusal(refused)),
+    }
 }
 
 impl UpdatePlan {

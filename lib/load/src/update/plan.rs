@@ -1,7 +1,8 @@
 //! Decides what follows from the rows of one person, given the ledger's record. It calls no node.
 
 use super::change::{Change, ChangeKind};
-use super::row::Facts;
+use super::row::{Columns, Facts};
+use crate::agency::Presence;
 use crate::scope::Scope;
 use client::{Insurance, InsuranceStatus as Status, v1};
 use std::collections::HashMap;
@@ -25,6 +26,7 @@ pub(super) enum Plan {
 
 pub(super) struct Planner<'a> {
     pub scope: &'a Scope,
+    pub columns: Columns,
     /// For each registered area of the province that the file names, the area as which it counts after mergers.
     pub pools: HashMap<String, String>,
     /// The present day, as `2026-10-03`.
@@ -34,11 +36,23 @@ pub(super) struct Planner<'a> {
 impl Planner<'_> {
     /// Plans for a person with at least one row. `person` is none if the ledger shows none, which it also does for a
     /// person of another agency. The error is the reason for which all the rows are rejected.
-    pub fn plan(&self, mut rows: Vec<Statement>, person: Option<&v1::Person>) -> Result<Plan, String> {
+    pub fn plan(
+        &self,
+        mut rows: Vec<Statement>,
+        person: Option<&v1::Person>,
+        presence: Presence,
+    ) -> Result<Plan, String> {
         for area in rows.iter_mut().filter_map(|row| row.facts.area.as_mut()) {
             if let Some(pool) = self.pools.get(area) {
                 area.clone_from(pool);
             }
+        }
+
+        let person = person.filter(|person| self.scope.contains(&person.area));
+        let has_ended = |row: &Statement| matches!(row.facts.status, Status::Stopped | Status::Terminated);
+        let is_elsewhere = person.is_none() && matches!(presence, Presence::InForce | Presence::NotInForce);
+        if is_elsewhere && rows.iter().all(has_ended) {
+            return Ok(Plan::LeftOut);
         }
 
         let Statement { line, facts } = current_row(&rows, person)?;
@@ -48,8 +62,8 @@ impl Planner<'_> {
             return Ok(Plan::Changes { line: *line, changes: self.confirmation(facts, person, area)? });
         }
         let changes = match person {
-            Some(person) if self.scope.contains(&person.area) => Some(self.changes(facts, person)?),
-            _ => self.enrolment(facts, person)?,
+            Some(person) => Some(self.changes(facts, person)?),
+            None => self.enrolment(facts, presence)?,
         };
         Ok(changes.map_or(Plan::LeftOut, |changes| Plan::Changes { line: *line, changes }))
     }
@@ -64,10 +78,7 @@ impl Planner<'_> {
     /// The changes that replace what a binding has said about a person.
     fn confirmation(&self, row: &Facts, person: &v1::Person, area: &str) -> Result<Vec<Change>, String> {
         let has_ended = matches!(row.status, Status::Stopped | Status::Terminated);
-        if has_ended && !self.scope.contains(&person.area) {
-            return Err(insured_elsewhere());
-        }
-        if has_ended && row.insurance != person.insurance() {
+        if has_ended && !names_insurance_of(row, person) {
             return Err(ends_other_insurance(person));
         }
         self.check_area(area)?;
@@ -85,30 +96,27 @@ impl Planner<'_> {
     }
 
     /// The changes for a person who is not insured with the agency in the ledger. None if the person is left out.
-    fn enrolment(&self, row: &Facts, person: Option<&v1::Person>) -> Result<Option<Vec<Change>>, String> {
+    fn enrolment(&self, row: &Facts, presence: Presence) -> Result<Option<Vec<Change>>, String> {
         let is_of_other_agency =
             |area: &String| area.starts_with(self.scope.province()) && !self.scope.contains(area);
         if row.area.as_ref().is_some_and(is_of_other_agency) {
             return Ok(None);
         }
-        match (row.status, person) {
-            (Status::Deceased, Some(person)) if person.status() != Status::Deceased => {
-                return Err(tr!(
-                    "the ledger has the person in {}: that agency registers the death",
-                    person.area
-                ));
+        let kind = match (row.status, presence) {
+            (_, Presence::InForce) => return Err(insured_elsewhere()),
+            (Status::Unspecified, Presence::NotInForce) => {
+                return Err(tr!("the ledger has the person with another agency: give the row a status"));
             }
-            (Status::Deceased | Status::Terminated, _) | (Status::Stopped, Some(_)) => return Ok(None),
-            (_, Some(_)) => return Err(insured_elsewhere()),
-            // Two provinces in which the person has stopped would take the person from each other every day.
-            (Status::Stopped, None) => {
+            (_, Presence::NotInForce) => ChangeKind::Arrived,
+            (Status::Deceased | Status::Terminated, _) => return Ok(None),
+            (Status::Stopped, _) => {
                 return Err(tr!(
                     "the insurance is stopped, and the person is not in the ledger or is insured elsewhere: leave such \
                      rows out with --known-only, or enrol the person without --update"
                 ));
             }
-            (_, None) => {}
-        }
+            _ => ChangeKind::Enrolled,
+        };
 
         let Some(area) = row.area.clone().filter(|_| row.insurance != Insurance::Unspecified) else {
             return Err(tr!(
@@ -117,9 +125,12 @@ impl Planner<'_> {
         };
         self.check_area(&area)?;
         let retired = row.retired == Some(true);
-        let mut changes =
-            vec![Change::Enrol { kind: ChangeKind::Enrolled, insurance: row.insurance, area, retired }];
-        changes.extend(status_change(row, Status::Normal));
+        let mut changes = vec![Change::Enrol { kind, insurance: row.insurance, area, retired }];
+        if row.status == Status::Deceased {
+            changes.extend(self.death(row, &v1::Person::default())?);
+        } else {
+            changes.extend(status_change(row, Status::Normal));
+        }
         Ok(Some(changes))
     }
 
@@ -129,7 +140,20 @@ impl Planner<'_> {
             (Status::Deceased, _) => return self.death(row, person),
             (Status::Terminated | Status::Unspecified, Status::Terminated | Status::Deceased) => Vec::new(),
             (_, Status::Deceased) => return Err(registered_as_dead()),
-            (Status::Terminated, _) if names_insurance_of(row, person) => vec![Change::Terminate],
+            (Status::Normal | Status::Arrears | Status::Stopped | Status::Terminated, Status::Frozen) => {
+                return Err(tr!(
+                    "the ledger has frozen the insurance, and only set_insurance_status lifts a freeze"
+                ));
+            }
+            (Status::Terminated, _) if names_insurance_of(row, person) => {
+                self.columns.check_complete(row)?;
+                vec![Change::Terminate]
+            }
+            (Status::Stopped, present)
+                if present != Status::Terminated && !names_insurance_of(row, person) =>
+            {
+                return Err(ends_other_insurance(person));
+            }
             (Status::Terminated, _) => return Err(ends_other_insurance(person)),
             _ => self.insurance_changes(row, person)?,
         };
@@ -159,8 +183,8 @@ impl Planner<'_> {
             if row.insurance == Insurance::Unspecified { person.insurance() } else { row.insurance };
         let is_terminated = status == Status::Terminated;
         if is_terminated || insurance != person.insurance() {
-            if row.status == Status::Stopped && !is_terminated {
-                return Err(ends_other_insurance(person));
+            if !is_terminated {
+                self.columns.check_complete(row)?;
             }
             if row.status == Status::Unspecified && status != Status::Normal {
                 return Err(tr!(
@@ -181,6 +205,9 @@ impl Planner<'_> {
             status = status_after_enrolment(person);
         }
 
+        if row.status == Status::Stopped && status != Status::Stopped {
+            self.columns.check_understood(row)?;
+        }
         changes.extend(status_change(row, status));
         changes.extend(row.retired.filter(|retired| *retired != person.retired).map(Change::SetRetired));
         let destination = row.area.as_ref().unwrap_or(&person.area);
@@ -297,7 +324,7 @@ pub(super) fn registered_as_dead() -> String {
 
 pub(super) fn insured_elsewhere() -> String {
     tr!(
-        "the ledger has the person with another agency, from which an update takes nobody: a move, a transfer or \
-         enrol_person is needed"
+        "conflict: the ledger has an insurance in force with another agency. Load the row again when that has ended, or \
+         let the national agency decide with enrol_person"
     )
 }

@@ -4,7 +4,7 @@ use super::by_number;
 use crate::bindings::parse_day;
 use crate::book::BookRows;
 use crate::book::cells::{PERSON, YES_OR_NO};
-use crate::persons::{INSURANCES, STATUSES, is_retired, parse_area};
+use crate::persons::{INSURANCES, STATUSES, area_column, is_retired, is_void, parse_area};
 use crate::row::ReadRow;
 use client::{Insurance, InsuranceStatus as Status};
 use serde::{Deserialize, Serialize};
@@ -37,6 +37,65 @@ const SUPPLEMENTARY_INSURANCES: &[&str] = &[
     "生育保险",
 ];
 
+/// The two insurances that the resident insurance has replaced.
+const FORMER_INSURANCES: &[&str] = &["380", "391", "新型农村合作医疗", "城镇居民基本医疗保险"];
+/// The status of a record whose insurance has never begun.
+const NOT_INSURED: &[&str] = &["0", "未参保"];
+/// The headings of columns that are not read, and say nothing about an insurance.
+const DESCRIPTIVE_HEADINGS: &[&str] = &[
+    "序号",
+    "姓名",
+    "人员姓名",
+    "name",
+    "psn_name",
+    "性别",
+    "gend",
+    "民族",
+    "naty",
+    "出生日期",
+    "brdy",
+    "备注",
+];
+
+/// What the headings of a file say about a row that lacks its insurance or its area.
+#[derive(Default)]
+pub(super) struct Columns {
+    has_insurance: bool,
+    has_area: bool,
+    unread: Vec<String>,
+}
+
+impl Columns {
+    pub fn of(rows: &BookRows) -> Columns {
+        let mut unread = rows.unknown_headings();
+        unread.retain(|heading| !DESCRIPTIVE_HEADINGS.contains(&heading.to_lowercase().as_str()));
+        Columns { has_insurance: rows.has("insurance"), has_area: rows.has(area_column(rows)), unread }
+    }
+
+    /// Fails if a column that is not read may have what the row lacks.
+    pub fn check_understood(&self, row: &Facts) -> Result<(), String> {
+        if self.unread.is_empty() || row.insurance != Insurance::Unspecified && row.area.is_some() {
+            return Ok(());
+        }
+        Err(tr!(
+            "the row may be about another insurance than the ledger's: it lacks the kind or the area, and these columns are not read: {}",
+            self.unread.join(&tr!(", "))
+        ))
+    }
+
+    /// Also fails if the file tells insurances apart, and this row does not.
+    pub fn check_complete(&self, row: &Facts) -> Result<(), String> {
+        if self.has_insurance && row.insurance == Insurance::Unspecified
+            || self.has_area && row.area.is_none()
+        {
+            return Err(tr!(
+                "the row may be about another insurance than the ledger's: fill in the kind and the area"
+            ));
+        }
+        self.check_understood(row)
+    }
+}
+
 /// The statements of a row about a basic insurance. `Unspecified` and `None` say nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub(super) struct Facts {
@@ -50,15 +109,15 @@ pub(super) struct Facts {
 }
 
 impl Facts {
-    /// Reads the current row. None if it is about a supplementary insurance.
+    /// Reads the current row. None if it is about no insurance that the ledger could have.
     pub fn read(rows: &BookRows) -> Result<Option<Facts>, String> {
-        if SUPPLEMENTARY_INSURANCES.contains(&rows.text("insurance").as_str()) {
+        if is_void(rows)? || is_passed_over(rows) {
             return Ok(None);
         }
         let insurance = if_filled(rows, "insurance", |name| {
             rows.word(name, || tr!("310 for employees, or 390 for residents"), INSURANCES)
         })?;
-        let area = if_filled(rows, "area", |name| {
+        let area = if_filled(rows, area_column(rows), |name| {
             rows.value(name, || tr!("the six digits of a pooling area, such as 320500"), parse_area)
         })?;
         let status = if_filled(rows, "status", |name| {
@@ -86,6 +145,16 @@ impl Facts {
         };
         Ok(Some(Facts { insurance: insurance.unwrap_or_default(), area, status, retired, died_on }))
     }
+}
+
+/// True for a supplementary insurance, one that has never begun, and an abolished one that has ended.
+fn is_passed_over(rows: &BookRows) -> bool {
+    let insurance = rows.text("insurance");
+    let has_ended =
+        || matches!(rows.word("status", String::new, STATUSES), Ok(Status::Stopped | Status::Terminated));
+    SUPPLEMENTARY_INSURANCES.contains(&insurance.as_str())
+        || NOT_INSURED.contains(&rows.text("status").as_str())
+        || FORMER_INSURANCES.contains(&insurance.as_str()) && has_ended()
 }
 
 /// Parses a cell, unless it is empty.
@@ -125,6 +194,10 @@ impl ReadRow for ExportRow {
         &["person", "status"],
         &["certno", "area"],
         &["person", "area"],
+        &["certno", "poolarea_no"],
+        &["person", "poolarea_no"],
+        &["certno", "insuplc_admdvs"],
+        &["person", "insuplc_admdvs"],
         &["certno", "insurance"],
         &["person", "insurance"],
         &["certno", "retired"],
@@ -135,6 +208,7 @@ impl ReadRow for ExportRow {
         &["person", "died_on"],
     ];
     const AMOUNT_COLUMNS: &[&str] = &[];
+    const MAY_BE_EMPTY: bool = true;
 
     fn read(rows: &BookRows) -> Result<ExportRow, String> {
         let person = rows.person(PERSON)?;
