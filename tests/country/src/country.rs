@@ -3,11 +3,13 @@
 use crate::calendar::Clock;
 use crate::deployment::desk::{Clerk, Desk, NATIONAL};
 use crate::deployment::ledger::{Done, Ledger, Role};
+use crate::expected::Refusals;
+use crate::expected::relation::{LateReturn, Relation};
 use crate::money::Fen;
 use crate::parties::bill::Bill;
 use crate::parties::clerks::{self, Ending, SentItem, Team, Work};
 use crate::parties::hospital::{Hospital, Message};
-use crate::parties::people::{Person, Relation, id_of};
+use crate::parties::people::{Person, id_of};
 use crate::parties::province::Province;
 use crate::story::{Story, Subject};
 use rand::RngExt;
@@ -17,7 +19,7 @@ use serde_json::Value;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use time::Date;
 
 pub const DESK_KILLED: &str = "killed: a desk, after a clerk has sent an item";
@@ -36,6 +38,7 @@ pub struct Country {
     pub hospitals: Vec<Hospital>,
     pub people: Vec<Person>,
     pub relations: Vec<Relation>,
+    pub late_returns: Vec<LateReturn>,
     pub bills: Vec<Bill>,
     pub sent_items: Vec<SentItem>,
     /// The numbers of all cards, by the ids that the gateways compute for them.
@@ -48,6 +51,8 @@ pub struct Country {
     pub statements: BTreeMap<(String, &'static str), Fen>,
     /// The family that the last step has concerned.
     pub last_family: Option<usize>,
+    /// Until this moment, gateways may miss the ledger, because nodes were killed.
+    pub disturbed_until: Option<Instant>,
     /// The last number that a message, a bill, a card or a case has got.
     pub serial: Cell<u32>,
 }
@@ -61,36 +66,46 @@ impl Country {
         self.story.tell(self.clock.today(), text);
     }
 
-    /// Sends a transaction that may be refused. Whatever a desk offers, the role's clerks do there.
-    pub async fn ask(&mut self, role: &Role, verb: &str, fields: Value) -> Option<Done> {
-        if let Some(team) = Team::of(role, verb) {
-            return self.ask_at_desk(team, verb, &[fields]).await?.pop();
-        }
-        let result = self.ledger.submit(role, verb, &fields).await;
-        let outcome = result.as_ref().map_or_else(String::as_str, |_| "done");
-        self.tell(format!("{role}: {verb} {fields}: {outcome}"));
+    /// Sends a transaction that only these reasons may prevent. Whatever a desk offers, the role's clerks do there.
+    pub async fn ask(&mut self, role: &Role, verb: &str, fields: Value, refusals: Refusals) -> Option<Done> {
+        let result = if let Some(team) = Team::of(role, verb) {
+            self.ask_at_desk(team, verb, &[fields]).await.map(|mut results| results.remove(0))
+        } else {
+            let result = self.ledger.submit(role, verb, &fields).await;
+            let outcome = result.as_ref().map_or_else(String::as_str, |_| "done");
+            self.tell(format!("{role}: {verb} {fields}: {outcome}"));
+            result
+        };
+        let refusal = result.as_ref().err().map(String::as_str);
+        self.ensure(
+            refusals.explain(refusal),
+            &format!("{verb} has the refusal {refusal:?}, instead of {refusals:?}"),
+        );
         result.ok()
     }
 
     /// Sends a transaction that nothing may prevent, such as the correction of a mistake.
     pub async fn demand(&mut self, role: &Role, verb: &str, fields: Value) -> Done {
-        self.ask(role, verb, fields).await.unwrap_or_else(|| self.fail_on_refusal(verb))
+        self.ask(role, verb, fields, Refusals::default()).await.expect("no refusal is explained")
     }
 
     /// Sends transactions about the clearing of a month as one item. Nothing may prevent them.
     pub async fn demand_together(&mut self, role: &Role, verb: &str, fields: &[Value]) {
         let team = Team::of(role, verb).expect("the desk offers the verb");
-        if !fields.is_empty() && self.ask_at_desk(team, verb, fields).await.is_none() {
-            self.fail_on_refusal(verb);
+        if !fields.is_empty() {
+            let results = self.ask_at_desk(team, verb, fields).await;
+            self.ensure(results.is_ok(), &format!("{verb} must not be refused"));
         }
     }
 
-    fn fail_on_refusal(&self, verb: &str) -> ! {
-        panic!("{verb} must not be refused:\n{}", self.story.about(&self.story.subject))
+    /// Fails with the steps that concern the present subject.
+    #[track_caller]
+    pub fn ensure(&self, holds: bool, fault: &str) {
+        assert!(holds, "{fault}:\n{}", self.story.about(&self.story.subject));
     }
 
-    /// Lets a team send an item, while its desk is killed now and then. Returns none unless all of it was done.
-    async fn ask_at_desk(&mut self, team: Team, verb: &str, fields: &[Value]) -> Option<Vec<Done>> {
+    /// Lets a team send an item, while its desk is killed now and then. The error is the first refusal.
+    async fn ask_at_desk(&mut self, team: Team, verb: &str, fields: &[Value]) -> Result<Vec<Done>, String> {
         self.read_cards(team.maker, fields).await;
         let kill_at = self.chance(DESK_KILL_PROBABILITY).then(|| self.rng.random());
         let desk = self.desk(team.maker);
@@ -99,7 +114,7 @@ impl Country {
         let was_cut_off = desk.broken_requests.get() > 0;
 
         let results = match ending {
-            Ending::Foreseen { reason } => Err(format!("{reason} in the forecast")),
+            Ending::Foreseen { reason } => Err(reason),
             Ending::Sent(item) => {
                 let results = item.results.iter().cloned().map(Done::of).collect();
                 self.sent_items.push(item);
@@ -111,7 +126,7 @@ impl Country {
         };
         let outcome = results.as_ref().map_or_else(String::as_str, |_| "done");
         self.tell(format!("{} at the desk: {verb} {}: {outcome}", team.maker.name(), Value::from(fields)));
-        results.ok()
+        results
     }
 
     fn note_desk_kill(&mut self, was_cut_off: bool) {
@@ -139,6 +154,21 @@ impl Country {
     pub async fn read(&self, role: &Role, path: &str) -> Value {
         let answer = self.ledger.get(role, path).await;
         answer.unwrap_or_else(|error| panic!("{error}\n{}", self.story.about(&self.story.subject)))
+    }
+
+    pub fn is_disturbed(&self) -> bool {
+        self.disturbed_until > Some(Instant::now())
+    }
+
+    /// True while a book has an account that its operator must connect with the owner's former one.
+    pub fn has_new_account(&self) -> bool {
+        let mut systems = self.provinces.iter().filter_map(|province| province.systems.as_ref());
+        systems.any(|systems| systems.book.lock().accounts.values().any(|account| account.former_spent != 0))
+    }
+
+    /// True in the first month, whose policy needs an acceptance, and lets quotas be reduced and expire.
+    pub fn has_first_policy(&self) -> bool {
+        self.clock.today().month() == self.days[0].month()
     }
 
     /// Four digits that nothing else has.
@@ -208,24 +238,33 @@ impl Country {
         Some(chosen)
     }
 
-    /// Chooses a living person.
-    pub fn pick_person(&mut self, fits: impl Fn(&Person) -> bool) -> Option<(usize, Person)> {
-        let fitting = self.people.iter().enumerate().filter(|(_, person)| person.is_alive && fits(person));
+    /// Chooses a living person, whatever the ledger has heard.
+    pub fn pick_living(&mut self, fits: impl Fn(&Country, usize) -> bool) -> Option<(usize, Person)> {
+        let fitting = self
+            .people
+            .iter()
+            .enumerate()
+            .filter(|(index, _)| self.insurance_of(*index).is_some() && fits(self, *index));
         self.pick(fitting.map(|(index, person)| (person.family, (index, person.clone()))).collect())
     }
 
+    /// Chooses somebody for whom the insuring agency can act in the ledger.
+    pub fn pick_person(&mut self, fits: impl Fn(&Person) -> bool) -> Option<(usize, Person)> {
+        self.pick_living(|country, index| country.is_current(index) && fits(&country.people[index]))
+    }
+
     /// Chooses an active relation.
-    pub fn pick_relation(&mut self) -> Option<Relation> {
-        let active = self.relations.iter().filter(|relation| relation.is_active);
-        self.pick(active.map(|relation| (self.people[relation.donor].family, relation.clone())).collect())
+    pub fn pick_relation(&mut self) -> Option<(usize, Relation)> {
+        let active = self.relations.iter().cloned().enumerate().filter(|(_, relation)| relation.is_active);
+        self.pick(active.map(|found| (self.people[found.1.donor].family, found)).collect())
     }
 
     /// Chooses a patient, most often one whom relatives help.
     pub fn pick_patient(&mut self) -> Option<(usize, Person)> {
         if self.chance(0.1) {
-            return self.pick_person(|_| true);
+            return self.pick_living(|_, _| true);
         }
-        let patient = self.pick_relation()?.beneficiary;
+        let patient = self.pick_relation()?.1.beneficiary;
         Some((patient, self.people[patient].clone()))
     }
 
@@ -238,12 +277,5 @@ impl Country {
         let bill = self.pick(fitting.collect())?;
         self.story.subject = self.subject_of(&bill);
         Some(bill)
-    }
-
-    /// Notes that all relations of a person have ended.
-    pub fn end_relations(&mut self, person: usize) {
-        for relation in &mut self.relations {
-            relation.is_active &= relation.donor != person && relation.beneficiary != person;
-        }
     }
 }

@@ -1,9 +1,11 @@
-//! The whole country in one test: months go by, and the books of all parties must agree.
+//! The whole country in one test: months go by, the aid must arrive, and the books of all parties must agree.
 //!
 //! * [`deployment`] runs the real programs, each role with its own certificate: nodes, gateways, bridges and desks.
 //! * [`parties`] are those who use them, each with books of its own: provinces, clerks, platforms, hospitals and people.
 //! * [`steps`] are the things that happen in the [`country`], and [`run`] draws them from a seed.
-//! * [`judge`] compares the parties' books. It never asks for the ledger's audit.
+//! * [`operator`] looks after the bridges, whose books and stores fail.
+//! * [`expected`] derives what each step must bring about: who is insured where, who pays, and why anything is refused.
+//! * [`judge`] compares the parties' books with that, and with one another. It never asks for the ledger's audit.
 //! * [`story`] keeps what has happened, for the report of a failure and for the coverage.
 //! * [`benchmark`] measures how long a settlement takes in the same deployment.
 
@@ -11,8 +13,10 @@ mod benchmark;
 mod calendar;
 mod country;
 mod deployment;
+mod expected;
 mod judge;
 mod money;
+mod operator;
 mod parties;
 mod run;
 mod steps;

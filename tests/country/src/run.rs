@@ -4,16 +4,16 @@ use crate::calendar::{self, Clock};
 use crate::country::Country;
 use crate::deployment::desk::Desk;
 use crate::deployment::processes::{Processes, Victim};
-use crate::judge;
-use crate::steps::{self, STEPS, Step, clearing, founding, ids};
+use crate::steps::{self, STEPS, Step, clearing, exports, founding, ids};
 use crate::story::Counts;
+use crate::{judge, operator};
 use futures::FutureExt;
 use futures::future::join_all;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use std::panic::{AssertUnwindSafe, resume_unwind};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tests::harness;
 use time::Date;
 
@@ -25,6 +25,8 @@ const STEPS_PER_ROUND: usize = 30;
 const COMMON_WEIGHT: u32 = 10;
 /// The share of the steps in the middle of which processes are killed.
 const KILL_PROBABILITY: f64 = 0.06;
+/// The time after a restart of nodes in which gateways may still miss them.
+const RECOVERY_TIME: Duration = Duration::from_secs(5);
 /// The day of the following month on which the last one is cleared. No refund can be undone by then.
 const LAST_DAY: i64 = 10;
 /// The time limit of a seed. It only ends one that hangs.
@@ -41,7 +43,13 @@ struct Run {
 /// The kinds of steps and of trouble that a long run must meet.
 pub fn expected_kinds() -> Vec<String> {
     let kills = Victim::ALL.map(|(victim, _)| kill_kind(victim));
-    STEPS.iter().map(|step| step.name.to_owned()).chain(kills).chain(steps::rare_outcomes()).collect()
+    STEPS
+        .iter()
+        .map(|step| step.name.to_owned())
+        .chain(kills)
+        .chain(operator::MISHAPS.into_iter().chain([operator::NEW_ACCOUNT]).map(String::from))
+        .chain(steps::rare_outcomes())
+        .collect()
 }
 
 fn kill_kind(victim: Victim) -> String {
@@ -105,7 +113,12 @@ impl Run {
 
         self.begin_day(calendar::add_days(first, LAST_DAY)).await;
         clearing::clear(&mut self.country, last_month.expect("a month has passed")).await;
-        judge::compare_books(&self.country).await;
+        // The first round ends the former insurances, and the second begins the present ones.
+        for _ in 0..2 {
+            exports::catch_up(&mut self.country).await;
+        }
+        judge::compare_registers(&self.country);
+        judge::compare_books(&mut self.country).await;
         judge::compare_items(&self.country).await;
         judge::compare_senders(&self.country, &mut self.processes).await;
     }
@@ -116,6 +129,12 @@ impl Run {
         join_all(self.country.desks.iter().map(Desk::restart)).await;
         self.country.days.push(day);
         self.country.story.begin_step();
+        self.country.note_morning();
+        judge::compare_books(&mut self.country).await;
+        if self.country.chance(0.5) {
+            exports::catch_up(&mut self.country).await;
+        }
+        self.country.story.begin_step();
         ids::enrol_true_owners(&mut self.country).await;
         self.country.story.begin_step();
     }
@@ -125,7 +144,7 @@ impl Run {
             for _ in 0..STEPS_PER_ROUND {
                 self.step().await;
             }
-            judge::compare_books(&self.country).await;
+            judge::compare_books(&mut self.country).await;
         }
         judge::compare_days(&self.country, self.country.clock.today()).await;
         judge::compare_items(&self.country).await;
@@ -143,6 +162,10 @@ impl Run {
             processes.kill_and_restart(victim, rng).await;
         };
 
+        let kills_nodes = matches!(victim, Some(Victim::Node | Victim::AllNodes));
+        if kills_nodes {
+            country.disturbed_until = Some(Instant::now() + SEED_TIMEOUT);
+        }
         country.story.begin_step();
         let (happened, ()) = tokio::join!((step.take)(country), kill);
         if happened.is_some() {
@@ -151,6 +174,11 @@ impl Run {
         if let Some(victim) = victim {
             country.tell(format!("during this step, {}", kill_kind(victim)));
             country.story.counts.add(kill_kind(victim));
+        }
+        operator::attend(country, processes).await;
+        if kills_nodes {
+            judge::compare_books(country).await;
+            country.disturbed_until = Some(Instant::now() + RECOVERY_TIME);
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::deployment::ledger::{ANSWER_TIMEOUT, Done, Ledger, Role};
 use crate::money::{Fen, sum, text, yuan};
 use crate::parties::book::Book;
 use crate::parties::hospital::Hospital;
-use crate::parties::people::{Insurance, Person, id_of};
+use crate::parties::people::{Insurance, Person};
 use crate::parties::platform::OUTPATIENT;
 use crate::parties::province::{OwnSystems, Province};
 use crate::steps::founding::{OUTSIDE, SIGNATURES};
@@ -50,6 +50,7 @@ impl Population {
         let provinces = OUTSIDE.map(|(code, areas)| Province {
             code,
             areas,
+            register: Default::default(),
             systems: Some(OwnSystems::new(clock)),
             booked: Default::default(),
         });
@@ -154,7 +155,7 @@ impl Population {
 fn person(family: usize, insurance: Insurance, area: &'static str) -> Person {
     let number = format!("TEST-ID-{}-{family}", insurance.insutype());
     let account_area = (insurance == Insurance::Employee).then_some(area);
-    Person { family, id: id_of(&number), number, insurance, area, account_area, is_alive: true }
+    Person { account_area, ..Person::new(family, number, insurance, area) }
 }
 
 async fn demand(ledger: &Ledger, role: &Role, verb: &str, fields: Value) -> Done {

@@ -44,7 +44,7 @@ impl Client {
 /// when the client has gone, as a real server does.
 pub async fn serve<A, F>(own: &KeyPair, client: Option<&KeyPair>, answer: A) -> String
 where
-    A: Fn(String, Value) -> F + Clone + Send + Sync + 'static,
+    A: Fn(hyper::http::request::Parts, Value) -> F + Clone + Send + Sync + 'static,
     F: Future<Output = Option<Bytes>> + Send + 'static,
 {
     let acceptor = TlsAcceptor::from(Arc::new(server_config(own, client)));
@@ -53,13 +53,13 @@ where
     let service = service_fn(move |request: Request<Incoming>| {
         let answer = answer.clone();
         async move {
-            let path = request.uri().path().to_owned();
-            let body = request.into_body().collect().await.map_err(|_| "the request breaks off")?;
+            let (head, body) = request.into_parts();
+            let body = body.collect().await.map_err(|_| "the request breaks off")?;
             // Health checks have no body.
             let Ok(message) = serde_json::from_slice(&body.to_bytes()) else {
                 return Ok(Response::default());
             };
-            let reply = tokio::spawn(answer(path, message)).await.ok().flatten();
+            let reply = tokio::spawn(answer(head, message)).await.ok().flatten();
             reply.map(|reply| Response::new(Full::new(reply))).ok_or("there is no answer")
         }
     });

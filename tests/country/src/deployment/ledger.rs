@@ -86,6 +86,11 @@ impl Done {
         text(&self.0["request_id"])
     }
 
+    /// Its index and its place in the log.
+    pub fn position(&self) -> (Option<u64>, Option<u64>) {
+        (text(&self.0["index"]).parse().ok(), self.0["place"].as_u64())
+    }
+
     pub fn find(&self, event: &str) -> Option<&Value> {
         items(&self.0["events"]).iter().find_map(|found| found.get(event))
     }

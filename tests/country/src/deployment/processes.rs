@@ -5,19 +5,17 @@ use super::https;
 use super::ledger::{Ledger, Role};
 use super::programs::{Invocation, Service};
 use crate::calendar::Clock;
-use crate::parties::book::{self, Book};
+use crate::parties::book;
 use crate::parties::hospital::{Balancer, Hospital};
 use crate::parties::people::PERSON_KEY;
 use crate::parties::platform;
 use crate::parties::province::{OwnSystems, Province};
 use futures::future::join_all;
-use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::json;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use tests::program;
 
@@ -31,19 +29,12 @@ pub enum Victim {
     AllNodes,
     Gateways,
     Bridges,
-    /// The bridges, which lose their stores, too.
-    BridgesAndStores,
 }
 
 impl Victim {
     /// All victims, each with its weight. Nodes are rare, because an election takes seconds.
-    pub const ALL: [(Victim, u32); 5] = [
-        (Victim::Node, 4),
-        (Victim::AllNodes, 1),
-        (Victim::Gateways, 20),
-        (Victim::Bridges, 10),
-        (Victim::BridgesAndStores, 2),
-    ];
+    pub const ALL: [(Victim, u32); 4] =
+        [(Victim::Node, 4), (Victim::AllNodes, 1), (Victim::Gateways, 20), (Victim::Bridges, 10)];
 }
 
 /// A gateway or a bridge.
@@ -56,7 +47,7 @@ struct Daemon {
 
 enum Kind {
     Gateway(Balancer),
-    Bridge { store: PathBuf, book: Arc<Mutex<Book>> },
+    Bridge { province: &'static str },
 }
 
 impl Daemon {
@@ -167,7 +158,7 @@ impl Processes {
         let bridge = KeyPair::self_signed(&folder.join("bridge"));
         let book = systems.book.clone();
         let url =
-            https::serve(&own, Some(&bridge), move |path, call| book::answer(book.clone(), path, call)).await;
+            https::serve(&own, Some(&bridge), move |head, call| book::answer(book.clone(), head, call)).await;
         let certs = ledger.certificates.folder_of(&format!("bridge/{}", province.code));
         let config = folder.join("bridge.toml");
         let settings = format!(
@@ -176,12 +167,10 @@ impl Processes {
             province.code,
         );
         fs::write(&config, settings).expect("written");
-        let bridge =
-            |command: &str| Invocation::new(program::gongji_bridge(), &[&"--config", &config, &command]);
-        self.take_overs.push(bridge("take-over"));
-        let kind = Kind::Bridge { store: folder.join("store"), book: systems.book.clone() };
+        self.take_overs.push(self.bridge(province.code, &["take-over"]));
+        let kind = Kind::Bridge { province: province.code };
         self.daemons.push(Daemon {
-            invocation: bridge("run"),
+            invocation: self.bridge(province.code, &["run"]),
             log: folder.join("bridge.log"),
             kind,
             running: None,
@@ -249,7 +238,25 @@ impl Processes {
         ]
     }
 
-    async fn start_daemons(&mut self) {
+    /// A command of a province's bridge.
+    pub fn bridge(&self, province: &str, words: &[&str]) -> Invocation {
+        let config = self.folder.join(format!("province-{province}/bridge.toml"));
+        Invocation::new(program::gongji_bridge(), &[&"--config", &config]).and(words)
+    }
+
+    pub fn kill_bridge(&mut self, code: &str) {
+        let is_named =
+            |daemon: &&mut Daemon| matches!(daemon.kind, Kind::Bridge { province } if province == code);
+        self.daemons.iter_mut().filter(is_named).for_each(Daemon::kill);
+    }
+
+    pub fn lose_store(&mut self, province: &str) {
+        self.kill_bridge(province);
+        fs::remove_dir_all(self.folder.join(format!("province-{province}/store")))
+            .expect("the store is removed");
+    }
+
+    pub async fn start_daemons(&mut self) {
         join_all(self.daemons.iter_mut().map(|daemon| daemon.start(&self.clock))).await;
     }
 
@@ -265,16 +272,10 @@ impl Processes {
                 self.cluster.kill_all();
                 self.cluster.start_all().await.expect("the nodes start");
             }
-            Victim::Gateways | Victim::Bridges | Victim::BridgesAndStores => {
+            Victim::Gateways | Victim::Bridges => {
                 for daemon in &mut self.daemons {
                     if matches!(daemon.kind, Kind::Gateway(_)) == (victim == Victim::Gateways) {
                         daemon.kill();
-                    }
-                    // Without its store, a bridge takes a book that has frozen nothing for a new one, and asks for a take-over.
-                    if let (Kind::Bridge { store, book }, Victim::BridgesAndStores) = (&daemon.kind, victim)
-                        && book.lock().accounts.values().any(|account| account.frozen > 0)
-                    {
-                        fs::remove_dir_all(store).expect("the store is removed");
                     }
                 }
                 self.start_daemons().await;

@@ -48,10 +48,15 @@ impl Invocation {
         command
     }
 
+    /// Runs a command to its end.
+    pub async fn finish(&self, clock: &Clock) -> program::CommandOutput {
+        let command = self.command(clock);
+        tokio::task::spawn_blocking(|| program::finish(command, b"")).await.expect("it ends")
+    }
+
     /// Runs a command that must succeed, and returns its output.
     pub async fn run(&self, clock: &Clock) -> String {
-        let command = self.command(clock);
-        let output = tokio::task::spawn_blocking(|| program::finish(command, b"")).await.expect("it ends");
+        let output = self.finish(clock).await;
         assert_eq!(output.code, Some(0), "{:?}: {}{}", self.arguments, output.stdout, output.stderr);
         output.stdout
     }

@@ -4,8 +4,8 @@ use super::Finding;
 use super::readings::Readings;
 use crate::calendar;
 use crate::country::Country;
+use crate::expected::relation::Relation;
 use crate::money::{Fen, fen, items, text, yuan};
-use crate::parties::people::Relation;
 use crate::parties::province::Province;
 use crate::story::Subject;
 use serde_json::Value;
@@ -113,15 +113,15 @@ fn compare_frozen(
 ) -> Option<String> {
     let reading = &readings.people[person];
     let is_here = country.people[person].account_area.is_some_and(|area| province.areas.contains(&area));
-    let (quotas, retained) = if is_here { (reading.quotas, retained) } else { (0, 0) };
+    let (quotas, retained) = if is_here { (country.frozen(person), retained) } else { (0..=0, 0) };
     let (frozen, retained) = match &province.systems {
         Some(systems) => (systems.book.lock().accounts.get(&person)?.frozen, retained),
         None => (fen(&reading.account.as_ref().filter(|_| is_here)?["reserved"]), 0),
     };
-    (!(quotas..=quotas + retained).contains(&frozen)).then(|| {
-        let [frozen, quotas, retained] = [frozen, quotas, retained].map(yuan);
+    (!(*quotas.start()..=quotas.end() + retained).contains(&frozen)).then(|| {
+        let [frozen, retained] = [frozen, retained].map(yuan);
         format!(
-            "{} has frozen {frozen}, for quotas of {quotas} and recent refunds of {retained}",
+            "{} has frozen {frozen}, for quotas of {quotas:?} fen and recent refunds of {retained}",
             province.code
         )
     })

@@ -3,7 +3,7 @@
 use super::Finding;
 use super::readings::Readings;
 use crate::country::Country;
-use crate::money::{Fen, fen, sum, yuan};
+use crate::money::{Fen, fen, items, sum, text, yuan};
 use crate::parties::bill::Bill;
 use crate::parties::rows::Row;
 use crate::story::Subject;
@@ -11,7 +11,12 @@ use crate::story::Subject;
 pub fn compare(country: &Country, readings: &Readings) -> Vec<Finding> {
     let mut findings = Vec::new();
     for bill in &country.bills {
-        let texts = [compare_owed(bill, readings), compare_app(bill, readings), compare_rows(country, bill)];
+        let texts = [
+            compare_owed(bill, readings),
+            compare_app(bill, readings),
+            compare_donors(country, bill, readings),
+            compare_rows(country, bill),
+        ];
         let finding = |text| Finding {
             subject: country.subject_of(bill),
             text: format!("bill {}: {text}", bill.number),
@@ -52,6 +57,18 @@ fn compare_app(bill: &Bill, readings: &Readings) -> Option<String> {
     (shown != told).then(|| {
         format!("the app shows {shown:?} from relatives and the own account, and the payee has {told:?}")
     })
+}
+
+/// Each relation has paid the part that the grants give to it.
+fn compare_donors(country: &Country, bill: &Bill, readings: &Readings) -> Option<String> {
+    let payments =
+        readings.people[bill.patient].payments.iter().filter(|payment| payment["bill"] == bill.number);
+    let legs = payments.flat_map(|payment| items(&payment["legs"]));
+    let paid = legs.map(|leg| (text(&leg["relation"]), fen(&leg["amount"]) - fen(&leg["refunded"])));
+    let due = bill.legs.iter().map(|leg| (&*country.relations[leg.relation].id, leg.amount));
+    let paid: Vec<_> = paid.filter(|(_, amount)| *amount != 0).collect();
+    let due: Vec<_> = due.filter(|(_, amount)| *amount != 0).collect();
+    (paid != due).then(|| format!("the relations {paid:?} have paid, instead of {due:?}"))
 }
 
 fn compare_rows(country: &Country, bill: &Bill) -> Option<String> {

@@ -7,11 +7,13 @@ mod accounts;
 mod bills;
 mod days;
 mod desks;
+mod people;
 mod provinces;
 mod readings;
 mod senders;
 
 pub use desks::compare_items;
+pub use people::compare_registers;
 pub use senders::compare_senders;
 
 use crate::country::Country;
@@ -34,8 +36,11 @@ pub struct Finding {
     text: String,
 }
 
-/// Compares tills, platforms, accounts and what the provinces owe one another.
-pub async fn compare_books(country: &Country) {
+/// Compares persons, quotas, tills, platforms, accounts and what the provinces owe one another.
+pub async fn compare_books(country: &mut Country) {
+    country.story.subject = Subject::default();
+    crate::steps::quotas::read_answers(country).await;
+    let country = &*country;
     until_agreed(country, async || {
         let readings = match Readings::take(country).await {
             Ok(readings) => readings,
@@ -44,7 +49,7 @@ pub async fn compare_books(country: &Country) {
         // Most often, only a bridge is behind, and the readings stay right.
         testbed::poll(BRIDGE_LAG, async || accounts::compare(country, &readings).is_empty().then_some(()))
             .await;
-        let checks = [bills::compare, accounts::compare, provinces::compare];
+        let checks = [people::compare, bills::compare, accounts::compare, provinces::compare];
         checks.into_iter().flat_map(|check| check(country, &readings)).collect()
     })
     .await;

@@ -4,8 +4,8 @@ use super::Finding;
 use crate::calendar;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
-use crate::money::{Fen, fen, items, sum, text};
-use crate::parties::people::Person;
+use crate::money::{Fen, fen, items, text};
+use crate::parties::people::{Person, Status};
 use crate::story::Subject;
 use futures::future::try_join_all;
 use serde_json::Value;
@@ -21,11 +21,13 @@ pub struct Readings {
     pub open_positions: Vec<Fen>,
 }
 
+#[derive(Default)]
 pub struct PersonReading {
+    pub record: Value,
     /// The payments for this person, as the app shows them.
     pub payments: Vec<Value>,
-    /// The unused quotas that this person has given, as the app shows them.
-    pub quotas: Fen,
+    /// The relations in which this person gives.
+    pub relations: Vec<Value>,
     /// The account as its agency reads it, if the ledger keeps it.
     pub account: Option<Value>,
 }
@@ -56,13 +58,17 @@ impl Readings {
 async fn read_person(country: &Country, person: &Person) -> Result<PersonReading, String> {
     let ledger = &country.ledger;
     let path = format!("/v1/persons/{}", person.id);
+    let record = match ledger.get(&person.app(), &path).await {
+        Err(_) if person.status == Status::NotEnrolled => return Ok(PersonReading::default()),
+        found => found?["person"].take(),
+    };
     let payments =
         ledger.get(&person.app(), &format!("{path}/payments?side=SIDE_BENEFICIARY&page_size=1000")).await?;
     let mut reading =
-        PersonReading { payments: items(&payments["payments"]).to_vec(), quotas: 0, account: None };
+        PersonReading { record, payments: items(&payments["payments"]).to_vec(), ..PersonReading::default() };
     let Some(area) = person.account_area else { return Ok(reading) };
     let relations = ledger.get(&person.app(), &format!("{path}/relations?side=SIDE_DONOR")).await?;
-    reading.quotas = sum(&relations["relations"], "unused");
+    reading.relations = items(&relations["relations"]).to_vec();
     if country.province(area).systems.is_none() {
         reading.account = Some(ledger.get(&Role::Agency(area), &path).await?["person"]["account"].take());
     }

@@ -1,5 +1,6 @@
 //! A bill as its payee has booked it: a hospital, or the agency that gets a premium.
 
+use crate::expected::relation::{Leg, Returned};
 use crate::money::Fen;
 
 #[derive(Clone, Debug)]
@@ -19,6 +20,13 @@ pub struct Bill {
     pub payment: Option<String>,
     /// True once the agency has taken the payment back.
     pub is_recovered: bool,
+    /// The code under which a hospital has sent it to the ledger.
+    pub code: String,
+    /// The year of a premium, while it is paid.
+    pub premium_year: Option<i32>,
+    /// What each relation must be paying of it, in the order of deduction.
+    pub legs: Vec<Leg>,
+    pub last_refund: Vec<Returned>,
 }
 
 impl Bill {
@@ -34,12 +42,11 @@ impl Bill {
             had_aid: false,
             payment: None,
             is_recovered: false,
+            code: String::new(),
+            premium_year: None,
+            legs: Vec::new(),
+            last_refund: Vec::new(),
         }
-    }
-
-    pub fn set_aid(&mut self, aid: Fen) {
-        self.aid = aid;
-        self.had_aid |= aid > 0;
     }
 
     pub fn owed(&self) -> Fen {

@@ -7,4 +7,5 @@ pub mod hospital;
 pub mod people;
 pub mod platform;
 pub mod province;
+pub mod register;
 pub mod rows;

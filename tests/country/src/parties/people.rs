@@ -1,7 +1,9 @@
-//! The insured, and the relations between them.
+//! The insured.
 
 use crate::deployment::ledger::Role;
+use crate::money::Fen;
 use gateway::PersonKey;
+use time::Date;
 
 /// The national key for persons' ids.
 pub const PERSON_KEY: &str = "a-made-up-key-for-the-persons-of-this-test";
@@ -33,7 +35,18 @@ impl Insurance {
     }
 }
 
-/// A real person. Everything else names one by the index in the country's list, whatever the ids are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Status {
+    NotEnrolled,
+    Provisional,
+    Normal,
+    Stopped,
+    Terminated,
+    Deceased,
+}
+
+/// A person as the ledger must have him or her, after all that it was told. The provinces' registers are ahead of that.
+/// Everything else names a person by the index in the country's list, whatever the ids are.
 #[derive(Clone, Debug)]
 pub struct Person {
     pub family: usize,
@@ -44,10 +57,47 @@ pub struct Person {
     pub area: &'static str,
     /// The area that keeps the personal account, if there is one.
     pub account_area: Option<&'static str>,
-    pub is_alive: bool,
+    pub status: Status,
+    /// The refusal while the person is suspended or in a transfer.
+    pub barred: Option<&'static str>,
+    /// True while the book cannot freeze all of the person's quotas.
+    pub is_uncovered: bool,
+    /// True if a stranger has had one of the person's ids.
+    pub has_shared_id: bool,
+    /// What the account has paid while the ledger kept it, less the refunds.
+    pub spent_inside: Fen,
+    /// The last day on which money may have come back to the account or to its quotas.
+    pub refunded_on: Option<Date>,
 }
 
 impl Person {
+    pub fn new(family: usize, number: String, insurance: Insurance, area: &'static str) -> Person {
+        Person {
+            family,
+            id: id_of(&number),
+            number,
+            insurance,
+            area,
+            account_area: None,
+            status: Status::NotEnrolled,
+            barred: None,
+            is_uncovered: false,
+            has_shared_id: false,
+            spent_inside: 0,
+            refunded_on: None,
+        }
+    }
+
+    /// The reason for which the ledger pays no bill of this person.
+    pub fn why_no_patient(&self) -> Option<&'static str> {
+        match self.status {
+            Status::NotEnrolled => Some("PERSON_UNKNOWN"),
+            Status::Terminated => Some("INSURANCE_TERMINATED"),
+            Status::Deceased => Some("PERSON_DECEASED"),
+            Status::Provisional | Status::Normal | Status::Stopped => self.barred,
+        }
+    }
+
     pub fn app(&self) -> Role {
         Role::App(self.id.clone())
     }
@@ -55,12 +105,4 @@ impl Person {
     pub fn agency(&self) -> Role {
         Role::Agency(self.area)
     }
-}
-
-#[derive(Clone, Debug)]
-pub struct Relation {
-    pub id: String,
-    pub donor: usize,
-    pub beneficiary: usize,
-    pub is_active: bool,
 }

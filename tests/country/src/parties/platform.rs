@@ -26,6 +26,7 @@ pub const INPATIENT: Treatment = Treatment { settle: "2304", cancel: "2305", cla
 pub const PHARMACY: Treatment = Treatment { settle: "2102", cancel: "2103", class: "41" };
 pub const TREATMENTS: [Treatment; 3] = [OUTPATIENT, INPATIENT, PHARMACY];
 pub const REVERSAL: &str = "2601";
+pub const REFUSAL: &str = "平台拒绝办理";
 
 /// What a platform does with a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -68,7 +69,7 @@ pub async fn answer(platform: Arc<Mutex<Platform>>, message: Value) -> Option<By
             return Some(rows::pack(platform.file(&message["input"]["fsDownloadIn"])).into());
         }
         Conduct::Answers => platform.decide(&message),
-        Conduct::Refuses => Err("平台拒绝办理"),
+        Conduct::Refuses => Err(REFUSAL),
         Conduct::FallsSilentBefore => return None,
         Conduct::FallsSilentAfter => return platform.decide(&message).ok().and(None),
     };

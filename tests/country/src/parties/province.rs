@@ -3,6 +3,7 @@
 use super::book::Book;
 use super::hospital::Balancer;
 use super::platform::Platform;
+use super::register::Register;
 use crate::calendar::Clock;
 use crate::money::Fen;
 use parking_lot::Mutex;
@@ -12,6 +13,7 @@ use std::sync::Arc;
 pub struct Province {
     pub code: &'static str,
     pub areas: [&'static str; 2],
+    pub register: Register,
     /// None if the ledger keeps the accounts.
     pub systems: Option<OwnSystems>,
     /// For each person, what the agencies have booked in the ledger, less what they have taken out. That includes the

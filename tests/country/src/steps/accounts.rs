@@ -5,18 +5,10 @@ use crate::deployment::ledger::Role;
 use crate::money::{Fen, yuan};
 use serde_json::json;
 
-/// Opens an account for a person, if the province of an area has a book without one.
-pub fn open_in_book(country: &Country, index: usize, area: &str) {
-    if let Some(systems) = &country.province(area).systems {
-        systems.book.lock().open(index, &country.people[index].id);
-    }
-}
-
 /// Credits an account wherever it is kept.
 pub async fn credit(country: &mut Country, index: usize, amount: Fen) {
     let person = country.people[index].clone();
     let area = person.account_area.expect("an account");
-    open_in_book(country, index, area);
     if let Some(systems) = &country.province(area).systems {
         systems.book.lock().credit(index, amount);
         return country.tell(format!("the book of {area} credits {} to {}", yuan(amount), person.id));

@@ -1,11 +1,16 @@
 //! Payments whose payees call the ledger themselves: the bills of a hospital without a platform, and premiums.
 
+use super::quotas;
 use crate::country::Country;
 use crate::deployment::ledger::{Done, Role};
-use crate::money::{fen, items, sum, text, yuan};
+use crate::expected::Refusals;
+use crate::expected::relation::{Leg, total};
+use crate::money::{Fen, fen, sum, text, yuan};
 use crate::parties::bill::Bill;
 use crate::parties::people::Insurance;
 use serde_json::{Value, json};
+
+const PREMIUM: Fen = 40_000;
 
 /// Opens a bill on which nothing is owed yet.
 fn new_bill(country: &mut Country, patient: usize, hospital: Option<usize>) -> Bill {
@@ -18,73 +23,130 @@ fn new_bill(country: &mut Country, patient: usize, hospital: Option<usize>) -> B
     bill
 }
 
-/// Books what an answer says about the money of a bill.
+/// Checks that a payment or a hold has taken what the own account and the grants allow, and books it.
+fn book_payment(country: &mut Country, bill: &Bill, fields: &Value, event: &Value) {
+    let share = fen(&fields["amount"]);
+    let own = fen(&event["own"]);
+    let is_quota_first = fields["quota_first"] == true;
+    let legs = country.due_legs(bill.patient, if is_quota_first { share } else { share - own });
+    let for_own = if is_quota_first { share - total(&legs) } else { share };
+    let available = country.available_inside(bill.patient);
+    let due = for_own.min(*available.start())..=for_own.min(*available.end());
+    country.ensure(due.contains(&own), &format!("the own account must pay {due:?} fen of {event}"));
+    book_legs(country, bill, legs, event);
+    book_own(country, bill, own);
+}
+
+fn book_legs(country: &mut Country, bill: &Bill, legs: Vec<Leg>, event: &Value) {
+    country.ensure(
+        sum(&event["legs"], "amount") == total(&legs),
+        &format!("the grants allow {legs:?} for {event}"),
+    );
+    country.note_payment(&bill.number, legs);
+    country.bill_mut(&bill.number).payment = event["payment"].as_str().map(String::from);
+}
+
+fn book_own(country: &mut Country, bill: &Bill, amount: Fen) {
+    country.note_spent(bill.patient, amount);
+    let bill = country.bill_mut(&bill.number);
+    bill.own += amount;
+    let told =
+        format!("{} has {} of aid, and {} of the own account", bill.number, yuan(bill.aid), yuan(bill.own));
+    country.tell(told);
+}
+
+/// Books what an answer says about money that has gone back, or was taken again.
 fn book(country: &mut Country, bill: &Bill, done: &Done) {
-    for (name, sign) in [("settled", 1), ("refunded", -1), ("refund_undone", 1)] {
+    for (name, sign) in [("refunded", -1), ("refund_undone", 1)] {
         let Some(event) = done.find(name) else { continue };
-        let bill = country.bill_mut(&bill.number);
-        bill.set_aid(bill.aid + sign * sum(&event["legs"], "amount"));
-        bill.own += sign * fen(&event["own"]);
-        if name == "settled" {
-            bill.payment = Some(text(&event["payment"]).to_owned());
-        }
-        let told = format!(
-            "{} has {} of aid, and {} of the own account",
-            bill.number,
-            yuan(bill.aid),
-            yuan(bill.own)
-        );
-        country.tell(told);
+        let aid = country.bill_mut(&bill.number).aid + sign * sum(&event["legs"], "amount");
+        country.note_aid(&bill.number, aid);
+        book_own(country, bill, sign * fen(&event["own"]));
     }
 }
 
 /// A patient comes to the hospital. Returns the bill, the hospital's role and the fields of the payment.
-fn visit(country: &mut Country) -> Option<(Bill, Role, Value)> {
-    let (patient, person) = country.pick_patient()?;
+async fn visit(country: &mut Country, patient: usize) -> Option<(Bill, Role, Value)> {
     let hospital = country.hospitals.iter().position(|hospital| hospital.gateways.is_none())?;
     let bill = new_bill(country, patient, Some(hospital));
+    country.bill_mut(&bill.number).code = country.hospitals[hospital].code().to_owned();
+    quotas::read_answers(country).await;
     let fields = json!({
-        "beneficiary": person.id, "amount": yuan(country.amount(200)), "quota_first": country.chance(0.5),
+        "beneficiary": country.people[patient].id, "amount": yuan(country.amount(200)), "quota_first": country.chance(0.5),
         "institution": country.hospitals[hospital].code(), "bill": bill.number, "reference": bill.number,
     });
     Some((bill, country.hospitals[hospital].role(), fields))
 }
 
 pub async fn settle(country: &mut Country) -> Option<()> {
-    let (bill, role, fields) = visit(country)?;
-    let done = country.ask(&role, "settle", fields).await?;
-    book(country, &bill, &done);
+    let (patient, person) = country.pick_patient()?;
+    let (bill, role, fields) = visit(country, patient).await?;
+    let done = country.ask(&role, "settle", fields.clone(), Refusals::of(person.why_no_patient())).await?;
+    book_payment(country, &bill, &fields, done.event("settled"));
     Some(())
 }
 
-/// The hospital holds money, and confirms a part of it or voids the hold. A relation may end in between.
-pub async fn hold(country: &mut Country) -> Option<()> {
-    let (bill, role, fields) = visit(country)?;
-    let amount = yuan(fen(&fields["amount"]) * 3 / 4);
-    let held = country.ask(&role, "authorise_spend", fields).await?;
-    let held = held.event("spend_authorised");
-    if let Some(leg) = items(&held["legs"]).first().filter(|_| country.chance(0.5)) {
-        super::families::release(country, text(&leg["relation"])).await;
+/// Several tills settle for one patient at the same time, at different nodes. The log says which came first.
+pub async fn settle_at_once(country: &mut Country) -> Option<()> {
+    let (_, relation) = country.pick_relation()?;
+    let mut visits = Vec::new();
+    for _ in 0..3 {
+        visits.push(visit(country, relation.beneficiary).await?);
     }
-    let done = if country.chance(0.7) {
-        country.demand(&role, "confirm_spend", json!({"hold": held["hold"], "amount": amount})).await
+    let sent = visits.iter().map(|(_, role, fields)| country.ledger.submit(role, "settle", fields));
+    let results = futures::future::try_join_all(sent).await;
+    country.ensure(results.is_ok(), &format!("a valid bill has the answer {results:?}"));
+    let mut settled: Vec<_> = results.ok()?.into_iter().zip(visits).collect();
+    settled.sort_by_key(|(done, _)| done.position());
+    for (done, (bill, _, fields)) in settled {
+        book_payment(country, &bill, &fields, done.event("settled"));
+    }
+    Some(())
+}
+
+/// The hospital holds money, and confirms a part of it or voids the hold. Another bill comes in between, and a relation
+/// may end.
+pub async fn hold(country: &mut Country) -> Option<()> {
+    let (patient, person) = country.pick_patient()?;
+    let (bill, role, fields) = visit(country, patient).await?;
+    let held =
+        country.ask(&role, "authorise_spend", fields.clone(), Refusals::of(person.why_no_patient())).await?;
+    let held = held.event("spend_authorised");
+    book_payment(country, &bill, &fields, held);
+    let bill = country.bill_mut(&bill.number).clone();
+    super::till::settle_for(country, patient).await;
+    country.story.subject = country.subject_of(&bill);
+    if let Some(leg) = bill.legs.first().filter(|_| country.chance(0.5)) {
+        super::families::release(country, leg.relation).await;
+    }
+
+    let amount = if country.chance(0.7) { fen(&fields["amount"]) * 3 / 4 } else { 0 };
+    if amount > 0 {
+        let done = country
+            .demand(&role, "confirm_spend", json!({"hold": held["hold"], "amount": yuan(amount)}))
+            .await;
+        country.bill_mut(&bill.number).payment = Some(text(&done.event("settled")["payment"]).to_owned());
     } else {
-        country.demand(&role, "void_spend", json!({"hold": held["hold"]})).await
-    };
-    book(country, &bill, &done);
+        country.demand(&role, "void_spend", json!({"hold": held["hold"]})).await;
+    }
+    let before_aid = if fields["quota_first"] == true { 0 } else { bill.own };
+    let aid = (amount - before_aid).clamp(0, bill.aid);
+    country.note_aid(&bill.number, aid);
+    book_own(country, &bill, bill.own.min(amount - aid) - bill.own);
     Some(())
 }
 
 /// Chooses a bill of the hospital on which the ledger owes something.
-fn pick_paid(country: &mut Country) -> Option<(Bill, Role)> {
+async fn pick_paid(country: &mut Country) -> Option<(Bill, Role)> {
     let bill =
         country.pick_bill(|_, bill| bill.hospital.is_some() && bill.payment.is_some() && bill.owed() > 0)?;
+    quotas::read_answers(country).await;
     let role = country.hospitals[bill.hospital?].role();
     Some((bill, role))
 }
 
 pub async fn refund(country: &mut Country) -> Option<()> {
-    let (bill, role) = pick_paid(country)?;
+    let (bill, role) = pick_paid(country).await?;
     let part = country.chance(0.6).then(|| yuan((bill.owed() + 1) / 2));
     let done = country.demand(&role, "refund", json!({"payment": bill.payment, "amount": part})).await;
     book(country, &bill, &done);
@@ -92,7 +154,7 @@ pub async fn refund(country: &mut Country) -> Option<()> {
 }
 
 pub async fn refund_by_mistake(country: &mut Country) -> Option<()> {
-    let (bill, role) = pick_paid(country)?;
+    let (bill, role) = pick_paid(country).await?;
     let done = country.demand(&role, "refund", json!({"payment": bill.payment})).await;
     book(country, &bill, &done);
     take_back(country, &bill, &role, &done).await;
@@ -107,40 +169,67 @@ async fn take_back(country: &mut Country, bill: &Bill, role: &Role, refund: &Don
 }
 
 pub async fn reverse(country: &mut Country) -> Option<()> {
-    let (bill, role) = pick_paid(country)?;
-    let done = country.ask(&role, "reverse_payment", json!({"reference": bill.number})).await?;
+    let (bill, role) = pick_paid(country).await?;
+    let refusals =
+        Refusals::default().certain(role != Role::Institution(bill.code.clone()), "REFERENCE_UNKNOWN");
+    let done = country.ask(&role, "reverse_payment", json!({"reference": bill.number}), refusals).await?;
     book(country, &bill, &done);
     Some(())
 }
 
 pub async fn pay_premium(country: &mut Country) -> Option<()> {
     let (patient, person) = country.pick_person(|person| person.insurance == Insurance::Resident)?;
-    pay_premium_as(country, patient, &person.app()).await
+    pay_premium_as(country, patient, &person.app(), None).await
 }
 
 pub async fn pay_premium_at_counter(country: &mut Country) -> Option<()> {
     let (patient, person) = country.pick_person(|person| person.insurance == Insurance::Resident)?;
-    pay_premium_as(country, patient, &person.agency()).await
+    pay_premium_as(country, patient, &person.agency(), None).await
 }
 
 pub async fn pay_premium_as_donor(country: &mut Country) -> Option<()> {
-    let relation = country.pick_relation()?;
-    pay_premium_as(country, relation.beneficiary, &country.people[relation.donor].app()).await
+    let (index, relation) = country.pick_relation()?;
+    pay_premium_as(country, relation.beneficiary, &country.people[relation.donor].app(), Some(index)).await
 }
 
 /// Pays the premium of this year or the next. Often the payer changes her mind, so that it can be paid again.
-async fn pay_premium_as(country: &mut Country, patient: usize, role: &Role) -> Option<()> {
+/// A donor pays all of it from her `relation`.
+async fn pay_premium_as(
+    country: &mut Country,
+    patient: usize,
+    role: &Role,
+    relation: Option<usize>,
+) -> Option<()> {
     let bill = new_bill(country, patient, None);
+    quotas::read_answers(country).await;
+    let is_for_next_year = country.chance(0.5);
+    let year = country.clock.today().year() + i32::from(is_for_next_year);
     let fields = json!({
-        "year": country.clock.today().year() + i32::from(country.chance(0.5)), "amount": "400.00",
+        "year": year, "amount": yuan(PREMIUM),
         "beneficiary": country.people[patient].id, "premium": "PREMIUM_RESIDENT", "bill": bill.number,
     });
-    let done = country.ask(role, "pay_premium", fields).await?;
-    book(country, &bill, &done);
+    let is_paid = country.bills.iter().any(|bill| bill.patient == patient && bill.premium_year == Some(year));
+    let refusals = Refusals::default()
+        .certain(country.people[patient].insurance == Insurance::Employee, "PREMIUM_NOT_ELIGIBLE")
+        .certain(is_paid, "PREMIUM_PAID")
+        .certain(relation.is_some_and(|index| country.relations[index].unused < PREMIUM), "NOT_COVERED");
+    let done = country.ask(role, "pay_premium", fields.clone(), refusals).await?;
+    match relation {
+        Some(relation) => {
+            book_legs(country, &bill, vec![Leg { relation, amount: PREMIUM }], done.event("settled"))
+        }
+        None => book_payment(country, &bill, &fields, done.event("settled")),
+    }
+
+    let refusals =
+        Refusals::default().certain(matches!(role, Role::App(_)) && !is_for_next_year, "REFUND_TOO_LATE");
     if country.chance(0.4)
-        && let Some(reversed) = country.ask(role, "reverse", json!({"original": done.request_id()})).await
+        && let Some(reversed) =
+            country.ask(role, "reverse", json!({"original": done.request_id()}), refusals).await
     {
         book(country, &bill, &reversed);
+    } else {
+        country.bill_mut(&bill.number).premium_year = Some(year);
     }
     Some(())
 }
@@ -148,6 +237,7 @@ async fn pay_premium_as(country: &mut Country, patient: usize, role: &Role) -> O
 /// The province that was paid takes back a payment of any kind, which it finds by the number of its bill.
 async fn recover_any(country: &mut Country) -> Option<(Bill, Role, Done)> {
     let bill = country.pick_bill(|_, bill| bill.owed() > 0)?;
+    quotas::read_answers(country).await;
     let role = Role::Province(bill.province);
     let payment = match &bill.payment {
         Some(payment) => payment.as_str().into(),
@@ -166,6 +256,7 @@ async fn recover_any(country: &mut Country) -> Option<(Bill, Role, Done)> {
 pub async fn recover(country: &mut Country) -> Option<()> {
     let (bill, ..) = recover_any(country).await?;
     country.bill_mut(&bill.number).is_recovered = true;
+    country.bill_mut(&bill.number).premium_year = None;
     Some(())
 }
 

@@ -1,12 +1,13 @@
 //! The country's parties, and its first two days.
 
-use super::enrolment::{FAMILIES, enrol, new_person, pay_opening_balance};
-use super::families;
+use super::enrolment::{FAMILIES, add_person};
+use super::{exports, families};
 use crate::calendar::{self, Clock};
 use crate::country::Country;
 use crate::deployment::desk::{Desk, NATIONAL};
 use crate::deployment::ledger::{Ledger, Role};
 use crate::deployment::programs::Invocation;
+use crate::expected::grants::LATE_AREAS;
 use crate::parties::hospital::Hospital;
 use crate::parties::people::Insurance;
 use crate::parties::platform::{INPATIENT, OUTPATIENT, PHARMACY};
@@ -34,9 +35,16 @@ const MEMBERS: [Insurance; 4] =
     [Insurance::Employee, Insurance::Employee, Insurance::Resident, Insurance::Resident];
 
 pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> Country {
-    let province = |(code, areas), systems| Province { code, areas, systems, booked: Default::default() };
+    let province = |(code, areas), systems| Province {
+        code,
+        areas,
+        register: Default::default(),
+        systems,
+        booked: Default::default(),
+    };
     let outside = OUTSIDE.into_iter().map(|named| province(named, Some(OwnSystems::new(&clock))));
     let provinces: Vec<Province> = outside.chain([province(INSIDE, None)]).collect();
+    provinces[0].systems.as_ref().expect("a book").book.lock().is_old = true;
 
     let refund_flag = *REFUND_FLAGS.choose(&mut rng).expect("a flag");
     let hospitals = INSTITUTIONS.map(|(code, area)| {
@@ -66,6 +74,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
         hospitals: hospitals.into(),
         people: Vec::new(),
         relations: Vec::new(),
+        late_returns: Vec::new(),
         bills: Vec::new(),
         sent_items: Vec::new(),
         cards: Default::default(),
@@ -73,6 +82,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
         days: Vec::new(),
         statements: Default::default(),
         last_family: None,
+        disturbed_until: None,
         serial: Default::default(),
     }
 }
@@ -94,6 +104,10 @@ pub async fn register(country: &mut Country) {
             .await;
         let paid_in = json!({"province": province, "amount": "1000.00"});
         country.demand(&Role::Province(province), "fund_prepayment", paid_in).await;
+    }
+    for area in LATE_AREAS {
+        let terms = json!({"area": area, "effective": tomorrow, "terms": {"returns_late": true}});
+        country.demand(&Role::Nation, "set_area_terms", terms).await;
     }
     for (province, _) in OUTSIDE {
         let keeping = json!({"province": province, "effective": tomorrow, "outside": true});
@@ -119,18 +133,17 @@ pub async fn register_code(country: &mut Country, hospital: usize, code: &str) {
         .await;
 }
 
-/// Enrols the families, whose members live all over the country, and lets them begin to help each other.
+/// Insures the families, whose members live all over the country, and lets them begin to help each other.
 pub async fn populate(country: &mut Country) {
     for family in 0..FAMILIES {
         country.story.subject.family = Some(family);
         for insurance in MEMBERS {
-            let person = new_person(country, family, insurance);
-            let index = enrol(country, person).await;
-            pay_opening_balance(country, index).await;
+            add_person(country, family, country.card_number(), insurance);
         }
     }
     for _ in 0..FAMILIES * MEMBERS.len() {
         country.story.begin_step();
         families::bind(country).await;
     }
+    exports::catch_up(country).await;
 }

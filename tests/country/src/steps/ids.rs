@@ -1,11 +1,11 @@
 //! People get new ids, for good reasons and by mistake.
 
 use super::enrolment::{self, FAMILIES};
-use super::{accounts, till};
+use super::{quotas, till};
 use crate::country::Country;
 use crate::deployment::ledger::Role;
 use crate::parties::book::Book;
-use crate::parties::people::{Insurance, Person, id_of};
+use crate::parties::people::{Insurance, id_of};
 use parking_lot::MutexGuard;
 use rand::RngExt;
 use serde_json::{Value, json};
@@ -57,10 +57,11 @@ pub async fn mistype_number(country: &mut Country) -> Option<()> {
     Some(())
 }
 
-/// Frees a number. Before that, every book finds an account of the person who loses it, if only an empty one.
+/// Frees a number. Before that, each province that has ever insured the person has an account, as the manual demands.
 async fn free_number(country: &mut Country, index: usize, number: String, fields: Value) {
-    for mut book in books(country) {
-        book.open(index, &country.people[index].id);
+    let insurers = country.provinces.iter().filter(|province| province.register.entries.contains_key(&index));
+    for systems in insurers.filter_map(|province| province.systems.as_ref()) {
+        systems.book.lock().open(index, &country.people[index].id);
     }
     country.demand(&country.people[index].agency(), "free_id", fields).await;
     country.freed_numbers.push(number);
@@ -73,40 +74,36 @@ pub async fn enrol_true_owners(country: &mut Country) {
         for mut book in books(country) {
             book.owners.remove(&id);
         }
-        let owner = Person { number, id, ..stranger(country) };
-        country.story.subject.family = Some(owner.family);
-        let index = enrolment::enrol(country, owner).await;
+        let index = enrol_stranger(country, number).await;
         enrolment::pay_opening_balance(country, index).await;
         country.story.counts.add(TRUE_OWNER_ENROLLED);
     }
 }
 
-fn stranger(country: &mut Country) -> Person {
+async fn enrol_stranger(country: &mut Country, number: String) -> usize {
     let family = country.rng.random_range(0..FAMILIES);
     let insurance = if country.chance(0.7) { Insurance::Employee } else { Insurance::Resident };
-    enrolment::new_person(country, family, insurance)
+    let index = enrolment::add_person(country, family, number, insurance);
+    country.people[index].has_shared_id = true;
+    enrolment::enrol(country, index).await;
+    index
 }
 
 /// The nation joins a person with a stranger who has just been enrolled, and undoes that.
 pub async fn join_strangers(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_person(|_| true)?;
-    let stranger = stranger(country);
-    let mut ids = [person.id, stranger.id.clone()];
-    let account_area = stranger.account_area;
-    let other = enrolment::enrol(country, stranger).await;
-    if let Some(area) = account_area {
-        accounts::open_in_book(country, other, area);
-    }
+    quotas::read_answers(country).await;
+    country.people[index].has_shared_id = true;
+    let other = enrol_stranger(country, country.card_number()).await;
+    let mut ids = [person.id, country.people[other].id.clone()];
     if country.chance(0.5) {
         ids.reverse();
     }
     let fields = json!({"person": ids[0], "new_id": ids[1], "file": country.case_number()});
-    let joined = country.ask(&Role::Nation, "replace_id", fields).await;
-    if joined.is_some() {
-        till::settle_for(country, index).await;
-        let fields = json!({"person": ids[1], "file": country.case_number()});
-        country.demand(&Role::Nation, "undo_join", fields).await;
-    }
+    country.demand(&Role::Nation, "replace_id", fields).await;
+    till::settle_for(country, index).await;
+    let fields = json!({"person": ids[1], "file": country.case_number()});
+    country.demand(&Role::Nation, "undo_join", fields).await;
     enrolment::pay_opening_balance(country, other).await;
-    joined.map(drop)
+    Some(())
 }

@@ -4,6 +4,7 @@ use super::founding::register_code;
 use super::till;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
+use crate::expected::Refusals;
 use crate::parties::rows;
 use crate::story::Subject;
 use rand::RngExt;
@@ -47,8 +48,14 @@ pub async fn name_wrong_successor(country: &mut Country) -> Option<()> {
     register_code(country, index, &code).await;
 
     if let Some(bill) = country.pick_bill(|_, bill| bill.hospital == Some(index) && bill.payment.is_some()) {
-        // The hospital does not book this, so the judge notices if it is done.
-        country.ask(&Role::Institution(other), "refund", json!({"payment": bill.payment})).await;
+        country
+            .ask(
+                &Role::Institution(other),
+                "refund",
+                json!({"payment": bill.payment}),
+                Refusals::of(Some("NOT_PERMITTED")),
+            )
+            .await;
     }
     Some(())
 }

@@ -1,82 +1,104 @@
 //! People move, are suspended, and die.
 
-use super::{accounts, till};
+use super::enrolment::{end_insurance, insure};
+use super::{exports, families, quotas, till};
 use crate::country::Country;
 use crate::deployment::ledger::Role;
+use crate::expected::Refusals;
 use crate::money::{Fen, fen, yuan};
-use crate::parties::people::{Insurance, Person};
+use crate::parties::people::{Insurance, Person, Status};
+use crate::parties::register::Entry;
+use crate::story::Subject;
 use rand::seq::IteratorRandom;
 use serde_json::json;
 
 pub const BALANCE_TRANSFERRED: &str = "a transfer takes a balance from the ledger into a book";
 
 pub async fn move_within_province(country: &mut Country) -> Option<()> {
-    let (index, person) = country.pick_person(|_| true)?;
-    let to = country.province(person.area).areas.into_iter().find(|area| *area != person.area)?;
-    country.ask(&person.agency(), "move_within_province", json!({"person": person.id, "to": to})).await?;
-    let moved = &mut country.people[index];
-    moved.area = to;
-    if person.account_area == Some(person.area) {
-        moved.account_area = Some(to);
+    let (index, _) = country.pick_living(|_, _| true)?;
+    let Entry { insurance, area, .. } = country.insurance_of(index)?;
+    let to = country.province(area).areas.into_iter().find(|other| *other != area)?;
+    insure(country, index, insurance, to);
+    Some(())
+}
+
+/// An area of another province.
+fn area_elsewhere(country: &mut Country, area: &str) -> &'static str {
+    let elsewhere = country.provinces.iter().filter(|province| !province.areas.contains(&area));
+    elsewhere.flat_map(|province| province.areas).choose(&mut country.rng).expect("another province")
+}
+
+/// Somebody is insured in another province, without a transfer.
+pub async fn move_away(country: &mut Country) -> Option<()> {
+    let (index, _) = country.pick_living(|_, _| true)?;
+    let to = area_elsewhere(country, country.insurance_of(index)?.area);
+    let insurance = if country.chance(0.7) { Insurance::Employee } else { Insurance::Resident };
+    change_province(country, index, insurance, to).await?;
+    if insurance == Insurance::Employee && country.chance(0.6) && !country.has_new_account() {
+        families::bind_relative(country, index).await;
     }
     Some(())
 }
 
-/// An employee takes a job in another province. If the transfer is refused or fails, the old insurance goes on.
+/// Somebody takes a job in a province whose book has paid for relatives from a former account.
+pub async fn come_back(country: &mut Country) -> Option<()> {
+    let former_area = |country: &Country, index: usize| {
+        let mut others =
+            country.provinces.iter().filter(|province| province.register.in_force(index).is_none());
+        others.find_map(|province| {
+            let book = province.systems.as_ref()?.book.lock();
+            book.accounts.get(&index).filter(|account| account.spent != 0 && account.frozen == 0)?;
+            Some(province.areas[index % 2])
+        })
+    };
+    let (index, _) = country.pick_living(|country, index| former_area(country, index).is_some())?;
+    change_province(country, index, Insurance::Employee, former_area(country, index)?).await
+}
+
+async fn change_province(
+    country: &mut Country,
+    index: usize,
+    insurance: Insurance,
+    to: &'static str,
+) -> Option<()> {
+    quotas::read_answers(country).await;
+    let from = country.province(country.insurance_of(index)?.area).code;
+    let status = if country.chance(0.5) { Status::Stopped } else { Status::Terminated };
+    end_insurance(country, index, status);
+    if country.chance(0.6) {
+        exports::deliver(country, from).await;
+    }
+    country.story.subject = Subject::family(country.people[index].family);
+    insure(country, index, insurance, to);
+    Some(())
+}
+
+/// An employee takes a job in another province. If the transfer is abandoned or fails, the old insurance goes on.
 pub async fn transfer(country: &mut Country) -> Option<()> {
     let has_account_here = |person: &Person| person.account_area == Some(person.area);
     let (index, person) =
         country.pick_person(|person| person.insurance == Insurance::Employee && has_account_here(person))?;
-    let to = area_elsewhere(country, &person);
+    quotas::read_answers(country).await;
+    let to = area_elsewhere(country, person.area);
     let status = |status: &str| json!({"person": person.id, "status": status});
     country.demand(&person.agency(), "set_insurance_status", status("INSURANCE_STATUS_STOPPED")).await;
+    country.end_relations(index);
     if transfer_account(country, index, to).await.is_none() {
         country.demand(&person.agency(), "set_insurance_status", status("INSURANCE_STATUS_NORMAL")).await;
         return None;
     }
     country.people[index].area = to;
-    accounts::credit(country, index, first_credit(index)).await;
+    end_insurance(country, index, Status::Terminated);
+    insure(country, index, Insurance::Employee, to);
     Some(())
 }
 
-/// The first contribution in a new area. No two persons get the same: a bridge waits while the untouched accounts of two
-/// strangers who have shared an id look alike.
-fn first_credit(person: usize) -> Fen {
-    300_000 + Fen::try_from(person).expect("few persons")
-}
-
-/// An area of another province than that of a person's insurance.
-fn area_elsewhere(country: &mut Country, person: &Person) -> &'static str {
-    let elsewhere = country.provinces.iter().filter(|province| !province.areas.contains(&person.area));
-    elsewhere.flat_map(|province| province.areas).choose(&mut country.rng).expect("another province")
-}
-
-/// An insurance is terminated, and the person is insured in another province without a transfer.
-pub async fn start_anew_elsewhere(country: &mut Country) -> Option<()> {
-    let (index, person) = country.pick_person(|person| person.insurance == Insurance::Employee)?;
-    let to = area_elsewhere(country, &person);
-    let insurance = if country.chance(0.8) { Insurance::Employee } else { Insurance::Resident };
-    let termination = json!({"person": person.id, "reason": "TERMINATION_OTHER"});
-    country.demand(&person.agency(), "terminate_insurance", termination).await;
-    country.end_relations(index);
-    accounts::open_in_book(country, index, to);
-
-    let enrolment = |insurance: Insurance, area| json!({"person": person.id, "insurance": insurance.name(), "area": area});
-    if country.ask(&Role::Agency(to), "enrol_person", enrolment(insurance, to)).await.is_none() {
-        country.demand(&person.agency(), "enrol_person", enrolment(person.insurance, person.area)).await;
-        return None;
-    }
-    let record = country.read(&person.app(), &format!("/v1/persons/{}", person.id)).await;
-    let has_come_along = record["person"]["account"]["area"] == to;
-    let account_area = if has_come_along { Some(to) } else { person.account_area };
-    country.people[index] = Person { insurance, area: to, account_area, ..person };
-    accounts::credit(country, index, first_credit(index)).await;
-    Some(())
-}
-
+/// An account follows its owner, whose relatives go on paying meanwhile.
 pub async fn fetch_left_account(country: &mut Country) -> Option<()> {
     let (index, person) =
         country.pick_person(|person| person.account_area.is_some_and(|area| area != person.area))?;
+    quotas::read_answers(country).await;
+    country.end_given(index);
     transfer_account(country, index, person.area).await
 }
 
@@ -84,24 +106,26 @@ async fn transfer_account(country: &mut Country, index: usize, to: &'static str)
     let person = country.people[index].clone();
     let from = person.account_area?;
     let applied =
-        country.ask(&person.app(), "apply_transfer", json!({"person": person.id, "to": to})).await?;
-    country.end_relations(index);
+        country.demand(&person.app(), "apply_transfer", json!({"person": person.id, "to": to})).await;
     let case = json!({"case": applied.event("transfer_applied")["case"]});
     country.demand(&Role::Agency(to), "accept_transfer", case.clone()).await;
-    let Some(sent) = country.ask(&Role::Agency(from), "send_transfer", case.clone()).await else {
+    till::work_meanwhile(country, Some(index)).await;
+    let refusals = Refusals::default().possible(country.may_retain(index), "MONEY_RETAINED");
+    if country.ask(&Role::Agency(from), "send_transfer", case.clone(), refusals).await.is_none() {
         country.demand(&person.app(), "abandon_transfer", case).await;
         return None;
-    };
-    country.province_mut(from).book(index, -fen(&sent.event("transfer_sent")["amount"]));
+    }
     if country.chance(0.15) {
-        let failed = country.demand(&Role::Agency(to), "fail_transfer", case).await;
-        country.province_mut(from).book(index, fen(&failed.event("transfer_failed")["returned"]));
+        country.demand(&Role::Agency(to), "fail_transfer", case).await;
         return None;
     }
 
-    accounts::open_in_book(country, index, to);
-    let received = country.demand(&Role::Agency(to), "receive_transfer", case.clone()).await;
-    let amount = fen(&received.event("transfer_received")["amount"]);
+    if let Some(systems) = &country.province(to).systems {
+        systems.book.lock().open_in(index, &person.id, to);
+    }
+    country.demand(&Role::Agency(to), "receive_transfer", case.clone()).await;
+    let amount = country.balance_inside(index);
+    country.province_mut(from).book(index, -amount);
     country.province_mut(to).book(index, amount);
     country.demand(&Role::Agency(to), "complete_transfer", case).await;
     country.people[index].account_area = Some(to);
@@ -113,22 +137,25 @@ async fn transfer_account(country: &mut Country, index: usize, to: &'static str)
 
 /// Registers a death, and pays out the estate. Returns what the ledger has paid out.
 async fn register_death(country: &mut Country, index: usize, person: &Person) -> Fen {
+    quotas::read_answers(country).await;
     country.demand(&person.agency(), "register_death", json!({"person": person.id})).await;
     country.end_relations(index);
     let Some(area) = person.account_area.filter(|area| country.province(area).systems.is_none()) else {
         return 0;
     };
     let estate = json!({"person": person.id, "reason": "PAYOUT_REASON_ESTATE"});
-    let paid = country.ask(&Role::Agency(area), "payout", estate).await;
+    let refusals = Refusals::default()
+        .certain(country.balance_inside(index) == 0, "PAYOUT_EXCEEDS_BALANCE")
+        .possible(country.may_retain(index), "PAYOUT_EXCEEDS_BALANCE");
+    let paid = country.ask(&Role::Agency(area), "payout", estate, refusals).await;
     let paid = paid.map_or(0, |paid| fen(&paid.event("paid_out")["amount"]));
     country.province_mut(area).book(index, -paid);
     paid
 }
 
 pub async fn die(country: &mut Country) -> Option<()> {
-    let (index, person) = country.pick_person(|_| true)?;
-    register_death(country, index, &person).await;
-    country.people[index].is_alive = false;
+    let (index, _) = country.pick_living(|_, _| true)?;
+    end_insurance(country, index, Status::Deceased);
     Some(())
 }
 
@@ -151,12 +178,15 @@ pub async fn register_death_by_mistake(country: &mut Country) -> Option<()> {
 
 /// A province suspends a person while the tills go on working.
 pub async fn suspend_for_a_while(country: &mut Country) -> Option<()> {
-    let (_, person) = country.pick_person(|_| true)?;
+    let (index, person) = country.pick_person(|_| true)?;
+    quotas::read_answers(country).await;
     let province = Role::Province(country.province(person.area).code);
     let party = json!({"person": person.id});
     let fields = json!({"party": party, "reason": "SUSPENSION_REASON_OTHER", "file": country.case_number()});
     country.demand(&province, "suspend", fields).await;
+    country.people[index].barred = Some("PERSON_SUSPENDED");
     till::work_meanwhile(country, None).await;
+    country.people[index].barred = None;
     country
         .demand(&province, "lift_suspension", json!({"party": party, "file": country.case_number()}))
         .await;

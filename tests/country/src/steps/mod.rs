@@ -1,20 +1,23 @@
 //! The things that happen. To add one, write a function in a file of this folder, and name it in [`STEPS`].
 //!
 //! A step acts for the parties, and enters in their books only what they are told. It returns none if nothing fits it, or
-//! if the ledger refuses.
+//! if the ledger refuses for a reason that the step has foreseen.
 
 mod accounts;
 pub mod clearing;
 mod direct;
 mod enrolment;
+pub mod exports;
 mod families;
 pub mod founding;
 pub mod ids;
 mod institutions;
 mod lives;
+pub mod quotas;
 mod till;
 
 use crate::country::{Country, DESK_CUT_OFF, DESK_KILLED};
+use crate::expected::grants::RETURNED_LATE;
 use futures::future::LocalBoxFuture;
 
 pub struct Step {
@@ -35,18 +38,19 @@ macro_rules! steps {
 
 /// All steps, each with its weight.
 pub static STEPS: &[Step] = steps![
-    24 families::bind,
+    32 families::bind,
     2 families::bind_newcomer,
-    16 families::part,
-    30 families::set_quota,
-    5 families::reduce_quota,
-    2 families::fund_too_much,
+    10 families::part,
+    30 quotas::set,
+    5 quotas::reduce,
+    2 quotas::fund_too_much,
     50 till::settle,
     36 till::cancel,
     6 till::cancel_by_mistake,
     8 till::reverse_settlement,
     12 till::reverse_cancellation,
     14 direct::settle,
+    3 direct::settle_at_once,
     4 direct::hold,
     6 direct::refund,
     4 direct::refund_by_mistake,
@@ -61,11 +65,14 @@ pub static STEPS: &[Step] = steps![
     2 accounts::credit_by_mistake,
     3 lives::move_within_province,
     4 lives::transfer,
-    2 lives::start_anew_elsewhere,
+    10 lives::move_away,
+    10 lives::come_back,
     2 lives::fetch_left_account,
     1 lives::die,
     2 lives::register_death_by_mistake,
     2 lives::suspend_for_a_while,
+    4 exports::write,
+    12 exports::load_next,
     2 ids::get_new_card,
     1 ids::correct_wrong_number,
     1 ids::mistype_number,
@@ -81,7 +88,13 @@ pub fn rare_outcomes() -> Vec<String> {
         DESK_CUT_OFF,
         DESK_KILLED,
         clearing::PAYMENT_RECALLED,
-        families::EXPIRY_SET,
+        exports::ARRIVED,
+        exports::CONFLICT,
+        exports::REPEATED,
+        families::MOVED_BY_BINDING,
+        RETURNED_LATE,
+        quotas::EXPIRY_SET,
+        quotas::UNCOVERED,
         ids::TRUE_OWNER_ENROLLED,
         lives::BALANCE_TRANSFERRED,
     ];

@@ -1,6 +1,8 @@
 //! A till behind a gateway settles, cancels and reverses, by the rules that `docs/gateway.md` gives to vendors.
 
+use super::quotas;
 use crate::country::Country;
+use crate::expected::relation::total;
 use crate::money::{text, yuan};
 use crate::parties::bill::Bill;
 use crate::parties::hospital::Message;
@@ -63,11 +65,27 @@ pub async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
     country.story.subject = country.subject_of(&bill);
     country.bills.push(bill.clone());
     country.tell(format!("{} comes to {} with the bill {}", person.id, message.code, bill.number));
-    let row = transact(country, &bill, "settlement", message).await?;
+    quotas::read_answers(country).await;
+    transact(country, &bill, "settlement", message).await.map(drop)
+}
+
+/// Checks that a settlement has the aid that the grants allow. Only a gateway that misses the ledger may give none.
+fn check_aid(country: &mut Country, bill: &Bill, row: &Row, answer: &Value) {
+    if row.aid == 0 && country.is_disturbed() && answer["warn_msg"].is_string() {
+        return;
+    }
+    let legs = country.due_legs(bill.patient, row.without_aid().cash);
+    country.ensure(row.aid == total(&legs), &format!("the grants allow {legs:?}, and the till has {row:?}"));
+    country.note_payment(&bill.number, legs);
     if row.aid > 0 {
         country.story.counts.add(AIDED_SETTLEMENT);
     }
-    Some(())
+}
+
+/// Checks that a refusal is the platform's own, unless the gateway may have missed the ledger.
+fn check_refusal(country: &Country, answer: &Value) {
+    let is_platforms = text(&answer["err_msg"]).contains(platform::REFUSAL);
+    country.ensure(is_platforms || country.is_disturbed(), "the gateway has refused a valid message");
 }
 
 pub async fn cancel(country: &mut Country) -> Option<()> {
@@ -84,7 +102,7 @@ pub async fn cancel_by_mistake(country: &mut Country) -> Option<()> {
 }
 
 async fn cancel_any(country: &mut Country) -> Option<(Bill, Row)> {
-    let (bill, row) = pick_last_row(country, |row| row.cancels.is_none())?;
+    let (bill, row) = pick_last_row(country, |row| row.cancels.is_none()).await?;
     let data = json!({"psn_no": row.psn_no, "setl_id": row.setl_id, "mdtrt_id": row.mdtrt_id});
     let code = country.hospitals[bill.hospital?].code();
     let message = country.message(code, treatment(&row).cancel, json!({"data": data}));
@@ -92,12 +110,12 @@ async fn cancel_any(country: &mut Country) -> Option<(Bill, Row)> {
 }
 
 pub async fn reverse_settlement(country: &mut Country) -> Option<()> {
-    let (bill, row) = pick_last_row(country, |row| row.cancels.is_none())?;
+    let (bill, row) = pick_last_row(country, |row| row.cancels.is_none()).await?;
     reverse_row(country, &bill, &row, treatment(&row).settle, &[Conduct::Refuses]).await
 }
 
 pub async fn reverse_cancellation(country: &mut Country) -> Option<()> {
-    let (bill, row) = pick_last_row(country, |row| row.cancels.is_some())?;
+    let (bill, row) = pick_last_row(country, |row| row.cancels.is_some()).await?;
     reverse_row(country, &bill, &row, treatment(&row).cancel, &[Conduct::Refuses]).await
 }
 
@@ -106,13 +124,14 @@ fn treatment(row: &Row) -> Treatment {
 }
 
 /// Chooses a bill by its last row. A hospital leaves a bill alone that its agency has recovered.
-fn pick_last_row(country: &mut Country, fits: fn(&Row) -> bool) -> Option<(Bill, Row)> {
+async fn pick_last_row(country: &mut Country, fits: fn(&Row) -> bool) -> Option<(Bill, Row)> {
     let last_row = |country: &Country, bill: &Bill| {
         country.hospitals[bill.hospital?].rows.iter().rfind(|row| row.bill() == bill.number).cloned()
     };
     let bill = country.pick_bill(|country, bill| {
         !bill.is_recovered && last_row(country, bill).is_some_and(|row| fits(&row))
     })?;
+    quotas::read_answers(country).await;
     last_row(country, &bill).map(|row| (bill, row))
 }
 
@@ -123,10 +142,14 @@ async fn transact(country: &mut Country, bill: &Bill, purpose: &str, message: Me
         return None;
     };
     if answer["infcode"] != 0 {
+        check_refusal(country, &answer);
         return None;
     }
     let cancels = (purpose == "cancellation").then(|| bill.number.clone());
     let row = Row::from_setlinfo(&answer["output"]["setlinfo"], &message.code, cancels);
+    if row.cancels.is_none() {
+        check_aid(country, bill, &row, &answer);
+    }
     change_rows(country, bill, |rows| rows.push(row.clone()));
     Some(row)
 }
@@ -141,6 +164,15 @@ async fn reverse_row(
 ) -> Option<()> {
     let answer = reverse(country, bill, infno, &row.msgid, refusals).await;
     if answer["infcode"] != 0 {
+        if row.cancels.is_none() || country.can_undo(&bill.number) {
+            check_refusal(country, &answer);
+        }
+        // The ledger has undone the refund before the platform was asked, and has made it anew.
+        if row.cancels.is_some() && text(&answer["err_msg"]).contains(platform::REFUSAL) {
+            country.note_aid(&bill.number, -row.aid);
+            country.note_aid(&bill.number, 0);
+            quotas::read_answers(country).await;
+        }
         // The aid of a settlement has gone back before the platform is asked.
         if row.cancels.is_none() && text(&answer["err_msg"]).contains(TAKE_CASH) {
             let in_cash = |rows: &mut Vec<Row>| {
@@ -151,6 +183,7 @@ async fn reverse_row(
         return None;
     }
     change_rows(country, bill, |rows| rows.retain(|other| other != row));
+    quotas::read_answers(country).await;
     Some(())
 }
 
@@ -227,5 +260,5 @@ fn change_rows(country: &mut Country, bill: &Bill, change: impl FnOnce(&mut Vec<
     let rows = &mut country.hospitals[bill.hospital.expect("a hospital")].rows;
     change(rows);
     let aid = rows.iter().filter(|row| row.bill() == bill.number).map(|row| row.aid).sum();
-    country.bill_mut(&bill.number).set_aid(aid);
+    country.note_aid(&bill.number, aid);
 }

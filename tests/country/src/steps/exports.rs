@@ -1,0 +1,165 @@
+//! Each province loads its daily exports with `gongji load`: late, twice, and in any order between the provinces.
+
+use super::{quotas, till};
+use crate::country::Country;
+use crate::deployment::ledger::Role;
+use crate::deployment::programs::Invocation;
+use crate::expected::enrolment::{Verdict, verdict};
+use crate::parties::people::Status;
+use crate::parties::register::Export;
+use crate::story::Subject;
+use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
+use serde_json::Value;
+use std::fs;
+use tests::program;
+
+pub const ARRIVED: &str = "an export moves a person from another province";
+pub const CONFLICT: &str = "an export lists a conflict";
+pub const REPEATED: &str = "an export is loaded twice";
+const HEADINGS: &str = "CERTNO,INSUTYPE,POOLAREA_NO,PSN_INSU_STAS,VALI_FLAG,OPT_TIME\n";
+
+fn codes(country: &Country) -> Vec<&'static str> {
+    country.provinces.iter().map(|province| province.code).collect()
+}
+
+/// A province writes a file, and loads it later.
+pub async fn write(country: &mut Country) -> Option<()> {
+    let code = *codes(country).choose(&mut country.rng)?;
+    let is_whole = country.chance(0.5);
+    country.province_mut(code).register.export(is_whole);
+    Some(())
+}
+
+/// A province loads its oldest file, or the last one again.
+pub async fn load_next(country: &mut Country) -> Option<()> {
+    let code = *codes(country).choose(&mut country.rng)?;
+    if country.chance(0.15) {
+        country.story.counts.add(REPEATED);
+        load(country, code).await;
+    } else {
+        deliver(country, code).await;
+    }
+    Some(())
+}
+
+/// Loads the oldest file of a province. If none waits, that is one of the changes until now.
+pub async fn deliver(country: &mut Country, code: &'static str) {
+    let register = &mut country.province_mut(code).register;
+    if register.outbox.is_empty() {
+        register.export(false);
+    }
+    register.last_loaded = register.outbox.pop_front().expect("a file");
+    load(country, code).await;
+}
+
+/// All provinces drop the files that wait, and load one of everybody.
+pub async fn catch_up(country: &mut Country) {
+    let mut codes = codes(country);
+    codes.shuffle(&mut country.rng);
+    for code in codes {
+        let register = &mut country.province_mut(code).register;
+        register.outbox.clear();
+        register.export(true);
+        deliver(country, code).await;
+    }
+}
+
+pub async fn load_newcomer(country: &mut Country, index: usize) {
+    let entry = country.insurance_of(index).expect("an insurance");
+    let export = Export::from([(index, vec![entry])]);
+    command(country, country.province(entry.area).code, &export).run(&country.clock).await;
+    country.note_arrival(index, entry);
+}
+
+/// Writes a file as the platform does, and returns the command that loads it.
+fn command(country: &Country, code: &'static str, export: &Export) -> Invocation {
+    let mut table = HEADINGS.to_owned();
+    for (person, entries) in export {
+        let number = &country.people[*person].number;
+        for entry in entries {
+            let status = match entry.status {
+                Status::Stopped => "2",
+                Status::Terminated => "4",
+                Status::Deceased => "死亡",
+                _ => "1",
+            };
+            table += &format!("{number},{},{},{status},1,\n", entry.insurance.insutype(), entry.area);
+        }
+        table += &format!("{number},390,{},1,0,\n", entries[0].area);
+    }
+    let file = country.folder.join(format!("export-{code}-{}.csv", country.next_serial()));
+    fs::write(&file, table).expect("written");
+    let certs = country.ledger.certificates.folder_of(&Role::Province(code).name());
+    let key = country.folder.join("province-32/person.key");
+    Invocation::new(
+        program::gongji(),
+        &[&"load", &"persons", &file, &"--certs", &certs, &"--person-key", &key],
+    )
+    .and(&["--update", "-o", "json", "--addr", &country.ledger.addresses.join(",")])
+}
+
+/// Loads a province's current file, while a family that it does not concern pays a bill.
+async fn load(country: &mut Country, code: &'static str) {
+    country.story.subject = Subject::default();
+    quotas::read_answers(country).await;
+    let export = country.province(code).register.last_loaded.clone();
+    let verdicts: Vec<(usize, Verdict)> = export
+        .iter()
+        .map(|(person, rows)| (*person, verdict(&country.people[*person], code, rows)))
+        .collect();
+    let family = |person: usize| country.people[person].family;
+    let is_unconcerned = |patient: &usize| {
+        verdicts
+            .iter()
+            .all(|(person, verdict)| *verdict == Verdict::Nothing || family(*person) != family(*patient))
+    };
+    let patient = country
+        .relations
+        .iter()
+        .map(|relation| relation.beneficiary)
+        .filter(is_unconcerned)
+        .choose(&mut country.rng);
+
+    let command = command(country, code, &export).and(&["--known-only"]);
+    let clock = country.clock.clone();
+    let (output, _) =
+        tokio::join!(command.finish(&clock), async { till::settle_for(country, patient?).await });
+    assert!(matches!(output.code, Some(0 | 3)), "the load of {code}: {output:?}");
+    let report: Value = serde_json::from_str(&output.stdout).expect("a report");
+    let rejects =
+        report["rejects"].as_str().map(|file| fs::read_to_string(file).expect("a file")).unwrap_or_default();
+    for (person, verdict) in verdicts {
+        let rejection = rejects.lines().find(|line| line.contains(&country.people[person].number));
+        follow(country, code, person, verdict, rejection);
+    }
+}
+
+/// Checks what the load has said about a person, and notes what it must have done.
+fn follow(country: &mut Country, code: &str, person: usize, verdict: Verdict, rejection: Option<&str>) {
+    if verdict == Verdict::Nothing && rejection.is_none() {
+        return;
+    }
+    country.story.subject = Subject::family(country.people[person].family);
+    country.tell(format!("{code} loads person {person}: {verdict:?}, rejected: {rejection:?}"));
+    if rejection.is_some() {
+        country.province_mut(code).register.changed.insert(person);
+    }
+    match (verdict, rejection) {
+        (Verdict::Changes(entry), None) => country.note_change(person, entry),
+        (Verdict::Arrives(entry), None) => {
+            country.note_arrival(person, entry);
+            country.story.counts.add(ARRIVED);
+        }
+        (Verdict::Rejected("conflict"), Some(line)) if line.contains("conflict") => {
+            country.story.counts.add(CONFLICT)
+        }
+        (Verdict::Rejected(words), Some(line)) if line.contains(words) => {}
+        (_, line) => {
+            let is_retained = line.is_some_and(|line| line.contains("MONEY_RETAINED"));
+            country.ensure(
+                is_retained && country.may_be_held_back(person),
+                "the load has judged a person wrongly",
+            );
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! Donors and their counters set quotas.
+
+use super::families::app_or_counter;
+use super::{accounts, till};
+use crate::calendar;
+use crate::country::Country;
+use crate::deployment::ledger::{ANSWER_TIMEOUT, Role};
+use crate::expected::Refusals;
+use crate::expected::relation::{Application, Relation};
+use crate::judge;
+use crate::money::{Fen, fen, text, yuan};
+use crate::parties::people::Status;
+use crate::story::Subject;
+use rand::RngExt;
+use serde_json::json;
+use tests::harness::wait_for;
+
+pub const EXPIRY_SET: &str = "a quota gets an expiry";
+pub const UNCOVERED: &str = "a counter funds more than the account has";
+const LOOKED_UP: &str = "a donor looks her quota up, because a refund was undone after a reduction";
+
+/// Chooses a relation whose donor knows her quota.
+pub async fn pick(country: &mut Country) -> Option<(usize, Relation)> {
+    let (index, _) = country.pick_relation()?;
+    read_answers(country).await;
+    Some((index, country.relations[index].clone()))
+}
+
+pub async fn set(country: &mut Country) -> Option<()> {
+    let (index, _) = pick(country).await?;
+    raise(country, index).await
+}
+
+/// Adds quota, now and then more than the account has. The steps of other families go on while an application waits.
+pub async fn raise(country: &mut Country, index: usize) -> Option<()> {
+    let Relation { id, donor, .. } = country.relations[index].clone();
+    let max_yuan = if country.chance(0.05) { 20_000 } else { 700 };
+    let amount = country.amount(max_yuan);
+    let mut fields = json!({"relation": id, "amount": yuan(amount)});
+    let expires = (country.has_first_policy() && country.chance(0.3))
+        .then(|| calendar::add_days(country.clock.today(), country.rng.random_range(1..45)));
+    match expires {
+        Some(day) => fields["expires_at"] = calendar::midnight(day).into(),
+        None => fields["never"] = json!({}),
+    }
+
+    let area = country.people[donor].account_area.expect("a donor has an account");
+    let book = country.province(area).systems.as_ref().map(|systems| systems.book.clone());
+    let available = if book.is_some() { Fen::MAX..=Fen::MAX } else { country.available_inside(donor) };
+    let refusals = Refusals::default()
+        .certain(country.people[donor].status == Status::Stopped, "INSURANCE_STOPPED")
+        .certain(amount > *available.end(), "BALANCE_EXCEEDED")
+        .possible(amount > *available.start(), "BALANCE_EXCEEDED");
+    let role = app_or_counter(country, donor);
+    let done = country.ask(&role, "set_quota", fields, refusals).await?;
+    if expires.is_some() {
+        country.story.counts.add(EXPIRY_SET);
+    }
+    if let Some(book) = book {
+        let id = text(&done.event("application_made")["application"]).to_owned();
+        let may_be_shared = country.people[donor].has_shared_id && book.lock().has_twin(donor);
+        country.relations[index].application = Some(Application { id, amount, expires, area, may_be_shared });
+    } else {
+        country.relations[index].grant(amount, expires);
+    }
+    Some(())
+}
+
+/// The donors of the present family, or of all, wait for the answers to their applications.
+pub async fn read_answers(country: &mut Country) {
+    let subject = country.story.subject.clone();
+    for index in 0..country.relations.len() {
+        let family = country.people[country.relations[index].donor].family;
+        if subject.family.is_none_or(|present| present == family) {
+            country.story.subject = Subject::family(family);
+            read_answer(country, index).await;
+            look_up_if_uncertain(country, index).await;
+        }
+    }
+    country.story.subject = subject;
+}
+
+/// An application must be funded, unless the book has refused it.
+async fn read_answer(country: &mut Country, index: usize) {
+    let Some(application) = country.relations[index].application.take() else { return };
+    let Application { id, amount, expires, area, may_be_shared } = application;
+    let app = country.people[country.relations[index].donor].app();
+    let path = format!("/v1/applications/{id}");
+    let ended = async || {
+        Some(country.read(&app, &path).await["application"].take())
+            .filter(|found| found["state"] != "APPLICATION_STATE_OPEN")
+    };
+    let answer = wait_for(ANSWER_TIMEOUT, format!("the answer to the application {id}"), ended).await;
+    country.tell(format!("the application {id} is {} {}", answer["state"], answer["reason"]));
+    if answer["state"] == "APPLICATION_STATE_FUNDED" {
+        return country.relations[index].grant(amount, expires);
+    }
+    let book = &country.province(area).systems.as_ref().expect("a book").book;
+    let refused = book.lock().declined.get(&format!("gongji:A:{id}")).copied();
+    let reason = refused.or(may_be_shared.then_some("ACCOUNT_BLOCKED"));
+    let is_explained = reason.is_some_and(|reason| text(&answer["reason"]).ends_with(reason));
+    country.ensure(is_explained, "an application has ended without a reason of the book");
+}
+
+async fn look_up_if_uncertain(country: &mut Country, index: usize) {
+    let Relation { id, donor, unused, uncertain: uncertain @ 1.., .. } = country.relations[index].clone()
+    else {
+        return;
+    };
+    let shown =
+        country.read(&country.people[donor].app(), &format!("/v1/relations/{id}")).await["relation"].take();
+    country.ensure(
+        (unused - uncertain..=unused).contains(&fen(&shown["unused"])),
+        "an undone refund has changed a quota wrongly",
+    );
+    let relation = &mut country.relations[index];
+    relation.unused = fen(&shown["unused"]);
+    relation.used = fen(&shown["used"]);
+    relation.uncertain = 0;
+    country.story.counts.add(LOOKED_UP);
+}
+
+pub async fn reduce(country: &mut Country) -> Option<()> {
+    let (index, relation) = pick(country).await?;
+    let amount = country.amount(200);
+    let refusals = Refusals::default()
+        .certain(!country.has_first_policy(), "QUOTA_FINAL")
+        .certain(!relation.is_open(country.clock.today()), "QUOTA_EXPIRED")
+        .certain(amount > relation.unused, "QUOTA_EXCEEDED");
+    let fields = json!({"relation": relation.id, "amount": yuan(amount)});
+    country.ask(&country.people[relation.donor].app(), "reduce_quota", fields, refusals).await?;
+    country.relations[index].reduce(amount);
+    Some(())
+}
+
+/// A counter funds a quota with too large an amount, and takes the excess back. The bridge freezes such money only
+/// afterwards, so the account may not have it, or its owner may be faster.
+pub async fn fund_too_much(country: &mut Country) -> Option<()> {
+    let (index, relation) = pick(country).await?;
+    let donor = country.people[relation.donor].clone();
+    let agency = Role::Agency(donor.account_area?);
+    let book = country.province(donor.account_area?).systems.as_ref()?.book.clone();
+    let meant = country.amount(90);
+    let is_uncovered = country.chance(0.5);
+    let excess = if is_uncovered { 100_000_000 } else { 9 * meant };
+    let fields =
+        json!({"relation": relation.id, "amount": yuan(meant + excess), "reference": country.case_number()});
+    let refusals = Refusals::default()
+        .certain(donor.status == Status::Stopped, "INSURANCE_STOPPED")
+        .certain(!relation.is_open(country.clock.today()), "QUOTA_EXPIRED");
+    country.ask(&agency, "fund_quota", fields, refusals).await?;
+    country.relations[index].grant(meant + excess, relation.expires);
+    if is_uncovered {
+        let path = format!("/v1/persons/{}", donor.id);
+        let is_marked = async || {
+            (country.read(&agency, &path).await["person"]["account"]["uncovered"] == true).then_some(())
+        };
+        wait_for(ANSWER_TIMEOUT, "the mark of an uncovered quota", is_marked).await;
+        country.story.counts.add(UNCOVERED);
+        country.people[relation.donor].is_uncovered = true;
+        till::settle_for(country, relation.beneficiary).await;
+        country.people[relation.donor].is_uncovered = false;
+    } else {
+        book.lock().pay(relation.donor, Fen::MAX);
+        tokio::time::sleep(country.reaction_time()).await;
+    }
+
+    let fields = json!({"relation": relation.id, "amount": yuan(excess), "file": country.case_number()});
+    country.demand(&agency, "recall_import", fields).await;
+    country.relations[index].reduce(excess);
+    // With the next contribution, the quota must pay again.
+    accounts::credit(country, relation.donor, 30 * meant).await;
+    judge::compare_books(country).await;
+    Some(())
+}
