@@ -64,6 +64,7 @@ impl Population {
             refund_flag: None,
             rows: Vec::new(),
             filed_days: Default::default(),
+            is_closed: false,
         };
         let hospitals: Vec<Hospital> = (0..plan.hospitals()).map(hospital).collect();
         let family = |index: usize| {

@@ -72,6 +72,8 @@ pub struct Hospital {
     pub area: &'static str,
     /// Its codes so far. The last one is in use.
     pub codes: Vec<String>,
+    /// True while the ledger has a successor for the code in use, which therefore gets no aid.
+    pub is_closed: bool,
     pub treatments: &'static [Treatment],
     /// None in a province without a platform, whose hospitals call the ledger themselves.
     pub gateways: Option<Balancer>,

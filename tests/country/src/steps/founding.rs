@@ -58,6 +58,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
             refund_flag,
             rows: Vec::new(),
             filed_days: Default::default(),
+            is_closed: false,
         }
     });
     let desk = |office, areas: &[&'static str]| Desk::install(folder, &ledger, &clock, office, areas);

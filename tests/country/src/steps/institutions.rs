@@ -40,7 +40,9 @@ pub async fn name_wrong_successor(country: &mut Country) -> Option<()> {
     country.demand(&province, "register_institution", fields).await;
     let fields = json!({"institution": code, "successor": other, "file": country.case_number()});
     country.demand(&province, "replace_institution", fields).await;
+    country.hospitals[index].is_closed = true;
     till::work_meanwhile(country, None).await;
+    country.hospitals[index].is_closed = false;
     if country.chance(0.5) {
         let fields = json!({"institution": code, "successor": code, "file": country.case_number()});
         country.demand(&province, "replace_institution", fields).await;

@@ -74,7 +74,8 @@ fn check_aid(country: &mut Country, bill: &Bill, row: &Row, answer: &Value) {
     if row.aid == 0 && country.is_disturbed() && answer["warn_msg"].is_string() {
         return;
     }
-    let legs = country.due_legs(bill.patient, row.without_aid().cash);
+    let is_closed = country.hospitals[bill.hospital.expect("a hospital")].is_closed;
+    let legs = country.due_legs(bill.patient, if is_closed { 0 } else { row.without_aid().cash });
     country.ensure(row.aid == total(&legs), &format!("the grants allow {legs:?}, and the till has {row:?}"));
     country.note_payment(&bill.number, legs);
     if row.aid > 0 {
