@@ -67,9 +67,9 @@ async fn a_book_that_has_spent_too_much_differs_although_it_has_frozen_the_right
     populate(cluster, yuan("0.01")).await;
     let jiangsu = cluster.acting_as(Caller::province("32"));
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    cluster.done(jiangsu.debit_available(DAUGHTER, DebitReason::Correction, "TH-1")).await;
     cluster.done(jiangsu.set_account_keeping("32", cluster.now() + Duration::from_secs(30), true)).await;
     cluster.later(Duration::from_secs(60));
-    cluster.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-1")).await;
     let bound = cluster.done(jiangsu.import_relation(DAUGHTER, FATHER, Kinship::Parent, "2025-03-01")).await;
     cluster.done(jiangsu.fund_quota(bound.relation().expect("a relation"), yuan("200.00"), "DJ-1")).await;
     let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;

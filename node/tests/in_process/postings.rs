@@ -18,7 +18,7 @@ use rand::{RngExt, SeedableRng};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-const SEED: u64 = 1;
+const SEED: u64 = 2;
 const ENTRIES: usize = 250;
 const PERSONS: usize = 8;
 const AREAS: [&str; 3] = [SUZHOU, "320100", ZHENGZHOU];

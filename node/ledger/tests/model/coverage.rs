@@ -27,22 +27,25 @@ impl Model {
 
     /// After a transaction, each mark goes to the record that stands for its person, if the province that had the
     /// account still has it. Otherwise it ends.
-    pub(super) fn settle_marks(&mut self, areas_before: &[(Person, Areas)]) -> Vec<Event> {
+    pub(super) fn settle_marks(&mut self, areas_before: &[(Person, Areas)], events: &mut Vec<Event>) {
         let mut marks = vec![];
         for &(id, Areas { account: area, .. }) in areas_before {
             marks.extend(self.insured_mut(id).life.uncovered.take().map(|since| (id, area, since)));
         }
         // A record keeps its own mark before it gets that of another one.
         marks.sort_by_key(|&(id, ..)| self.first_id(id) != id);
-        let mut events = vec![];
         for (id, area, since) in marks {
             let person = self.first_id(id);
             if account_area(self.insured(person)).province() != area.province() {
-                events.push(Event::CoverageSet { person, area: self.counts_as(area), covered: true });
+                // In a binding, the end of the mark belongs to the move of its party.
+                let moved = events.iter().position(|event| *event == Event::EnrolledProvisionally { person });
+                events.insert(
+                    moved.unwrap_or(events.len()),
+                    Event::CoverageSet { person, area: self.counts_as(area), covered: true },
+                );
             } else {
                 self.insured_mut(person).life.uncovered.get_or_insert(since);
             }
         }
-        events
     }
 }

@@ -356,7 +356,7 @@ impl Model {
             Ok(mut events) => {
                 self.name_newcomers(stand_ins);
                 self.apply_mergers();
-                events.extend(self.settle_marks(&areas_before));
+                self.settle_marks(&areas_before, &mut events);
                 events.iter_mut().for_each(|event| self.use_current_ids(event));
                 events.iter().for_each(|event| self.note_grant(position, &transaction.caller, event));
                 self.note_moves(position, areas_before);
