@@ -195,6 +195,11 @@ impl Client {
         Client { endpoints, ..self.clone() }
     }
 
+    /// Returns a client with connections of its own to the first of the addresses. It never fails over.
+    pub fn first_node(&self) -> Result<Client, Error> {
+        Client::of(self.nodes.keyring.clone(), self.nodes.addresses[..1].to_vec())
+    }
+
     /// Returns a client for one node.
     pub(crate) fn for_node(&self, address: &str) -> Result<Client, Error> {
         let address =

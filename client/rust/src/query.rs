@@ -203,6 +203,16 @@ impl Client {
         attempts.await.map_err(RetryError::into_error)
     }
 
+    /// Tells whether relatives may pay a patient's bill. The node answers without the leader, whatever the consistency.
+    pub async fn check_donors(&self, person: impl Into<String>) -> Result<pb::CheckDonorsResponse, Error> {
+        let request = pb::CheckDonorsRequest { person: person.into() };
+        let deadline = Instant::now() + self.settings.deadline;
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
+            Ok(querying(channel).check_donors(self.request(request.clone(), timeout)).await?.into_inner())
+        });
+        attempts.await.map_err(RetryError::into_error)
+    }
+
     /// Returns the outcome that a transaction would have now (预结算), without changing anything. See
     /// [`Call::forecast`](crate::Call::forecast).
     pub async fn forecast(&self, prepared: &Prepared) -> Result<Read<Outcome>, Error> {

@@ -118,6 +118,11 @@ impl Viewer {
             && self.identity.speaks_for(&Caller::Person(person), || None)
     }
 
+    /// True if the app asks for the records of its own user, whom the ledger does not know yet. All her lists are empty.
+    pub(super) fn is_new_user(&self, state: &State, person: Person) -> bool {
+        self.person == Some(person) && self.identity.is_app() && state.find_person(person).is_none()
+    }
+
     /// True if the viewer may see this record.
     pub(super) fn may_see(&self, state: &State, record: impl Visible) -> bool {
         record.parties(state).is_none_or(|parties| self.is_party(state, &parties))

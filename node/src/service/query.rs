@@ -8,6 +8,7 @@ mod accounts;
 mod activity;
 mod clearing;
 mod decisions;
+mod donors;
 mod enrolled;
 mod forecast;
 mod gateway;

@@ -84,6 +84,7 @@ const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Ledger/GetHead", MAY_READ),
     ("/gongji.v1.Query/GetActivity", |name| MAY_READ(name) || MAY_MONITOR(name)),
     ("/gongji.v1.Query/Forecast", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name)),
+    ("/gongji.v1.Query/CheckDonors", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name)),
     ("/gongji.v1.Query/FindEnrolled", IS_AGENCY_OR_STAFF),
     ("/gongji.v1.Query/FindPayment", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetInstitution", MAY_READ_OR_GATEWAY),

@@ -59,6 +59,24 @@ async fn the_app_is_told_to_name_its_person() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_lists_of_a_new_user_are_empty_and_only_for_her() {
+    const NEW_USER: &str = "6f9619ff-8b86-4011-b42d-000000000077";
+    let (scene, mut app, _) = bound().await;
+    for list in
+        ["relations?side=SIDE_BENEFICIARY", "payments?side=SIDE_DONOR", "grants", "bookings", "applications"]
+    {
+        let path = format!("/v2/persons/{NEW_USER}/{list}");
+        assert_eq!(
+            read(app.request("GET", &path, &[("gongji-person", NEW_USER)], "").await).await.0,
+            200,
+            "{list}"
+        );
+        assert_eq!(read(app.request("GET", &path, &[HERS], "").await).await.0, 404, "{list}");
+    }
+    scene.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_application_is_pending_and_earlier_clients_get_what_they_got() {
     let (scene, mut app, relation) = bound().await;
     let transaction = set_quota(&scene, &relation);

@@ -10671,7 +10671,8 @@ pub mod reconcile_request {
         /// Payments to an institution, by its code.
         #[prost(string, tag = "1")]
         Institution(::prost::alloc::string::String),
-        /// Payments to the institutions of an area, and premiums paid to the area, by its six digits.
+        /// Payments to the institutions of an area, and premiums paid to the area, by its six digits. The
+        /// two digits of a province stand for all its areas.
         #[prost(string, tag = "2")]
         Area(::prost::alloc::string::String),
     }
@@ -10800,6 +10801,9 @@ pub struct ReconcileRow {
     /// The case number, if the payee's agency has made this refund (追回), or undoes its own.
     #[prost(string, optional, tag = "18")]
     pub file: ::core::option::Option<::prost::alloc::string::String>,
+    /// The area that owes the money to the institution, or has collected the premium.
+    #[prost(string, tag = "19")]
+    pub area: ::prost::alloc::string::String,
 }
 impl ::prost::Name for ReconcileRow {
     const NAME: &'static str = "ReconcileRow";
@@ -11034,6 +11038,46 @@ impl ::prost::Name for Cancellation {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.Cancellation".into()
+    }
+}
+/// A request to tell whether relatives may pay a patient's bill.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CheckDonorsRequest {
+    /// The patient: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+}
+impl ::prost::Name for CheckDonorsRequest {
+    const NAME: &'static str = "CheckDonorsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.CheckDonorsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.CheckDonorsRequest".into()
+    }
+}
+/// Whether relatives may pay a patient's bill.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CheckDonorsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// False if the patient has no donor, and the ledger has never paid for the patient.
+    #[prost(bool, tag = "2")]
+    pub may_have_aid: bool,
+    /// True if the ledger knows the patient.
+    #[prost(bool, tag = "3")]
+    pub is_enrolled: bool,
+}
+impl ::prost::Name for CheckDonorsResponse {
+    const NAME: &'static str = "CheckDonorsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.CheckDonorsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.CheckDonorsResponse".into()
     }
 }
 /// The kind of an entry with a reference.
@@ -12656,6 +12700,32 @@ pub mod query_client {
                 .insert(GrpcMethod::new("gongji.v1.Query", "FindEnrolled"));
             self.inner.unary(req, path, codec).await
         }
+        /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
+        /// committed, without the leader, and also while it is cut off. Most patients then need no forecast.
+        pub async fn check_donors(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CheckDonorsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CheckDonorsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/CheckDonors",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "CheckDonors"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -13077,6 +13147,17 @@ pub mod query_server {
             request: tonic::Request<super::FindEnrolledRequest>,
         ) -> std::result::Result<
             tonic::Response<super::FindEnrolledResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
+        /// committed, without the leader, and also while it is cut off. Most patients then need no forecast.
+        async fn check_donors(
+            &self,
+            request: tonic::Request<super::CheckDonorsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CheckDonorsResponse>,
             tonic::Status,
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
@@ -14864,6 +14945,49 @@ pub mod query_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = FindEnrolledSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/CheckDonors" => {
+                    #[allow(non_camel_case_types)]
+                    struct CheckDonorsSvc<T: Query>(pub Arc<T>);
+                    impl<T: Query> tonic::server::UnaryService<super::CheckDonorsRequest>
+                    for CheckDonorsSvc<T> {
+                        type Response = super::CheckDonorsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CheckDonorsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::check_donors(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CheckDonorsSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -6,7 +6,7 @@
 
 use crate::command::{Insurance, Invoice, Premium};
 use crate::decision::Skipped;
-use crate::id::{Area, FileNumber, Institution, MedType, PaymentId, Position, RefundId};
+use crate::id::{Area, FileNumber, Institution, MedType, PaymentId, Position, Province, RefundId};
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Stamp};
 use crate::state::{Payee, PaymentRecord, RefundRecord, State};
@@ -21,6 +21,8 @@ pub enum Reconciler {
     Institution(Institution),
     /// An area, with the payments to its institutions and the premiums to itself.
     Area(Area),
+    /// All areas of a province.
+    Province(Province),
 }
 
 /// The clearing type of a payment (`clr_type`). Premiums have numbers of their own.
@@ -127,6 +129,8 @@ pub struct ReconcileRow {
     pub at: Stamp,
     /// The payee.
     pub payee: Payee,
+    /// The payee's area, as the clearing of the row's month has it.
+    pub area: Area,
     /// The group of the row. An undone refund counts as a payment.
     pub group: Group,
     /// The amounts.
@@ -193,7 +197,7 @@ pub fn page(
     let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(limit);
     for (examined, (&PaymentId(position), record)) in (1..).zip(payments) {
         let is_wanted = is_payee(state, reconciler, record, record.at);
-        rows.insert(position, is_wanted.then(|| payment_row(position, record)));
+        rows.insert(position, is_wanted.then(|| payment_row(state, position, record)));
         if examined == limit {
             last_positions.push(position);
         }
@@ -220,11 +224,14 @@ fn is_payee(state: &State, reconciler: Reconciler, record: &PaymentRecord, at: S
             matches!(record.payee, Payee::Institution(institution, _) if institution == reconciler)
         }
         Reconciler::Area(area) => state.effective_area_in(record.area, at.month()) == area,
+        Reconciler::Province(province) => {
+            state.effective_area_in(record.area, at.month()).province() == province
+        }
     }
 }
 
 /// The row of a payment.
-fn payment_row(position: Position, record: &PaymentRecord) -> ReconcileRow {
+fn payment_row(state: &State, position: Position, record: &PaymentRecord) -> ReconcileRow {
     let parts = Parts {
         amount: signed(record.amount),
         own: signed(record.own.amount),
@@ -238,6 +245,7 @@ fn payment_row(position: Position, record: &PaymentRecord) -> ReconcileRow {
         refund: None,
         at: record.at,
         payee: record.payee,
+        area: state.effective_area_in(record.area, record.at.month()),
         group: Group { insurance: record.insurance, clearing, refund: false },
         parts,
         invoice: record.invoice.as_deref().copied(),
@@ -266,6 +274,7 @@ fn refund_row(state: &State, position: Position, record: &RefundRecord) -> Recon
         refund: Some(RefundId(position)),
         at: record.at,
         payee: payment.payee,
+        area: state.effective_area_in(payment.area, record.at.month()),
         group: Group { insurance: payment.insurance, clearing, refund },
         parts,
         invoice: payment.invoice.as_deref().map(Invoice::without_sums),

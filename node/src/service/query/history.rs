@@ -21,6 +21,9 @@ impl QueryCall<'_> {
             return Err(status::bad_field("side", "must be SIDE_DONOR or SIDE_BENEFICIARY"));
         }
         let (state, header) = self.read_state(request.consistency).await?;
+        if self.viewer.is_new_user(&state, person) {
+            return Ok(pb::ListPaymentsResponse { header, ..Default::default() });
+        }
         let person = match self.find_visible_person(&state, person) {
             Err(_) if request.side() == Side::Beneficiary && self.is_gateway() => {
                 let payments = self.payments_for_gateway(&state, person, limit);
@@ -48,6 +51,9 @@ impl QueryCall<'_> {
         let after: Option<Position> = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         let (state, header) = self.read_state(request.consistency).await?;
+        if self.viewer.is_new_user(&state, person) {
+            return Ok(pb::ListGrantsResponse { header, ..Default::default() });
+        }
         let person = self.find_visible_person(&state, person)?;
         let found: Vec<GrantNo> = grants(&state, person, after).take(limit + 1).collect();
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| state.grants.key(last));
@@ -67,6 +73,9 @@ impl QueryCall<'_> {
         let after = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         let (state, header) = self.read_state(request.consistency).await?;
+        if self.viewer.is_new_user(&state, person) {
+            return Ok(pb::ListBookingsResponse { header, ..Default::default() });
+        }
         let found = bookings(&state, self.find_visible_person(&state, person)?, after, limit + 1);
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| last);
         let to_proto = |booking: BookingNo| {
@@ -93,6 +102,9 @@ impl QueryCall<'_> {
         let after = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         let (state, header) = self.read_state(request.consistency).await?;
+        if self.viewer.is_new_user(&state, person) {
+            return Ok(pb::ListApplicationsResponse { header, ..Default::default() });
+        }
         let found = applications(&state, self.find_visible_person(&state, person)?, after, limit + 1);
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| last);
         let applications =

@@ -305,4 +305,12 @@ impl pb::query_server::Query for QueryService {
         let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
         call.find_enrolled(asked.into_inner()).await.map(Response::new)
     }
+
+    async fn check_donors(
+        &self,
+        asked: Request<pb::CheckDonorsRequest>,
+    ) -> Answered<Response<pb::CheckDonorsResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.check_donors(asked.into_inner()).await.map(Response::new)
+    }
 }

@@ -8,7 +8,7 @@ use crate::service::long_answer::{self, AnswerSender, Kind};
 use crate::service::task_status;
 use crate::shared::Shared;
 use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, page};
-use ::ledger::{Day, Position, Stamp};
+use ::ledger::{Caller, Day, Position, Stamp};
 use proto::status;
 use proto::v1::{self as pb, Reason, reconcile_request};
 use std::sync::Arc;
@@ -40,6 +40,9 @@ impl QueryCall<'_> {
             Some(reconcile_request::Who::Institution(code)) => Reconciler::Institution(
                 wire::institution_from_proto("institution", code).map_err(invalid_field)?,
             ),
+            Some(reconcile_request::Who::Area(code)) if code.len() == 2 => {
+                Reconciler::Province(wire::province_from_proto("area", code).map_err(invalid_field)?)
+            }
             Some(reconcile_request::Who::Area(code)) => {
                 Reconciler::Area(wire::area_from_proto("area", code).map_err(invalid_field)?)
             }
@@ -55,6 +58,7 @@ impl QueryCall<'_> {
                     format!("the payments of {} on {}", code.as_str(), request.day)
                 }
                 Reconciler::Area(area) => format!("the payments of {area} on {}", request.day),
+                Reconciler::Province(province) => format!("the payments of {province} on {}", request.day),
             });
         }
         let shared = self.shared.clone();
@@ -67,22 +71,27 @@ impl QueryCall<'_> {
     /// Refuses unknown codes and future dates, because an empty result would hide a typing error.
     fn check_query(&self, who: Reconciler, day: Day) -> Result<(), Status> {
         let reader = self.shared.reader()?;
-        let (is_known, parties, message) = match who {
+        let (is_known, is_party, message) = match who {
             Reconciler::Institution(code) => {
                 let is_known = reader.institutions.find(code).is_some();
                 (
                     is_known,
-                    Parties::institution(code),
+                    self.viewer.is_party(&reader, &Parties::institution(code)),
                     "the institution is not registered, or this certificate may not see its payments",
                 )
             }
             Reconciler::Area(area) => (
                 reader.areas.get(area).is_some(),
-                Parties::area(area),
+                self.viewer.is_party(&reader, &Parties::area(area)),
+                "the area is not registered, or this certificate may not see its payments",
+            ),
+            Reconciler::Province(province) => (
+                reader.provinces.get(province).is_some(),
+                self.viewer.reads_for(&reader, &Caller::Province(province)),
                 "the area is not registered, or this certificate may not see its payments",
             ),
         };
-        if !is_known || !self.viewer.is_party(&reader, &parties) {
+        if !is_known || !is_party {
             return Err(not_found(message));
         }
         if reader.time().max(self.shared.clock.now()) < day.start() {

@@ -67,7 +67,7 @@ impl QueryCall<'_> {
         let person = match self.find_visible_person(&state, person) {
             Ok(person) => person,
             // A person who is missing cannot be a donor, so the list is empty. So it is for a hidden one.
-            Err(_) if request.side() == Side::Donor => {
+            Err(_) if request.side() == Side::Donor || self.viewer.is_new_user(&state, person) => {
                 return Ok(pb::ListRelationsResponse { header, ..Default::default() });
             }
             Err(status) => return Err(status),

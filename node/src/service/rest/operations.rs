@@ -24,7 +24,7 @@ const TAGS: &[Tag] = &[
         name: "Persons",
         description: "The records of a person: relatives, quotas, applications and history.",
         operations: "GetPerson GetBalances GetSpendable ListRelations GetRelation ListApplications GetApplication \
-            ListGrants ListPayments ListBookings GetOffer GetCase FindEnrolled",
+            ListGrants ListPayments ListBookings GetOffer GetCase FindEnrolled CheckDonors",
     },
     Tag {
         name: "Payments",

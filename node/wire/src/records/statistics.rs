@@ -71,6 +71,7 @@ pub fn reconcile_row_to_proto(row: &ReconcileRow) -> pb::ReconcileRow {
         parts: Some(parts_to_proto(&row.parts)),
         skipped: skipped_to_proto(&row.skipped),
         file: row.file.map(format_file),
+        area: row.area.to_string(),
         ..Default::default()
     }
     .with_invoice(row.invoice.as_ref())
