@@ -12,12 +12,14 @@ use crate::show::{self, Output};
 use client::trust::Purpose;
 use compare::{Comparison, ComparisonResult, DayRow, Parts, RowTotals, TheirRows};
 use ledger::Month;
-use node::wire::{format_day, format_month};
+use node::wire::format_month;
 use proto::v1;
 use proto::v1::query_client::QueryClient;
 use spreadsheet::read_file;
 use spreadsheet::text;
 use spreadsheet::yuan;
+use statement::read::days_of;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use tonic::Status;
 use tonic::transport::Channel;
@@ -80,12 +82,6 @@ fn day(text: &str) -> Result<String, String> {
     text::parse_day(text).ok_or_else(|| tr!("write a day such as 2026-10-03, or a month behind --month"))
 }
 
-/// The days of a month, such as `2026-10-03`.
-fn days_of(month: Month) -> Vec<String> {
-    let days = std::iter::successors(Some(month.start().day()), |day| Some(day.next()));
-    days.take_while(|day| day.month() == month).map(format_day).collect()
-}
-
 pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
     use v1::reconcile_request::Who;
     let read = |file| TheirRows::from_reader(file, args.max_rows);
@@ -96,10 +92,11 @@ pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
     };
     let node = connect(&args.nodes, Purpose::Read).await?;
     let lists_rows = args.rows || args.reference.is_some();
+    let is_area = matches!(who, Who::Area(_));
     let request = v1::ReconcileRequest {
         who: Some(who),
         day: String::new(),
-        totals_only: theirs.is_none() && !lists_rows,
+        totals_only: theirs.is_none() && !lists_rows && !is_area,
         consistency: None,
     };
     let mut reconciliation = Reconciliation {
@@ -108,6 +105,7 @@ pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
         days: args.month.map(|_| Vec::new()),
         reference: args.reference,
         rows: lists_rows.then(Vec::new),
+        institutions: is_area.then(BTreeMap::new),
         ..Reconciliation::default()
     };
     let mut comparison = theirs
@@ -140,6 +138,8 @@ struct Reconciliation {
     header: v1::ReplyHeader,
     is_over: bool,
     totals: Vec<v1::ReconcileTotal>,
+    /// The net totals of an area by the codes of its institutions. None for an institution.
+    institutions: Option<BTreeMap<String, RowTotals>>,
     compared: Option<ComparisonResult>,
     /// The rows to list. None if there are only totals.
     rows: Option<Vec<v1::ReconcileRow>>,
@@ -168,6 +168,11 @@ impl Reconciliation {
         while let Some(page) = stream.message().await.map_err(&call_error)? {
             self.header = page.header.unwrap_or_default();
             for row in page.rows {
+                if let Some(institutions) = self.institutions.as_mut().filter(|_| !row.institution.is_empty())
+                {
+                    let parts = row.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
+                    institutions.entry(row.institution.clone()).or_default().add(1, parts);
+                }
                 if let Some(rows) = &mut self.rows {
                     if self
                         .reference

@@ -93,18 +93,18 @@ async fn a_month_is_stated_closed_and_compared() {
             let report = ["statement", "build", "2026-10", "--province", province, "--out", &out];
             let report = gongji_json(&cluster, &report, 0).await;
             assert!(report["agrees"] == true && report["movements"] == "4", "{report}");
-            assert_eq!(report["checks"].as_array().map(Vec::len), Some(10), "{report}");
+            assert_eq!(report["checks"].as_array().map(Vec::len), Some(11), "{report}");
             assert_eq!(report["state_digest"].as_str().map(str::len), Some(64), "{report}");
             assert_eq!(report["state_digest_index"], report["read_to_index"], "{report}");
         }
-        let ends = ["-summary.csv", "-provinces.csv", "-details.csv", "-check.csv", ".xlsx"];
+        let ends = ["-summary.csv", "-provinces.csv", "-details.csv", "-check.csv", "-payees.csv", ".xlsx"];
         for name in ends.map(|end| format!("gongji-2026-10-{province}{end}")) {
             let read = |copy| fs::read(dir.path().join(format!("{province}{copy}/{name}"))).expect(&name);
             assert!(read("") == read("again"), "{name} has other bytes");
         }
     }
     let built = cluster.gongji([&build[..], &[&folder("32")]].concat()).await;
-    built.done("payable 147.00 元").done("4 movements").done("10 of 10 checks agree");
+    built.done("payable 147.00 元").done("4 movements").done("11 of 11 checks agree");
 
     // Their receivable is our payable; until somebody changes a fen.
     let both = ["statement", "diff", &folder("32"), &folder("41")];

@@ -36,6 +36,7 @@ pub mod read;
 pub mod summary;
 
 mod forms;
+mod payees;
 pub mod words;
 mod workbook;
 
@@ -127,6 +128,9 @@ impl StatementWriter {
         let mut provinces = write_csv(&dir, &data, &summary::provinces(&data, &pairs))?;
         files.push(provinces.finish()?);
         files.push(details.finish()?);
+        let mut payees =
+            payees::sheet(&data, &totals).map(|sheet| write_csv(&dir, &data, &sheet)).transpose()?;
+        files.extend(payees.as_mut().map(Draft::finish).transpose()?);
 
         // The check page lists the hashes of the files before it.
         let items = check::items(&data, &pairs, &totals, &files);
@@ -139,12 +143,14 @@ impl StatementWriter {
         } else {
             workbook::Details::Rows(Box::new(reopen(&details)?))
         };
-        let mut workbook = write_workbook(&dir, &data, &pairs, check_sheet, detail_rows)?;
+        let mut workbook = write_workbook(&dir, &data, &pairs, &totals, check_sheet, detail_rows)?;
         files.push(workbook.finish()?);
 
+        // Programs may find a file by its place in the list, so the newest kind comes last.
+        files.sort_by_key(|file| payees.as_ref().is_some_and(|payees| payees.name == file.name));
         let manifest = format!(".{}.sha256", data.file_stem());
-        let moved_aside =
-            files::publish(&dir, &manifest, vec![summary, provinces, check, details, workbook])?;
+        let drafts = payees.into_iter().chain([summary, provinces, check, details, workbook]).collect();
+        let moved_aside = files::publish(&dir, &manifest, drafts)?;
 
         let mut across = CrossBorder::default();
         let mut inside = 0;
@@ -185,6 +191,7 @@ fn write_workbook(
     dir: &Path,
     data: &StatementData,
     pairs: &[AreaPair],
+    totals: &MovementTotals,
     check: Sheet,
     details: workbook::Details<File>,
 ) -> Result<Draft, CliError> {
@@ -197,6 +204,7 @@ fn write_workbook(
         before_details.push(forms::lines(data, pairs));
         after_details.push(forms::order(data, pairs));
     }
+    after_details.extend(payees::form(data, totals));
 
     catch_workbook_errors(&dir.join(&draft.name), || {
         workbook::write(&mut draft, dir, data, &before_details, details, &after_details)

@@ -178,7 +178,7 @@ test('both sides download their files, which agree with their pages after the ad
   const order = await download(finance, '下载付款单'), archive = await download(finance, '下载全部文件');
   assert.deepEqual([order.name, archive.name], [`${stem}-order.xlsx`, `${stem}.zip`]);
   const files = unzip(archive.content);
-  const ends = ['-check.csv', '-details.csv', '-provinces.csv', '-summary.csv', '.xlsx'];
+  const ends = ['-check.csv', '-details.csv', '-payees.csv', '-provinces.csv', '-summary.csv', '.xlsx'];
   assert.deepEqual([...files.keys()].sort(), ends.map(end => stem + end));
   const sheets = sheetsOf(/** @type {Buffer} */ (files.get(`${stem}.xlsx`)));
   assert.deepEqual(sheetsOf(order.content), { 付款单: sheets['付款单'] });

@@ -8,6 +8,7 @@ use i18n::half;
 use proto::v1;
 use serde_json::{Value, json};
 use spreadsheet::yuan;
+use std::collections::BTreeMap;
 
 impl Reconciliation {
     pub fn render(&self) -> String {
@@ -26,6 +27,10 @@ impl Reconciliation {
         if let Some(days) = self.days.as_ref().filter(|days| !days.is_empty()) {
             lines.push(days_table(days));
         }
+        if let Some(institutions) = self.institutions.as_ref().filter(|institutions| !institutions.is_empty())
+        {
+            lines.push(institutions_table(institutions));
+        }
         lines.push(totals_table(&self.totals));
         if let Some(compared) = &self.compared {
             lines.push(render_comparison(compared));
@@ -36,12 +41,14 @@ impl Reconciliation {
 
     pub fn json(&self) -> Value {
         let day = |DayTotals { day, net }: &DayTotals| json!({ "day": day, "count": net.rows.to_string(), "amounts": amounts_json(net.parts) });
+        let institution = |(code, net): (&String, &RowTotals)| json!({ "institution": code, "count": net.rows.to_string(), "amounts": amounts_json(net.parts) });
         let span = if self.days.is_some() { "month" } else { "day" };
         json!({
             "who": self.name,
             span: self.period,
             format!("{span}_over"): self.is_over,
             "days": self.days.as_ref().map(|days| days.iter().map(day).collect::<Vec<_>>()),
+            "institutions": self.institutions.as_ref().map(|all| all.iter().map(institution).collect::<Vec<_>>()),
             "header": json::with_defaults(&self.header),
             "totals": self.totals.iter().map(json::with_defaults).collect::<Vec<_>>(),
             "compared": self.compared.as_ref().map(compared_json),
@@ -55,6 +62,15 @@ fn days_table(days: &[DayTotals]) -> String {
     let mut table = show::table(&[&headings[..], &AMOUNT_COLUMNS].concat());
     for DayTotals { day, net } in days {
         table.add_row([Cell::new(day), show::number(net.rows)].into_iter().chain(amounts(net.parts)));
+    }
+    show::render(&table)
+}
+
+fn institutions_table(institutions: &BTreeMap<String, RowTotals>) -> String {
+    let headings = ["institution", "count"];
+    let mut table = show::table(&[&headings[..], &AMOUNT_COLUMNS].concat());
+    for (code, net) in institutions {
+        table.add_row([Cell::new(code), show::number(net.rows)].into_iter().chain(amounts(net.parts)));
     }
     show::render(&table)
 }
