@@ -6,7 +6,7 @@ use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::front::Front;
-use crate::incidents::{Incident, report};
+use crate::incidents::{Incident, report, report_foreign};
 use crate::members::{Members, Sender};
 use crate::message::{self, Charset, Output, Quirks, Request};
 use crate::monitor::Monitor;
@@ -14,6 +14,7 @@ use crate::person::Persons;
 use crate::refusal::Refusal;
 use crate::sandbox::{Fault, Reply, Sandbox};
 use crate::settings::{Member, Settings};
+use crate::trace;
 use crate::upstream::{Handshake, Upstream};
 use axum::body::to_bytes;
 use axum::http::request::Parts;
@@ -98,7 +99,13 @@ impl Gateway {
             Some(address) => {
                 let persons = Persons::new(settings.person_key()?);
                 let upstream = Upstream::new(address, credentials.authorities.clone(), monitor.clone());
-                let front = Front::new(client.clone(), upstream.clone(), persons, budget.clone());
+                let front = Front::new(
+                    client.clone(),
+                    upstream.clone(),
+                    persons,
+                    budget.clone(),
+                    &settings.hold_cancellations,
+                )?;
                 Platform::Front { front: Box::new(front), upstream: Box::new(upstream) }
             }
             None => Platform::Sandbox(Box::new(Sandbox::new(client.clone(), budget.clone()))),
@@ -229,6 +236,13 @@ impl Gateway {
         let mut request = match text.and_then(|text| Request::read(&text)) {
             Ok(request) => request,
             Err(error) => {
+                // A broken message does not pass, because the platform might read a cancellation in it.
+                if let Platform::Front { upstream, .. } = &self.platform
+                    && !message::is_national(&body)
+                    && credentials.members.admits_foreign(&head.headers, &body, received)
+                {
+                    return self.pass_foreign(upstream, head, body, peer).await;
+                }
                 self.monitor.refused(Refusal::Unreadable, peer, None, None);
                 return self.write_answer(None, "", received, Err(error));
             }
@@ -241,9 +255,26 @@ impl Gateway {
             }
         };
 
-        let answer = self.dispatch(&request, sender, head, body, received).await;
-        self.monitor.answered(&request, answer.status().as_u16(), started.elapsed());
+        let (answer, trace) =
+            trace::collect(Box::pin(self.dispatch(&request, sender, head, body, received))).await;
+        self.monitor.answered(&request, answer.status().as_u16(), started.elapsed(), trace);
         answer
+    }
+
+    /// Passes a request that is no message of the national interface, and its answer, unchanged.
+    async fn pass_foreign(
+        &self,
+        upstream: &Upstream,
+        head: &Parts,
+        body: Bytes,
+        peer: Option<IpAddr>,
+    ) -> Response {
+        report_foreign(&body, peer);
+        self.monitor.count_foreign();
+        match upstream.forward(head, body, Charset::Utf8).await {
+            Ok(answer) => answer.into_response(),
+            Err(_) => StatusCode::GATEWAY_TIMEOUT.into_response(),
+        }
     }
 
     /// Answers a request that was admitted.

@@ -1,9 +1,10 @@
 //! Incidents: messages whose aid may be lost or wrong, or that were refused. Each one is logged and counted for the operator.
 
 use crate::error::GatewayError;
-use crate::ids;
-use crate::message::Request;
+use crate::message::{Request, mentions};
+use crate::{ids, trace};
 use client::Reason;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A kind of incident.
@@ -44,6 +45,7 @@ static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.le
 /// Logs and counts an incident. Of a `cause`, only its kind is logged, because a text may quote a field.
 pub(crate) fn report(kind: Incident, request: &Request, message: &'static str, cause: Option<&GatewayError>) {
     COUNTS[kind as usize].fetch_add(1, Ordering::Relaxed);
+    trace::note(|trace| trace.has_failed = true);
     let cause = cause.and_then(|cause| match cause {
         GatewayError::Refused { reason: Reason::Unspecified, .. } => None,
         GatewayError::Refused { reason, .. } => Some(reason.as_str_name()),
@@ -54,6 +56,19 @@ pub(crate) fn report(kind: Incident, request: &Request, message: &'static str, c
     let institution = &request.institution;
     let msgid = ids::reference(&request.msgid);
     tracing::warn!(incident = NAMES[kind as usize], %infno, %institution, %msgid, cause, "{message}");
+}
+
+/// Reports a request that is no message of the national interface, if it may be about money all the same.
+pub(crate) fn report_foreign(body: &[u8], peer: Option<IpAddr>) {
+    let (kind, message) = if mentions(body, "fsUploadIn") {
+        (Incident::BooksUncertain, "a file passes in a form, so its rows keep their aid")
+    } else if mentions(body, "encData") || mentions(body, "infno") {
+        (Incident::Unexamined, "an encrypted or wrapped message passes without the ledger")
+    } else {
+        return;
+    };
+    COUNTS[kind as usize].fetch_add(1, Ordering::Relaxed);
+    tracing::warn!(incident = NAMES[kind as usize], peer = peer.map(tracing::field::display), "{message}");
 }
 
 /// The number of incidents of each kind since the process has started.

@@ -1,9 +1,9 @@
 //! Calls the ledger for an institution: pays, forecasts, refunds and reverses, with request ids that follow from the messages.
 
-use crate::clock;
 use crate::error::{GatewayError, into_receipt};
 use crate::ids::{self, MessageHash};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
+use crate::{clock, trace};
 use client::v1::{Original, Payment, ReconcileRow, Settle, Settled, TrackCancellation};
 use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Side, Yuan};
 use std::sync::Arc;
@@ -203,6 +203,11 @@ impl LedgerClient {
         ids::hash(&self.institution, infno, msgid, &self.patient)
     }
 
+    /// The name of a cancellation. Two patients' messages may have the same id.
+    pub fn cancellation_name(&self, msgid: &str) -> String {
+        format!("{}/{}", ids::reference(msgid), hex::encode(&self.hash("cancel", msgid)[..4]))
+    }
+
     /// The request ids that a message may have. The first one is for sending it now.
     fn request_ids(&self, infno: &str, msgid: &str) -> Vec<RequestId> {
         let timestamps = match ids::timestamp(msgid) {
@@ -251,6 +256,7 @@ impl LedgerClient {
 
     /// Pays a share.
     pub async fn settle(&self, request: RequestId, share: &Share) -> Result<Paid, GatewayError> {
+        trace::note(|trace| _ = trace.request_id.get_or_insert(request));
         let booked = self.call(request, share).with(|settle| {
             settle.booked_as.clone_from(&share.booked_as);
             settle.booked_on.clone_from(&share.booked_on);
@@ -359,6 +365,7 @@ impl LedgerClient {
         request: RequestId,
         step: TrackCancellation,
     ) -> Result<Option<Receipt>, GatewayError> {
+        trace::note(|trace| _ = trace.request_id.get_or_insert(request));
         let result = self.client.call(step).with_request_id(request).send().await;
         if is_unsupported(&result) { Ok(None) } else { into_receipt(result).map(Some) }
     }
@@ -455,7 +462,7 @@ impl LedgerClient {
     }
 
     /// Reverses a payment by its reference or its request, or else refunds it.
-    async fn reverse_payment(&self, payment: &Payment) -> Result<(), GatewayError> {
+    pub async fn reverse_payment(&self, payment: &Payment) -> Result<(), GatewayError> {
         if self.has_unique_reference(payment).await? {
             return into_receipt(self.client.reverse_payment(&payment.reference).send().await).map(drop);
         }
@@ -472,6 +479,7 @@ impl LedgerClient {
 
     /// Reverses a request.
     pub async fn reverse_request(&self, request: RequestId) -> Result<Outcome, client::Error> {
+        trace::note(|trace| _ = trace.request_id.get_or_insert(request));
         self.client.reverse(request).send().await
     }
 }

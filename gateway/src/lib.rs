@@ -10,7 +10,8 @@
 //! * `person` finds the ids of the patients whom the platform names.
 //! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.
 //! * `patient_locks` serializes the messages about one patient.
-//! * `monitor` and `incidents` have the metrics and the log lines.
+//! * `monitor`, `trace` and `incidents` have the metrics and the log lines.
+//! * [`reentry`] enters what a restored ledger has lost.
 //!
 //! Only the gateway sees names and identity numbers. They never reach a node, a log or an error.
 #![deny(missing_docs)]
@@ -33,11 +34,13 @@ mod message;
 mod monitor;
 mod patient_locks;
 mod person;
+pub mod reentry;
 mod refusal;
 mod sandbox;
 mod server;
 mod settings;
 pub mod signature;
+mod trace;
 mod upstream;
 
 pub use handler::{Gateway, example};

@@ -39,6 +39,16 @@ impl Members {
         Ok(Members { listed: settings.members()?, pass_unlisted, is_sandbox })
     }
 
+    /// True if a request may pass that names no institution, because it is no message of the national interface.
+    pub fn admits_foreign(&self, headers: &HeaderMap, body: &[u8], now: SystemTime) -> bool {
+        let may_be_sender = |member: &Member| {
+            member.signing.as_ref().is_none_or(|Signing { family, key }| {
+                family.key(headers) == Some(key.id.as_str()) && family.check(&key.secret, headers, body, now)
+            })
+        };
+        self.pass_unlisted || self.listed.is_empty() || self.listed.values().flatten().any(may_be_sender)
+    }
+
     /// Checks the signature of a request. If the request names no institution, and only one has its key, that one is filled in.
     pub fn admit(
         &self,

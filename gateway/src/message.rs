@@ -67,6 +67,8 @@ pub struct Quirks {
     pub aid_beside_account: bool,
     /// True if `stmt_rslt` is one digit.
     pub stmt_rslt_as_digit: bool,
+    /// True if `cainfo` does not cover `input`, so that the gateway may change that.
+    pub input_unsigned: bool,
 }
 
 impl Quirks {
@@ -108,6 +110,25 @@ pub fn base_infno(infno: &str) -> &str {
     infno.trim_end_matches(|letter: char| letter.is_ascii_alphabetic())
 }
 
+/// True if a body may be a message. Decoding a file would only take time and memory.
+pub fn may_be_message(body: &[u8]) -> bool {
+    body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii_start().starts_with(b"{")
+}
+
+/// True if a body of any form has the name of a field, and not only its letters within a longer text.
+pub fn mentions(body: &[u8], name: &str) -> bool {
+    body.split(|byte| !byte.is_ascii_alphabetic()).any(|word| word.eq_ignore_ascii_case(name.as_bytes()))
+}
+
+/// True if a body is meant as a message of the national interface, even if it is a broken one.
+pub fn is_national(body: &[u8]) -> bool {
+    may_be_message(body)
+        && match Charset::read(body).and_then(|text| Fields::parse(&text)) {
+            Some(head) => head.text("infno").is_some(),
+            None => mentions(body, "infno"),
+        }
+}
+
 /// The refusal of a text that is no JSON object. It gives the position but quotes nothing, because the text may have a name.
 fn not_json(text: &str) -> GatewayError {
     match serde_json::from_str::<serde::de::IgnoredAny>(text) {
@@ -136,6 +157,8 @@ pub struct Request {
     pub area: String,
     /// The number of the sign-in.
     pub sign_no: Option<String>,
+    /// True if `input` is a text with JSON in it, which the gateway does not read.
+    pub has_quoted_input: bool,
     input: Fields,
 }
 
@@ -162,6 +185,7 @@ impl Request {
             institution,
             area: head.text("mdtrtarea_admvs").unwrap_or_default(),
             sign_no: head.text("sign_no"),
+            has_quoted_input: head.text("input").is_some_and(|input| input.starts_with('{')),
             input: head.object("input").unwrap_or_default(),
         })
     }

@@ -1,12 +1,16 @@
 //! The metrics, and the log lines about refused requests. They name no person, and show no money.
 
-use crate::incidents;
 use crate::message::{MoneyTransaction, REVERSAL, Request};
 use crate::refusal::Refusal;
+use crate::trace::Trace;
+use crate::{ids, incidents};
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use runtime::monitor::{Counters, GaugeReading, counters, encode, registry};
 use std::net::IpAddr;
 use std::time::Duration;
+
+/// The time from which a request is logged as slow.
+const SLOW_REQUEST: Duration = Duration::from_secs(1);
 
 /// The counters of a gateway.
 #[derive(Debug)]
@@ -24,7 +28,7 @@ impl Monitor {
         Monitor {
             requests: counters(
                 "kind",
-                ["forecast", "settle", "cancel", "reverse", "other"].map(|kind| (kind, 0)),
+                ["forecast", "settle", "cancel", "reverse", "other", "foreign"].map(|kind| (kind, 0)),
             ),
             refusals: counters("reason", Refusal::ALL.map(|refusal| (refusal.name(), 0))),
             durations: seconds(),
@@ -51,8 +55,8 @@ impl Monitor {
         tracing::warn!(reason, peer, infno, institution, cause, "refused at the door: {text}");
     }
 
-    /// Counts a request that was admitted.
-    pub fn answered(&self, request: &Request, status: u16, elapsed: Duration) {
+    /// Counts and logs a request that was admitted. The gateway's own work is short, and counts as time in the ledger.
+    pub fn answered(&self, request: &Request, status: u16, elapsed: Duration, trace: Trace) {
         let kind = match MoneyTransaction::of(&request.infno) {
             Some(MoneyTransaction::Forecast) => "forecast",
             Some(MoneyTransaction::Settle) => "settle",
@@ -64,7 +68,44 @@ impl Monitor {
         self.durations.observe(elapsed.as_secs_f64());
         let infno = loggable_infno(request);
         let institution = loggable_institution(request);
-        tracing::debug!(infno, institution, status, ms = elapsed.as_millis() as u64, "a request is answered");
+        let msgid = tracing::field::display(ids::reference(&request.msgid));
+        let request_id = trace.request_id.map(tracing::field::display);
+        let ledger = elapsed.saturating_sub(trace.platform + trace.queued);
+        let [ms, platform_ms, ledger_ms, queued_ms] =
+            [elapsed, trace.platform, ledger, trace.queued].map(|time| time.as_millis() as u64);
+        if trace.has_failed || elapsed >= SLOW_REQUEST {
+            let outcome = if trace.has_failed { "has failed, or needs a look" } else { "was slow" };
+            tracing::info!(
+                infno,
+                institution,
+                msgid,
+                status,
+                ms,
+                platform_ms,
+                ledger_ms,
+                queued_ms,
+                request_id,
+                "a request {outcome}"
+            );
+        } else {
+            tracing::debug!(
+                infno,
+                institution,
+                msgid,
+                status,
+                ms,
+                platform_ms,
+                ledger_ms,
+                queued_ms,
+                request_id,
+                "a request is answered"
+            );
+        }
+    }
+
+    /// Counts a request that passes although it is no message of the national interface.
+    pub fn count_foreign(&self) {
+        self.requests.get_or_create(&[("kind", "foreign")]).inc();
     }
 
     /// Counts the time of an answer of the platform.

@@ -217,8 +217,15 @@ impl Server {
         let (mut head, mut body) = request.into_parts();
         if head.method != Method::POST && !is_overflow {
             let metrics = if self.has_monitor_port { MetricsAccess::Hidden } else { MetricsAccess::Shown };
-            let page = self.page(&head.uri, metrics).await;
-            return page.unwrap_or_else(|| "POST a message of the national interface\n".into_response());
+            if let Some(page) = self.page(&head.uri, metrics).await {
+                return page;
+            }
+            // Load balancers ask for the first page.
+            if self.gateway.settings.upstream.is_none()
+                || (head.uri.path() == "/" && head.uri.query().is_none())
+            {
+                return "POST a message of the national interface\n".into_response();
+            }
         }
 
         let deadline = Instant::now() + BODY_TIMEOUT;

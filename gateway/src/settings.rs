@@ -35,6 +35,8 @@ pub struct Settings {
     pub tls_key_file: Option<PathBuf>,
     /// True if messages of institutions without a section go to the platform, without aid.
     pub pass_unlisted: bool,
+    /// The `setl_id` of each settlement whose aid a restored ledger lacks, or `*` for any. Their cancellations are refused.
+    pub hold_cancellations: Vec<String>,
     /// The limit of a request's size in bytes. Files with the payments of a month are the largest requests.
     #[serde(deserialize_with = "value::deserialize_size")]
     pub max_request_size: Option<u64>,
@@ -65,6 +67,7 @@ impl Default for Settings {
             tls_cert_file: None,
             tls_key_file: None,
             pass_unlisted: false,
+            hold_cancellations: Vec::new(),
             max_request_size: None,
             max_request_mib: None,
             max_requests: 2_000,
@@ -102,6 +105,9 @@ pub struct InstitutionSettings {
     /// True if `stmt_rslt` is `0` instead of `000000`.
     #[serde(default)]
     stmt_rslt_as_digit: bool,
+    /// True if the platform does not check `input` against `cainfo`.
+    #[serde(default)]
+    input_unsigned: bool,
 }
 
 /// An institution that may send requests, with one of its secrets.
@@ -199,6 +205,7 @@ impl Settings {
             ("monitor.listen", self.monitor_address() != new.monitor_address()),
             ("person_key_file", self.person_key_file != new.person_key_file),
             ("TLS on or off", self.tls_cert_file.is_some() != new.tls_cert_file.is_some()),
+            ("hold_cancellations", self.hold_cancellations != new.hold_cancellations),
             ("[log]", self.log != new.log),
         ];
         for ((_, old_limit), (name, new_limit)) in self.limits().into_iter().zip(new.limits()) {
@@ -240,6 +247,7 @@ impl InstitutionSettings {
             charset: if self.gbk { Charset::Gbk } else { Charset::Utf8 },
             aid_beside_account: self.aid_beside_account,
             stmt_rslt_as_digit: self.stmt_rslt_as_digit,
+            input_unsigned: self.input_unsigned,
         };
         if self.signature == "none" {
             if !is_local {

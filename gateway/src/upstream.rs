@@ -3,8 +3,9 @@
 use crate::budget::{LARGE_MESSAGE_BYTES, MESSAGE_COPIES, MemoryBudget};
 use crate::error::GatewayError;
 use crate::fields::Fields;
-use crate::message::Charset;
+use crate::message::{Charset, may_be_message};
 use crate::monitor::Monitor;
+use crate::trace;
 use axum::BoxError;
 use axum::body::Body;
 use axum::http::request::Parts;
@@ -147,11 +148,6 @@ impl Unread {
     }
 }
 
-/// True if a body may be a message. Decoding a file would only take time and memory.
-fn may_be_message(body: &[u8]) -> bool {
-    body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii_start().starts_with(b"{")
-}
-
 impl Upstream {
     /// Creates connections when they are needed.
     pub fn new(base: &str, authorities: Option<TlsConnector>, monitor: Arc<Monitor>) -> Upstream {
@@ -195,6 +191,13 @@ impl Upstream {
         body: Bytes,
         charset: Charset,
     ) -> Result<Answer, GatewayError> {
+        let started = Instant::now();
+        let answer = self.exchange(parts, body, charset).await;
+        trace::note(|trace| trace.platform += started.elapsed());
+        answer
+    }
+
+    async fn exchange(&self, parts: &Parts, body: Bytes, charset: Charset) -> Result<Answer, GatewayError> {
         let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
         let request = Request::builder().method(&parts.method).uri(format!("{}{path}", self.base));
         let mut request = request.body(Full::new(body)).map_err(|_| GatewayError::NotSent)?;

@@ -25,6 +25,7 @@ pub mod person;
 pub mod proof;
 pub mod query;
 pub mod reconcile;
+pub mod reenter;
 pub mod restore;
 pub mod send;
 mod service;
@@ -149,6 +150,8 @@ enum Command {
     Statement(statement::StatementCommand),
     /// Compares a day or a month of an institution or an area with its own records (对账)
     Reconcile(reconcile::ReconcileArgs),
+    /// Enters the payments and cancellations of hospitals again that a restore has lost
+    Reenter(reenter::ReenterArgs),
     /// Prints the official statistical report, from January to a month
     Statistics(statistics::StatisticsArgs),
     /// Prints the areas, openings, rules and terms of the scheme as transactions for `submit`
@@ -203,6 +206,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Feed(args) => block_on(feed::run(args)),
         Command::Statement(command) => block_on(statement::run(command)),
         Command::Reconcile(args) => block_on(reconcile::run(args)),
+        Command::Reenter(args) => block_on(reenter::run(args)),
         Command::Statistics(args) => block_on(statistics::run(args)),
         Command::Scheme(command) => scheme::run(command),
         Command::Bench(args) => block_on(bench::run(args)),

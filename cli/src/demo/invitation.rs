@@ -11,12 +11,17 @@ use testbed::cluster::Cluster;
 use tokio::net::TcpListener;
 
 /// Prints the settings for other programs, a line that pays for a family, and the address of the page.
-pub fn print(cluster: &Cluster, family: &Family, page: &str, narrator: &Narrator) {
+pub fn print(cluster: &Cluster, family: &Family, page: &str, links: &[String], narrator: &Narrator) {
     let certs = cluster.keyring().expect("the demo has certificates").folder();
     narrator.heading(&tr!("The demo stays up until Ctrl-C. Other commands and programs reach it with:"));
     narrator.line(format!("export GONGJI_ADDR={}", roles::addresses(cluster).join(",")));
     narrator.line(format!("export GONGJI_CERTS={}", shell_word(certs)));
     narrator.line(format!("export PATIENT={}", family.father));
+
+    narrator.heading(&tr!("If your browser is on another machine, run this there:"));
+    let addresses = links.iter().map(String::as_str).chain([page]).filter_map(|url| url.split('/').nth(2));
+    let forwards: Vec<String> = addresses.map(|address| format!("-L {address}:{address}")).collect();
+    narrator.line(format!("ssh -N {} HOST", forwards.join(" ")));
 
     narrator.heading(&tr!(
         "Pay as the hospital, in another terminal. The page shows it in Jiangsu's book and in this month's clearing:"

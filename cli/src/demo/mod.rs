@@ -166,7 +166,8 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
         let own_family = story::family_with_quota(&parties).await?;
         let (kill_sender, kill_requests) = mpsc::channel(1);
         let page = StoryPage::new(&cluster, parties, last_month.name, &own_family, kill_sender).await?;
-        invitation::print(&cluster, &own_family, &page.serve().await?, &narrator);
+        let links = page.links();
+        invitation::print(&cluster, &own_family, &page.serve().await?, &links, &narrator);
         if args.gateway {
             invitation::open_sandbox(&cluster, &narrator).await?;
         }

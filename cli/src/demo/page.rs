@@ -97,6 +97,15 @@ impl StoryPage {
         Ok(StoryPage { parties, replicas: Replicas::of(cluster), last_month, site, kill_requests })
     }
 
+    /// The other sites to which the page links.
+    pub fn links(&self) -> Vec<String> {
+        ["console", "maker", "approver"]
+            .iter()
+            .filter_map(|name| self.site[name].as_str())
+            .map(String::from)
+            .collect()
+    }
+
     /// Serves the page for as long as the demo runs. Returns its URL.
     pub async fn serve(self) -> Result<String, CliError> {
         let files = FILES.iter().fold(Router::new(), |router, (path, kind, text)| {

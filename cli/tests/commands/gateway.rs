@@ -46,6 +46,7 @@ async fn both_sides_have_tls_and_get_new_certificates_without_a_restart() {
     gateway.tls = Some(second.connector);
     gateway.assert_response(signed(HOSPITAL, "a"), &[r#""infcode":-1"#]).await;
     gateway.wait_for_log(&["not_sent", "CA file"]).await;
+    gateway.wait_for_log(&["a request has failed", "msgid", "platform_ms", "ledger_ms"]).await;
     gateway
         .wait_for_page("/metrics", &["platform_up 0", r#"platform_errors_total{cause="not_sent"} 1"#])
         .await;

@@ -19,7 +19,6 @@ mod unaided;
 mod undo;
 
 use crate::budget::MemoryBudget;
-use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::incidents::{Incident, report};
@@ -30,13 +29,14 @@ use crate::person::Persons;
 use crate::settings::{Member, Signing};
 use crate::signature::FAMILIES;
 use crate::upstream::{Answer, Upstream};
+use crate::{clock, trace};
 use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use bytes::Bytes;
-use client::Client;
+use client::{Client, Consistency};
 use double_spending::DoubleSpendingCheck;
-use read_timeout::{LEDGER_TIMEOUT, ReadTimeout};
-use std::time::Duration;
+use read_timeout::{FAIL_FAST_TIMEOUT, LEDGER_TIMEOUT, ReadTimeout};
+use std::time::{Duration, Instant};
 use unaided::UnaidedCache;
 
 /// The interval of retries in the background while the ledger cannot be reached.
@@ -55,6 +55,9 @@ const SUMS_TRANSACTIONS: [&str; 3] = ["3201", "3202", "3203"];
 #[derive(Debug)]
 pub struct Front {
     client: Client,
+    /// The first of the nodes, which is the province's own.
+    own_node: Client,
+    hold_cancellations: Vec<String>,
     upstream: Upstream,
     persons: Persons,
     budget: MemoryBudget,
@@ -86,6 +89,9 @@ impl Exchange<'_> {
         let charset = Charset::of(&self.body);
         let text = Charset::read(&self.body).unwrap_or_default();
         let mut message = Fields::parse(&text).unwrap_or_default();
+        if message.text("cainfo").is_some() && !self.quirks().input_unsigned {
+            return Ok(None);
+        }
         let mut input = message.object("input").unwrap_or_default();
         let mut data = input.object(name).unwrap_or_default();
         change(&mut data)?;
@@ -122,10 +128,17 @@ impl Exchange<'_> {
 
 impl Front {
     /// Creates a gateway in front of a platform.
-    pub fn new(client: Client, upstream: Upstream, persons: Persons, budget: MemoryBudget) -> Front {
-        let client = client.within(LEDGER_TIMEOUT);
-        Front {
-            client,
+    pub fn new(
+        client: Client,
+        upstream: Upstream,
+        persons: Persons,
+        budget: MemoryBudget,
+        hold_cancellations: &[String],
+    ) -> Result<Front, client::Error> {
+        Ok(Front {
+            client: client.within(LEDGER_TIMEOUT),
+            own_node: client.first_node()?.reading(Consistency::Local).within(FAIL_FAST_TIMEOUT),
+            hold_cancellations: hold_cancellations.to_vec(),
             upstream,
             persons,
             budget,
@@ -133,7 +146,7 @@ impl Front {
             unaided: UnaidedCache::default(),
             read_timeout: ReadTimeout::default(),
             double_spending: DoubleSpendingCheck::default(),
-        }
+        })
     }
 
     /// The fingerprint of the key for persons.
@@ -163,6 +176,11 @@ impl Front {
                 report(Incident::OutcomeUnknown, "the hospital gets no outcome");
             } else if *error == undo::ledger_unreachable() {
                 report(Incident::CancellationWaits, "a cancellation waits for the ledger");
+            } else if *error == undo::payment_lost() {
+                report(
+                    Incident::CancellationWaits,
+                    "a cancellation waits for a payment that a restore may have lost",
+                );
             } else if *error == refuse_if_not_sent(GatewayError::NotSent) {
                 report(Incident::Refused, "the platform cannot be reached");
             } else {
@@ -194,9 +212,18 @@ impl Front {
             infno == REVERSAL || matches!(money, Some(MoneyTransaction::Settle | MoneyTransaction::Cancel));
         // A settlement that cannot be read gets no aid, because its cancellation could not return it.
         if !is_readable && (moves_money || money.is_some() || SUMS_TRANSACTIONS.contains(&infno)) {
-            return self.forward_unexamined(&exchange).await;
+            let mut answer = self.forward_unexamined(&exchange).await?;
+            if request.has_quoted_input
+                && matches!(money, Some(MoneyTransaction::Forecast | MoneyTransaction::Settle))
+            {
+                pay::warn_unaided(&mut answer, &GatewayError::refused("input 应为对象，不能是字符串"));
+            }
+            return Ok(answer);
         }
-        let _patient_guard = if moves_money { Some(self.patient_locks.lock(request).await?) } else { None };
+        let arrived = Instant::now();
+        let patient_guard = if moves_money { Some(self.patient_locks.lock(request).await) } else { None };
+        trace::note(|trace| trace.queued = arrived.elapsed());
+        let _patient_guard = patient_guard.transpose()?;
         if money == Some(MoneyTransaction::Settle) {
             self.unaided.record_new(exchange.ledger.hash(infno, &request.msgid));
         }
@@ -253,6 +280,7 @@ impl Front {
         let infno = &exchange.request.infno;
         if infno == REVERSAL || MoneyTransaction::of(infno).is_some() {
             self.upstream.read_rest(&mut answer, &self.budget).await?;
+            trace::note(|trace| trace.has_failed |= !answer.is_done());
             if !answer.is_whole() {
                 return Err(GatewayError::Unknown);
             }

@@ -71,6 +71,16 @@ impl Front {
             booked_on: sums::booked_on(&info),
         };
 
+        // An earlier copy of the message may have been paid through a node that is ahead of the province's own.
+        let is_new = cache_keys.iter().all(|key| self.unaided.is_unaided(*key));
+        if let Some(patient) = patient.as_ref().filter(|patient| is_new && !patient.is_odd)
+            && self.has_no_donors(patient).await
+            && (is_forecast || self.is_unpaid(request, &share).await)
+        {
+            cache_keys.iter().for_each(|key| self.unaided.record(*key, AidStatus::NoDonors));
+            return Ok(());
+        }
+
         // Until the ledger has answered, the settlement may have aid.
         cache_keys.iter().for_each(|key| self.unaided.record(*key, AidStatus::PossiblyAided));
         let id = ledger.request(&request.infno, &request.msgid);
@@ -79,15 +89,12 @@ impl Front {
             None => aid_of_unknown_patient(ledger, &share, &info).await,
         };
         let status = match paid {
-            Ok(Parts { aid: 1.., .. }) | Err(GatewayError::Unknown) => AidStatus::PossiblyAided,
+            Ok(Parts { aid: 1.., .. }) => AidStatus::Aided,
+            Err(GatewayError::Unknown) => AidStatus::PossiblyAided,
             _ => AidStatus::Unaided,
         };
         cache_keys.iter().for_each(|key| self.unaided.record(*key, status));
-        if paid.as_ref().is_err_and(GatewayError::is_unreachable) {
-            self.read_timeout.record_unreachable();
-        } else {
-            self.read_timeout.record_reachable();
-        }
+        self.read_timeout.record(&paid);
         self.persons.record_lookup(matches!(&paid, Err(error) if error.is(Reason::PersonUnknown)));
 
         match paid.and_then(|parts| check_within_cash(parts, cash)) {
@@ -118,10 +125,32 @@ impl Front {
         }
         Ok(())
     }
+
+    /// True if the province's own node has no payment for a share. An earlier copy may have named another certificate.
+    async fn is_unpaid(&self, request: &Request, share: &Share) -> bool {
+        let name = share.bill.clone().unwrap_or_else(|| ids::reference(&share.msgid));
+        LedgerClient::new(&self.own_node, &request.institution)
+            .find(&name)
+            .await
+            .is_ok_and(|payments| payments.is_empty())
+    }
+
+    /// True if the province's own node says that nobody pays for a patient. False if it is down, behind or too old to say.
+    async fn has_no_donors(&self, patient: &Patient) -> bool {
+        let mut is_enrolled = false;
+        for person in &patient.ids {
+            match self.own_node.check_donors(person.to_string()).await {
+                Ok(found) if !found.may_have_aid => is_enrolled |= found.is_enrolled,
+                _ => return false,
+            }
+        }
+        self.persons.record_lookup(!is_enrolled);
+        true
+    }
 }
 
 /// Explains in `warn_msg` why a share stays cash.
-fn warn_unaided(answer: &mut Answer, error: &GatewayError) {
+pub(super) fn warn_unaided(answer: &mut Answer, error: &GatewayError) {
     let explanation = match error {
         // The platform has settled, so the hospital must not send it again.
         error if error.is(Reason::ReversedBeforeArrival) => "办理时共济账本无法连接，已按现金结算",

@@ -1,12 +1,13 @@
 //! The timeout of reads from the ledger. Like a circuit breaker, it fails fast while the ledger cannot be reached.
 
+use crate::error::GatewayError;
 use parking_lot::Mutex;
 use std::time::{Duration, Instant};
 
 /// The usual timeout. Hospitals are waiting, and the election of a new leader takes less.
 pub const LEDGER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout while the ledger cannot be reached. An answer usually takes a few milliseconds.
-const FAIL_FAST_TIMEOUT: Duration = Duration::from_millis(300);
+pub const FAIL_FAST_TIMEOUT: Duration = Duration::from_millis(300);
 /// The interval at which one request gets the usual timeout all the same.
 const FULL_WAIT_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -31,13 +32,22 @@ impl ReadTimeout {
         }
     }
 
+    /// Notes whether a call has reached the ledger.
+    pub fn record<T>(&self, result: &Result<T, GatewayError>) {
+        if result.as_ref().is_err_and(GatewayError::is_unreachable) {
+            self.record_unreachable()
+        } else {
+            self.record_reachable()
+        }
+    }
+
     /// Returns to the usual timeout.
-    pub fn record_reachable(&self) {
+    fn record_reachable(&self) {
         *self.last_full_wait.lock() = None;
     }
 
     /// Switches to the short timeout, unless that is in force already.
-    pub fn record_unreachable(&self) {
+    fn record_unreachable(&self) {
         self.last_full_wait.lock().get_or_insert_with(Instant::now);
     }
 }

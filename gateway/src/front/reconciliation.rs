@@ -84,7 +84,7 @@ impl Front {
                     let sent = self.upstream.forward(&head, body, exchange.charset()).await;
                     return sent.map_err(super::refuse_if_not_sent);
                 }
-                Ok(None) => "本网关没有该机构的签名密钥".to_owned(),
+                Ok(None) => "报文已签名，本网关没有该机构的签名密钥".to_owned(),
                 Err(_) => "金额无法读取".to_owned(),
             },
             Err(GatewayError::Refused { text, .. }) => text,

@@ -9,7 +9,7 @@ use client::v1::{Payment, ReconcileRow};
 use futures::TryStreamExt;
 use std::pin::pin;
 
-/// The fields of a settlement by which sums are grouped, and their names in a request for sums.
+/// The fields of a settlement by which sums are grouped, and their usual names in a request for sums.
 const CLASSES: [(&str, &str); 3] =
     [("insutype", "insutype"), ("clr_type", "clr_type"), ("clr_optins", "setl_optins")];
 /// The longest class. All three together fit into a name of the ledger.
@@ -80,9 +80,9 @@ fn match_classes(payment: &Payment, row: &ReconcileRow, data: &Fields) -> Option
     let ledger_classes = [Some(row.insurance.to_string()), Some(row.clearing_type.to_string()), None];
     let mut platform_classes = payment.booked_as.split('/');
     let mut result = ClassMatch { is_included: true, is_assumed: false };
-    for ((_, name), ledger_class) in CLASSES.into_iter().zip(ledger_classes) {
+    for ((own_name, name), ledger_class) in CLASSES.into_iter().zip(ledger_classes) {
         let platform_class = platform_classes.next().unwrap_or_default();
-        let Some(wanted) = data.text(name) else { continue };
+        let Some(wanted) = data.text(name).or_else(|| data.text(own_name)) else { continue };
         if platform_class.is_empty() {
             result.is_included &= ledger_class.is_none_or(|class| class == wanted);
             result.is_assumed = true;

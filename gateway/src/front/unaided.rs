@@ -16,8 +16,12 @@ type Id = MessageHash;
 pub enum AidStatus {
     /// It is certain that the ledger has paid nothing.
     Unaided,
-    /// The ledger has paid, or its answer is not known.
+    /// The ledger has paid nothing, and was not asked to, because the patient has no donors.
+    NoDonors,
+    /// The ledger's answer is not known.
     PossiblyAided,
+    /// The ledger has paid. Only a restore can make it forget that, so this status is never replaced.
+    Aided,
 }
 
 /// The status of the latest ids. The cache may be lost: without it, the ledger is asked.
@@ -35,6 +39,9 @@ impl UnaidedCache {
     /// Records the status of an id, and replaces an earlier one.
     pub fn record(&self, id: Id, status: AidStatus) {
         let Generations { current, previous } = &mut *self.0.lock();
+        if current.get(&id).or_else(|| previous.get(&id)) == Some(&AidStatus::Aided) {
+            return;
+        }
         if current.len() >= GENERATION_CAPACITY {
             std::mem::swap(current, previous);
             current.clear();
@@ -51,10 +58,10 @@ impl UnaidedCache {
 
     /// True if the id has no aid. False if it is not known.
     pub fn is_unaided(&self, id: Id) -> bool {
-        self.get(id) == Some(AidStatus::Unaided)
+        matches!(self.get(id), Some(AidStatus::Unaided | AidStatus::NoDonors))
     }
 
-    fn get(&self, id: Id) -> Option<AidStatus> {
+    pub fn get(&self, id: Id) -> Option<AidStatus> {
         let generations = self.0.lock();
         generations.current.get(&id).or_else(|| generations.previous.get(&id)).copied()
     }

@@ -5,7 +5,7 @@
 //! the gateway refunds the aid first, and reverses the refund if the platform refuses.
 
 use super::pay::{AnswerSubject, settlement_key, show_aid};
-use super::read_timeout::LEDGER_TIMEOUT;
+use super::read_timeout::{FAIL_FAST_TIMEOUT, LEDGER_TIMEOUT};
 use super::unaided::AidStatus;
 use super::{Exchange, Front, refuse_if_not_sent, retry_in_background, sums};
 use crate::error::GatewayError;
@@ -26,13 +26,8 @@ struct TrackedCancellation {
 }
 
 impl TrackedCancellation {
-    /// The name of a cancellation. Two patients' messages may have the same id.
-    fn name(ledger: &LedgerClient, msgid: &str) -> String {
-        format!("{}/{}", ids::reference(msgid), hex::encode(&ledger.hash("cancel", msgid)[..4]))
-    }
-
     fn new(ledger: &LedgerClient, payment: &Payment, msgid: &str) -> TrackedCancellation {
-        TrackedCancellation::named(ledger, payment, TrackedCancellation::name(ledger, msgid))
+        TrackedCancellation::named(ledger, payment, ledger.cancellation_name(msgid))
     }
 
     /// Finds the cancellation of an earlier message, with its present state. The message may have been sent under a former
@@ -44,7 +39,7 @@ impl TrackedCancellation {
         for code in ledger.codes().await? {
             let sender = ledger.under_code(&code);
             for sender in [sender.clone(), sender.for_patient(None)] {
-                let name = TrackedCancellation::name(&sender, msgid);
+                let name = sender.cancellation_name(msgid);
                 for payment in ledger.find(&name).await? {
                     let tracked = TrackedCancellation::named(ledger, &payment, name.clone());
                     if let Some(state) = tracked.find_in(&payment) {
@@ -192,7 +187,18 @@ pub(super) fn ledger_unreachable() -> GatewayError {
     GatewayError::refused("共济账本暂时无法连接，不能确定该结算的共济支付，本次未办理，请稍后重试")
 }
 
+/// The refusal of a cancellation whose payment a restored ledger may have lost.
+pub(super) fn payment_lost() -> GatewayError {
+    GatewayError::refused("共济账本恢复后尚未补记该结算，不能确定其共济支付，本次未办理，请联系经办机构")
+}
+
 impl Front {
+    /// True if a settlement may have had aid, although the ledger has no payment for it.
+    fn may_be_lost(&self, bill: &str, status: Option<AidStatus>) -> bool {
+        status == Some(AidStatus::Aided)
+            || self.hold_cancellations.iter().any(|held| held == "*" || ids::bill(held) == bill)
+    }
+
     /// Refunds the aid, and cancels the settlement. If the platform refuses, the refund is undone.
     pub(super) async fn cancel(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         let request = exchange.request;
@@ -201,11 +207,19 @@ impl Front {
             return self.forward_unexamined(exchange).await;
         };
         let message = ledger.hash(&request.infno, &request.msgid);
-        let found = paid(ledger, &bill).await;
-        if found.as_ref().is_err_and(GatewayError::is_unreachable) {
-            self.read_timeout.record_unreachable();
+        let status = self.unaided.get(settlement_key(ledger, &bill));
+        let found = if status == Some(AidStatus::NoDonors) {
+            paid(&ledger.clone().with_read_timeout(FAIL_FAST_TIMEOUT), &bill).await
         } else {
-            self.read_timeout.record_reachable();
+            let found = paid(ledger, &bill).await;
+            self.read_timeout.record(&found);
+            found
+        };
+        if matches!(found, Ok(None))
+            && self.may_be_lost(&bill, status)
+            && ledger.find(&bill).await.map_err(|_| ledger_unreachable())?.is_empty()
+        {
+            return Err(payment_lost());
         }
         let is_unaided = match &found {
             Ok(payment) => payment.is_none(),
@@ -359,6 +373,17 @@ impl Front {
     ) -> Result<Answer, GatewayError> {
         let request = exchange.request;
         let ledger = &exchange.ledger;
+        // A patient without donors does not wait for a ledger that is away.
+        if money == MoneyTransaction::Settle
+            && self.unaided.get(ledger.hash(infno, &original)) == Some(AidStatus::NoDonors)
+        {
+            let quick = ledger.clone().with_read_timeout(FAIL_FAST_TIMEOUT);
+            if quick.payments_of_message(&original).await.is_err_and(|error| error.is_unreachable()) {
+                reverse_later(ledger, request, infno, original);
+                return self.send_reversal(exchange).await;
+            }
+        }
+
         // Platforms refuse to reverse a settlement that is cancelled. Its aid has gone back already, so the platform goes first.
         // Otherwise, the payment would vanish from the sums, and its cancellation could no longer be reversed.
         if money == MoneyTransaction::Settle && is_cancelled(ledger, &original).await {

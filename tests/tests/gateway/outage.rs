@@ -1,6 +1,7 @@
 //! Treatment does not wait for aid: if the ledger cannot pay, the platform's answer goes through.
 
-use super::hospital::{HOSPITAL, enrol, gateway_for, message, msgid};
+use super::books::{Hospital, Row};
+use super::hospital::{HOSPITAL, enrol, gateway_for, message, msgid, settings, started};
 use super::national::National;
 use super::platform::{Platform, closed_port};
 use super::{send, start_ledger};
@@ -108,5 +109,58 @@ fn two_patients_with_one_id_have_two_payments() {
         send(&gateway, &message("2601", &msgid(3), &reversal)).await;
         let left = client.find_payment(HOSPITAL, &shared).await.expect("an answer").value;
         assert!(left.iter().all(|payment| payment.refunded == "18.00"), "{left:?}");
+    });
+}
+
+#[test]
+fn without_a_quorum_a_patient_without_donors_notices_nothing() {
+    run(async |seed| {
+        let mut cluster = Cluster::start(Options { voters: 3, ..Options::default() }).await;
+        let own = (cluster.leader().await + 1) % 3;
+        let client = cluster.client_of(own);
+        register(&client, None, &["320500", "410100", "110000"]).await.expect("registered");
+        enrol(&client, "TEST-ID-1").await;
+        let gateway = gateway_for(&client, &National::new(rng(seed, 1), 0.0).serve().await);
+        let ask = async |infno, msgid: &str, data: &Value| -> Value {
+            serde_json::from_str(&send(&gateway, &message(infno, msgid, data)).await).expect("JSON")
+        };
+        let aided =
+            Row::of(&ask("2207", &msgid(1), &json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40})).await);
+        assert!(aided.aid() > 0);
+        cluster.kill((own + 1) % 3);
+        cluster.kill((own + 2) % 3);
+
+        let fee = json!({"psn_no": "PSNTEST-ID-9", "medfee_sumamt": 40});
+        let settled = ask("2207", &msgid(2), &fee).await;
+        let cancelled = ask("2208", &msgid(3), &Row::of(&settled).cancellation_data()).await;
+        let lost = msgid(4);
+        ask("2207", &lost, &fee).await;
+        let reversed =
+            ask("2601", &msgid(5), &json!({"psn_no": "PSNTEST-ID-9", "omsgid": lost, "oinfno": "2207"}))
+                .await;
+        for answer in [settled, cancelled, reversed] {
+            assert!(answer["infcode"] == 0 && answer["warn_msg"].is_null(), "{answer}");
+        }
+        assert_eq!(ask("2208", &msgid(6), &aided.cancellation_data()).await["infcode"], -1);
+    });
+}
+
+/// Otherwise, the till would pay out the aid in cash.
+#[test]
+fn a_settlement_whose_payment_is_lost_is_held() {
+    run(async |seed| {
+        let hospital = Hospital::open(seed).await;
+        let aided = hospital.settle("TEST-ID-1", "390", "11").await;
+        let unaided = hospital.settle("TEST-ID-9", "390", "11").await;
+        let (_restored, client) = start_ledger().await;
+        let upstream = hospital.platform.serve().await;
+        let id = aided.text("setl_id");
+        for (held, row, is_done) in
+            [("*", &aided, false), (id, &aided, false), ("*", &unaided, false), (id, &unaided, true)]
+        {
+            let gateway = started(&client, &settings(&upstream, &format!("hold_cancellations = ['{held}']")));
+            let answer = send(&gateway, &message("2208", &hospital.msgid(), &row.cancellation_data())).await;
+            assert!(answer.contains(if is_done { r#""infcode":0"# } else { "尚未补记" }), "{held}: {answer}");
+        }
     });
 }

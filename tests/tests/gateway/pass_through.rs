@@ -1,9 +1,14 @@
 //! Messages that cannot involve aid pass through to the platform. An amount that cannot be read is reported.
 
 use super::books::{Hospital, Row};
-use super::hospital::{HOSPITAL, outstanding_aid};
+use super::hospital::{HOSPITAL, gateway_for, outstanding_aid, settings, started};
+use super::messages::folder;
 use super::national::fen;
+use super::platform::listen;
 use super::send;
+use axum::Router;
+use axum::body::{Bytes, to_bytes};
+use axum::http::{Method, Request};
 use serde_json::{Value, json};
 use tests::harness::run;
 
@@ -109,5 +114,67 @@ fn an_amount_is_read_or_reported() {
         assert!(warning(&answer).contains("4.50 元是共济支付"), "{answer}");
         assert_eq!(fen(&Row::of(&answer).0["acct_pay"]), -50, "the aid is not returned twice");
         assert!(incidents("amount_unreadable") >= before + 2);
+    });
+}
+
+/// A platform that answers with the method and the body of each request.
+async fn echo() -> String {
+    listen(
+        Router::new()
+            .fallback(async |method: Method, body: Bytes| [method.as_str().as_bytes(), &body].concat()),
+    )
+    .await
+}
+
+#[test]
+fn other_requests_pass_unchanged_for_those_who_may_pass() {
+    run(async |_| {
+        let (_cluster, client) = super::start_ledger().await;
+        let section = format!(
+            "[institution.{HOSPITAL}]\nsignature = 'tif'\nsecret_file = {:?}",
+            folder().join("pharmacy.key")
+        );
+        let upstream = echo().await;
+        let closed = started(&client, &settings(&upstream, &section));
+        let open = started(&client, &settings(&upstream, &format!("pass_unlisted = true\n{section}")));
+        let before = incidents("books_uncertain");
+        let requests: [(&str, &[u8]); 4] = [
+            ("GET", b""),
+            ("PUT", b"grant_type=password"),
+            ("POST", br#"{"encData":"AB"}"#),
+            ("POST", b"--cut\r\n\r\n{\"infno\":\"9101\",\"fsUploadIn\":{}}\r\n--cut\r\n\xff\xff"),
+        ];
+        for (method, body) in requests {
+            let (head, ()) =
+                Request::builder().method(method).uri("/file?id=1").body(()).expect("a request").into_parts();
+            let refusal =
+                to_bytes(closed.answer(&head, body.into()).await.into_body(), 1 << 20).await.expect("a body");
+            assert!(String::from_utf8_lossy(&refusal).contains(r#""infcode":-1"#));
+            let answer =
+                to_bytes(open.answer(&head, body.into()).await.into_body(), 1 << 20).await.expect("a body");
+            assert_eq!(answer, [method.as_bytes(), body].concat());
+        }
+        assert!(incidents("books_uncertain") > before);
+        assert!(
+            send(&open, "{'infno':'2208'}").await.contains("报文不正确"),
+            "a lenient platform would cancel"
+        );
+    });
+}
+
+#[test]
+fn a_claim_loses_only_the_aid_of_its_agency_and_never_under_a_signature() {
+    run(async |seed| {
+        let hospital = Hospital::open(seed).await;
+        let row = hospital.settle("TEST-ID-1", "390", "11").await;
+        let gateway = gateway_for(&hospital.client, &echo().await);
+        let own = row.text("clr_optins");
+        for (agency, cainfo, left) in [(own, "", "1.00"), ("419900", "", "10.00"), (own, "c2lnbmVk", "10.00")]
+        {
+            let data = json!({"clr_optins": agency, "begndate": row.day(), "enddate": row.day(), "acct_pay": "10.00"});
+            let claim = json!({"infno": "3203", "msgid": hospital.msgid(), "cainfo": cainfo, "input": {"data": data}});
+            let arrived = send(&gateway, &claim.to_string()).await;
+            assert!(arrived.contains(&format!(r#""acct_pay":"{left}""#)), "{arrived}");
+        }
     });
 }

@@ -1,0 +1,212 @@
+//! `gongji reenter`: enters the payments and cancellations again that a restored ledger has lost.
+
+use crate::cli_error::{CliError, Exit};
+use crate::person_key::read_key;
+use crate::remote::connect::{Nodes, connect};
+use crate::show::{self, Output};
+use client::Yuan;
+use client::trust::Purpose;
+use gateway::reentry::{Difference, Interruption, Report, TillRow, reenter};
+use gateway::{IdentityDocument, OddNumbers, PersonKey};
+use serde_json::json;
+use spreadsheet::text::parse_day;
+use spreadsheet::{TableInput, TableReader, read_file, yuan};
+use std::path::PathBuf;
+
+const COLUMNS: &[&str] = &[
+    "fixmedins_code",
+    "setl_id",
+    "init_setl_id",
+    "vali_flag",
+    "medins_setl_id",
+    "psn_no",
+    "psn_cert_type",
+    "certno",
+    "acct_mulaid_pay",
+    "insutype",
+    "clr_type",
+    "clr_optins",
+    "setl_time",
+];
+
+#[derive(Debug, clap::Args)]
+pub struct ReenterArgs {
+    /// The rows of the tills, as csv or a workbook; docs/backup.md lists the columns
+    file: PathBuf,
+    /// The file with the national key for persons
+    #[arg(long, value_name = "FILE")]
+    person_key: PathBuf,
+    /// Only list the bills that differ
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    nodes: Nodes,
+    /// The format: table for people, json for programs
+    #[arg(short, long, value_enum, default_value = "table")]
+    output: Output,
+}
+
+pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
+    let key = read_key(&args.person_key)?;
+    let rows = read_file(&args.file, |file| read_rows(file, &key))?;
+    connect(&args.nodes, Purpose::Read).await?;
+    let report =
+        reenter(&args.nodes.client()?, rows, args.dry_run).await.map_err(
+            |interruption| match interruption {
+                Interruption::NoAnswer => CliError::new(Exit::Unknown, tr!("the ledger has not answered"))
+                    .next(tr!("run the command again: it goes on")),
+                Interruption::Rejected(setl_id, why) => {
+                    CliError::new(Exit::Refused, tr!("the nodes do not take the row of {setl_id}", setl_id))
+                        .because(why)
+                        .next(tr!("correct the row, or use the certificate of the province's gateway"))
+                }
+            },
+        )?;
+    print(&report, args.output);
+    Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
+}
+
+/// Reads the rows with aid, and puts them in the order of time.
+fn read_rows(file: impl TableInput, key: &PersonKey) -> Result<Vec<TillRow>, String> {
+    let mut reader = TableReader::open(file, &[COLUMNS])?;
+    let mut rows = Vec::new();
+    while reader.advance_past_totals("setl_id")? {
+        if reader.fen("acct_mulaid_pay")? != 0 {
+            let (day, time) =
+                reader.read("setl_time", &tr!("time such as 2026-10-03 09:15:00"), parse_time)?;
+            rows.push((time, read_row(&reader, key, day)?));
+        }
+    }
+    // Within a second, the order is that of the file, but no cancellation comes before its settlement.
+    rows.sort_by_cached_key(|(time, row)| (row.day.clone(), time.clone()));
+    let mut rows: Vec<TillRow> = rows.into_iter().map(|(_, row)| row).collect();
+    let mut cancellations = std::collections::HashMap::new();
+    for index in 0..rows.len() {
+        if let Some(bill) = &rows[index].cancels {
+            cancellations.entry(bill.clone()).or_insert(index);
+        } else if let Some(earlier) = cancellations.remove(&rows[index].setl_id) {
+            rows.swap(earlier, index);
+        }
+    }
+    Ok(rows)
+}
+
+/// Reads a day, and the hours, minutes and seconds that follow it.
+fn parse_time(text: &str) -> Option<(String, Vec<u32>)> {
+    let (day, time) = text.split_once([' ', 'T']).unwrap_or((text, ""));
+    Some((parse_day(day)?, time.split([':', '.']).map_while(|part| part.trim().parse().ok()).collect()))
+}
+
+fn read_row(reader: &TableReader<impl TableInput>, key: &PersonKey, day: String) -> Result<TillRow, String> {
+    let problem =
+        |column: &str, why: String| tr!("line {line}, column {column:?}: {why}", reader.line(), column, why);
+    let required = |column: &str| {
+        Some(reader.id(column)?)
+            .filter(|id| !id.is_empty())
+            .ok_or_else(|| problem(column, tr!("it is empty")))
+    };
+    let setl_id = required("setl_id")?;
+    let aid = reader.fen("acct_mulaid_pay")?;
+    let original = if aid < 0 { required("init_setl_id")? } else { reader.id("init_setl_id")? };
+    let cancels = Some(original).filter(|original| aid < 0 || !original.is_empty() && *original != setl_id);
+    let flag = |text: &str| matches!(text, "0" | "1").then_some(text == "0");
+    let is_void = reader.read("vali_flag", &tr!("1 for a valid row, or 0 for a void one"), flag)?;
+
+    let mut person = String::new();
+    if cancels.is_none() && !is_void {
+        // The reader's own errors would quote the number.
+        let number = reader.id("certno").unwrap_or_default();
+        let document = IdentityDocument::parse(&required("psn_cert_type")?, &number, OddNumbers::Admit);
+        person = key
+            .id(&document.map_err(|_| {
+                problem("certno", tr!("it is no whole number of a document; keep the column as text"))
+            })?)
+            .to_string();
+    }
+    let aid = u64::try_from(aid.abs()).ok().and_then(Yuan::from_fen);
+    Ok(TillRow {
+        institution: required("fixmedins_code")?,
+        msgid: required("medins_setl_id")?,
+        psn_no: required("psn_no")?,
+        aid: aid
+            .ok_or_else(|| reader.invalid_cell_error("acct_mulaid_pay", &tr!("amount such as 1,234.50")))?,
+        classes: [reader.id("insutype")?, reader.id("clr_type")?, reader.id("clr_optins")?],
+        setl_id,
+        cancels,
+        is_void,
+        person,
+        day,
+    })
+}
+
+fn print(report: &Report, output: Output) {
+    if matches!(output, Output::Json) {
+        let row = |Difference { institution, setl_id, till, ledger, reason }: &Difference| {
+            let [till, ledger] = [till, ledger].map(|fen| yuan::text(i128::from(*fen)));
+            let reason = reason.map(|reason| reason.as_str_name());
+            json!({"institution": institution, "setl_id": setl_id, "till": till, "ledger": ledger, "reason": reason})
+        };
+        let differences: Vec<_> = report.differences.iter().map(row).collect();
+        return show::line(json!({"entered": report.entered.to_string(), "differences": differences}));
+    }
+
+    for Difference { institution, setl_id, till, ledger, reason } in &report.differences {
+        let amount = yuan::text(i128::from(till - ledger).abs());
+        let duty = if till > ledger {
+            tr!(
+                "the ledger lacks {amount} yuan, which the area of treatment pays to the institution and claims from the patient",
+                amount
+            )
+        } else {
+            tr!(
+                "the ledger pays {amount} yuan too much, which the area of treatment recovers from the institution",
+                amount
+            )
+        };
+        let reason = reason.map(|reason| format!(" ({})", reason.as_str_name())).unwrap_or_default();
+        show::line(format!("{institution} {setl_id}: {duty}{reason}"));
+    }
+    show::line(tr!(
+        "rows entered again: {}; bills that differ: {}",
+        report.entered,
+        report.differences.len()
+    ));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(rows: &str) -> Result<Vec<TillRow>, String> {
+        read_rows(format!("{}\n{rows}", COLUMNS.join(",")).as_bytes(), &PersonKey::new("made-up-key"))
+    }
+
+    #[test]
+    fn rows_with_aid_come_in_the_order_of_time() {
+        let rows = read(
+            "H1,C1,S1,1,M3,N1,,,-5.00,390,11,410100,2026-10-03 10:00:00\n\
+             H1,S1,,1,M2,N1,01,TEST-ID-1,5.00,390,11,410100,2026-10-03 10:00:00\n\
+             H1,S9,,1,M9,N2,01,****,0.00,390,11,410100,\n\
+             H1,S0,S0,0,M1,N1,,,7,390,11,410100,2026/10/3 9:59\n",
+        );
+        let rows = rows.expect("rows");
+        let rows: Vec<_> =
+            rows.iter().map(|row| (&*row.setl_id, row.cancels.as_deref(), row.is_void)).collect();
+        assert_eq!(rows, [("S0", None, true), ("S1", None, false), ("C1", Some("S1"), false)]);
+    }
+
+    #[test]
+    fn an_unclear_row_is_named_without_its_number() {
+        for (row, column) in [
+            ("S1,,1,M,N,01,4101**1234,5", "certno"),
+            ("C1,,1,M,N,,,-5", "init_setl_id"),
+            ("S1,,,M,N,,,5", "vali_flag"),
+        ] {
+            let error = read(&format!("H1,{row},390,11,410100,2026-10-03\n")).expect_err(row);
+            assert!(
+                error.starts_with("line 2") && error.contains(column) && !error.contains("1234"),
+                "{error}"
+            );
+        }
+    }
+}

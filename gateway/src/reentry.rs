@@ -1,0 +1,210 @@
+//! Enters the payments and cancellations again that a restored ledger has lost, from the rows of the tills.
+//!
+//! Each gets the names that a gateway would give it, so that later messages find it. Whatever the ledger has a record of
+//! is left alone, so a second run changes nothing, even after the tills have gone on.
+
+use crate::error::GatewayError;
+use crate::ledger::{LedgerClient, Share, fen};
+use crate::{book, ids};
+use client::v1::{CancellationStep as Step, Payment, TrackCancellation};
+use client::{Client, Reason, RequestId, Yuan};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A reversal finds a payment under the number of any kind of settlement.
+const SETTLEMENT: &str = "2207";
+
+/// A settlement or a cancellation, as the till was told of it.
+#[derive(Clone, Debug)]
+pub struct TillRow {
+    /// The code under which its message was sent.
+    pub institution: String,
+    /// The id of its message.
+    pub msgid: String,
+    /// The platform's id of it.
+    pub setl_id: String,
+    /// The settlement that it cancels. None for a settlement.
+    pub cancels: Option<String>,
+    /// True if the till has reversed it.
+    pub is_void: bool,
+    /// The platform's number of the patient.
+    pub psn_no: String,
+    /// The patient in the ledger. Empty where no payment can follow from the row.
+    pub person: String,
+    /// The aid, without a sign.
+    pub aid: Yuan,
+    /// `insutype`, `clr_type` and `clr_optins`.
+    pub classes: [String; 3],
+    /// The platform's day of it: "2026-10-03".
+    pub day: String,
+}
+
+/// A bill on which the till and the ledger still differ.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Difference {
+    /// The code of the institution.
+    pub institution: String,
+    /// The platform's id of the settlement.
+    pub setl_id: String,
+    /// The aid in the till's books, in fen.
+    pub till: i64,
+    /// The aid that the ledger pays, in fen.
+    pub ledger: i64,
+    /// The refusal of the ledger, if there was one.
+    pub reason: Option<Reason>,
+}
+
+/// The result of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Report {
+    /// The number of rows that have changed the ledger.
+    pub entered: u64,
+    /// The bills that are left for people.
+    pub differences: Vec<Difference>,
+}
+
+/// The reason why a run has stopped. It may be repeated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Interruption {
+    /// The ledger has not answered.
+    NoAnswer,
+    /// The nodes do not take the row with this `setl_id` from this certificate. The text is in Chinese.
+    Rejected(String, String),
+}
+
+impl TillRow {
+    fn bill(&self) -> (&str, &str) {
+        (&self.psn_no, self.cancels.as_ref().unwrap_or(&self.setl_id))
+    }
+
+    fn ledger(&self, client: &Client) -> LedgerClient {
+        LedgerClient::new(client, &self.institution).for_patient(Some(self.psn_no.clone()))
+    }
+
+    async fn payment(&self, ledger: &LedgerClient) -> Result<Option<Payment>, GatewayError> {
+        let bill = ids::bill(self.bill().1);
+        Ok(ledger.find(&bill).await?.into_iter().find(|payment| payment.bill == bill))
+    }
+
+    fn interruption(&self, error: GatewayError) -> Interruption {
+        match error {
+            GatewayError::Refused { text, .. } => Interruption::Rejected(self.setl_id.clone(), text),
+            GatewayError::NotSent | GatewayError::Unknown => Interruption::NoAnswer,
+        }
+    }
+
+    /// Returns true if the ledger lacked the row.
+    async fn enter(&self, ledger: &LedgerClient) -> Result<bool, GatewayError> {
+        match (self.payment(ledger).await?, &self.cancels) {
+            (None, None) if !self.is_void => self.pay(ledger).await?,
+            (Some(payment), None) if self.is_void && !payment.reversed => {
+                ledger.under_code(&payment.institution).reverse_payment(&payment).await?;
+            }
+            (Some(payment), Some(_)) if !payment.reversed => return self.track(ledger, &payment).await,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Pays all the aid or none, because a later cancellation would show a missing part as cash.
+    async fn pay(&self, ledger: &LedgerClient) -> Result<(), GatewayError> {
+        let class = &self.classes[1];
+        let share = Share {
+            msgid: self.msgid.clone(),
+            person: self.person.clone(),
+            amount: self.aid,
+            total: None,
+            fund: None,
+            own_account: false,
+            med_type: (book::clr_type(class) == class).then(|| class.clone()),
+            bill: Some(ids::bill(&self.setl_id)),
+            booked_as: self.classes.join("/"),
+            booked_on: Some(self.day.clone()),
+        };
+        // A refusal would use up the request id, which a later run needs.
+        let id = ledger.request(SETTLEMENT, &self.msgid);
+        if ledger.forecast(id, &share).await?.cash > 0 {
+            return Err(GatewayError::Refused { reason: Reason::NotCovered, text: String::new() });
+        }
+        ledger.settle(id, &share).await.map(drop)
+    }
+
+    /// Confirms a cancellation, or withdraws a void one.
+    async fn track(&self, ledger: &LedgerClient, payment: &Payment) -> Result<bool, GatewayError> {
+        let name = ledger.cancellation_name(&self.msgid);
+        let number = ids::bill(&self.setl_id);
+        let known =
+            payment.cancellations.iter().find(|known| known.number == number || known.reference == name);
+        let step = match known {
+            Some(known) if self.is_void && (known.confirmed || known.unanswered > 0) => Step::Withdrawn,
+            _ if self.is_void => return Ok(false),
+            Some(known) if known.number == number || known.reversed => return Ok(false),
+            _ => Step::Confirmed,
+        };
+        let step = TrackCancellation {
+            payment: payment.payment.clone(),
+            reference: known.map_or(name, |known| known.reference.clone()),
+            step: step.into(),
+            number,
+            booked_on: Some(self.day.clone()),
+        };
+        Ok(ledger.track(RequestId::fresh(), step).await?.is_some())
+    }
+}
+
+/// Enters the rows with aid that the ledger lacks. They must be in the order of time. A dry run only lists the differences.
+///
+/// # Errors
+/// The ledger has not answered, or does not take a row from this certificate.
+pub async fn reenter(
+    client: &Client,
+    mut rows: Vec<TillRow>,
+    is_dry_run: bool,
+) -> Result<Report, Interruption> {
+    rows.retain(|row| row.aid != Yuan::ZERO);
+    let reversed: BTreeSet<String> =
+        rows.iter().filter(|row| row.is_void).map(|row| row.setl_id.clone()).collect();
+    rows.retain(|row| row.cancels.as_ref().is_none_or(|settlement| !reversed.contains(settlement)));
+    // No row has the time of its reversal. Those that free quota come first, and those that need quota come last.
+    rows.sort_by_key(|row| match (row.is_void, &row.cancels) {
+        (true, None) => 0,
+        (false, _) => 1,
+        (true, Some(_)) => 2,
+    });
+
+    let mut report = Report::default();
+    let mut reasons = BTreeMap::new();
+    for row in rows.iter().filter(|_| !is_dry_run) {
+        match row.enter(&row.ledger(client)).await {
+            Ok(is_entered) => report.entered += u64::from(is_entered),
+            Err(GatewayError::Refused { reason, .. }) if reason != Reason::Unspecified => {
+                _ = reasons.insert(row.bill(), reason)
+            }
+            Err(error) => return Err(row.interruption(error)),
+        }
+    }
+
+    let mut bills: BTreeMap<_, Vec<&TillRow>> = BTreeMap::new();
+    rows.iter().for_each(|row| bills.entry(row.bill()).or_default().push(row));
+    for (bill, rows) in bills {
+        let row = rows[0];
+        let is_undone = rows.iter().any(|row| row.is_void != row.cancels.is_some());
+        let till = if is_undone { 0 } else { row.aid.fen().cast_signed() };
+        let payment = row.payment(&row.ledger(client)).await.map_err(|error| row.interruption(error))?;
+        let ledger = payment
+            .iter()
+            .flat_map(|payment| &payment.legs)
+            .map(|leg| fen(&leg.amount) - fen(&leg.refunded))
+            .sum();
+        if till != ledger {
+            let reason = reasons.get(&bill).copied();
+            report.differences.push(Difference {
+                institution: row.institution.clone(),
+                setl_id: bill.1.to_owned(),
+                till,
+                ledger,
+                reason,
+            });
+        }
+    }
+    Ok(report)
+}
