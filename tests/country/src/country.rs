@@ -49,6 +49,8 @@ pub struct Country {
     pub days: Vec<Date>,
     /// For each closed month and province, the balance of receivables and payables in its signed statement.
     pub statements: BTreeMap<(String, &'static str), Fen>,
+    /// What the areas have paid to each institution, and into the funds for the premiums of each province.
+    pub bank_accounts: BTreeMap<String, Fen>,
     /// The family that the last step has concerned.
     pub last_family: Option<usize>,
     /// Until this moment, gateways may miss the ledger, because nodes were killed.
@@ -209,6 +211,13 @@ impl Country {
     pub fn subject_of(&self, bill: &Bill) -> Subject {
         let family = Some(self.people[bill.patient].family);
         Subject { family, hospital: bill.hospital, bill: Some(bill.number.clone()) }
+    }
+
+    /// The person in the app, or the agency at its counter.
+    pub fn app_or_counter(&mut self, person: usize) -> Role {
+        let is_in_app = self.chance(0.8);
+        let person = &self.people[person];
+        if is_in_app { person.app() } else { person.agency() }
     }
 
     pub fn chance(&mut self, probability: f64) -> bool {

@@ -3,21 +3,25 @@
 //! * [`deployment`] runs the real programs, each role with its own certificate: nodes, gateways, bridges and desks.
 //! * [`parties`] are those who use them, each with books of its own: provinces, clerks, platforms, hospitals and people.
 //! * [`steps`] are the things that happen in the [`country`], and [`run`] draws them from a seed.
-//! * [`operator`] looks after the bridges, whose books and stores fail.
+//! * [`operator`] looks after the bridges, whose books and stores fail. In [`restore`], the ledger loses its last work.
+//! * [`integration`] is the route of the province whose platform calls the ledger itself.
 //! * [`expected`] derives what each step must bring about: who is insured where, who pays, and why anything is refused.
 //! * [`judge`] compares the parties' books with that, and with one another. It never asks for the ledger's audit.
 //! * [`story`] keeps what has happened, for the report of a failure and for the coverage.
 //! * [`benchmark`] measures how long a settlement takes in the same deployment.
 
+mod applications;
 mod benchmark;
 mod calendar;
 mod country;
 mod deployment;
 mod expected;
+mod integration;
 mod judge;
 mod money;
 mod operator;
 mod parties;
+mod restore;
 mod run;
 mod steps;
 mod story;

@@ -1,5 +1,6 @@
 //! Books and bridges fail, and each province's operator does what `docs/bridge.md` says.
 
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::processes::Processes;
 use crate::judge;
@@ -105,7 +106,7 @@ impl Operator<'_> {
                 }
             }
             _ => {
-                crate::steps::quotas::read_answers(self.country).await;
+                read_answers(self.country).await;
                 self.book.lock().restore()
             }
         };

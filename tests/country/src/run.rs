@@ -6,7 +6,7 @@ use crate::deployment::desk::Desk;
 use crate::deployment::processes::{Processes, Victim};
 use crate::steps::{self, STEPS, Step, clearing, exports, founding, ids};
 use crate::story::Counts;
-use crate::{judge, operator};
+use crate::{judge, operator, restore};
 use futures::FutureExt;
 use futures::future::join_all;
 use rand::RngExt;
@@ -47,7 +47,12 @@ pub fn expected_kinds() -> Vec<String> {
         .iter()
         .map(|step| step.name.to_owned())
         .chain(kills)
-        .chain(operator::MISHAPS.into_iter().chain([operator::NEW_ACCOUNT]).map(String::from))
+        .chain(
+            operator::MISHAPS
+                .into_iter()
+                .chain([operator::NEW_ACCOUNT, restore::REENTERED, restore::LISTED])
+                .map(String::from),
+        )
         .chain(steps::rare_outcomes())
         .collect()
 }
@@ -93,26 +98,32 @@ impl Run {
         }
 
         let mut last_month = None;
-        for _ in 0..months {
+        for number in 1..=months {
             let mut offsets = (1..28).sample(&mut self.rng, WORKING_DAYS_PER_MONTH);
             offsets.sort_unstable();
-            for offset in offsets {
+            for &offset in &offsets {
                 self.begin_day(calendar::add_days(first, offset)).await;
                 if self.country.people.is_empty() {
                     founding::populate(&mut self.country).await;
                 }
-                if let Some(month) = last_month.take() {
+                if let Some((month, told)) = last_month.take() {
                     clearing::clear(&mut self.country, month).await;
+                    judge::compare_banks(&self.country, &told);
                 }
                 self.work().await;
+                if number == months && offset == offsets[WORKING_DAYS_PER_MONTH - 2] {
+                    restore::lose_and_restore(&mut self.country, &mut self.processes).await;
+                }
             }
             judge::compare_days(&self.country, first).await;
-            last_month = Some(first);
+            last_month = Some((first, judge::told(&self.country)));
             first = calendar::first_of_next_month(first);
         }
 
         self.begin_day(calendar::add_days(first, LAST_DAY)).await;
-        clearing::clear(&mut self.country, last_month.expect("a month has passed")).await;
+        let (month, told) = last_month.expect("a month has passed");
+        clearing::clear(&mut self.country, month).await;
+        judge::compare_banks(&self.country, &told);
         // The first round ends the former insurances, and the second begins the present ones.
         for _ in 0..2 {
             exports::catch_up(&mut self.country).await;
@@ -120,7 +131,6 @@ impl Run {
         judge::compare_registers(&self.country);
         judge::compare_books(&mut self.country).await;
         judge::compare_items(&self.country).await;
-        judge::compare_senders(&self.country, &mut self.processes).await;
     }
 
     async fn begin_day(&mut self, day: Date) {

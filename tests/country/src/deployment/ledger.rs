@@ -24,6 +24,8 @@ pub enum Role {
     Province(&'static str),
     Agency(&'static str),
     Institution(String),
+    /// The platform of a province, for the institution with this code.
+    Platform(String),
     /// The app, for a person who has logged in.
     App(String),
 }
@@ -35,6 +37,7 @@ impl Role {
             Role::Nation => "staff/national/clerk".into(),
             Role::Province(code) | Role::Agency(code) => format!("staff/{code}/clerk"),
             Role::Institution(code) => format!("institution/{code}"),
+            Role::Platform(code) => format!("gateway/{}", &code[1..3]),
             Role::App(_) => "platform".into(),
         }
     }
@@ -44,7 +47,7 @@ impl Role {
         match self {
             Role::Nation => "auditor".into(),
             Role::Province(code) | Role::Agency(code) => format!("reader/{code}"),
-            Role::Institution(_) | Role::App(_) => self.name(),
+            Role::Institution(_) | Role::Platform(_) | Role::App(_) => self.name(),
         }
     }
 
@@ -53,7 +56,7 @@ impl Role {
             Role::Nation => json!({"national": {}}),
             Role::Province(code) => json!({"province": code}),
             Role::Agency(area) => json!({"agency": area}),
-            Role::Institution(code) => json!({"institution": code}),
+            Role::Institution(code) | Role::Platform(code) => json!({"institution": code}),
             Role::App(person) => json!({"person": person}),
         }
     }
@@ -121,6 +124,29 @@ impl Ledger {
         let answer = self.exchange(role, Method::POST, "/v1/transactions", transaction.to_string()).await;
         let mut answer = answer.unwrap_or_else(|error| panic!("{transaction}: {error}"));
         Done::of(answer["result"].take())
+    }
+
+    pub async fn forecast(&self, role: &Role, verb: &str, fields: &Value) -> Result<Done, String> {
+        let transaction = json!({"caller": role.caller(), verb: fields});
+        Done::of(self.post(role, "/v1/transactions:forecast", &transaction).await["result"].take())
+    }
+
+    /// Sends a query that has a body.
+    pub async fn post(&self, role: &Role, path: &str, body: &Value) -> Value {
+        self.exchange(role, Method::POST, path, body.to_string())
+            .await
+            .unwrap_or_else(|error| panic!("{path} {body}: {error}"))
+    }
+
+    /// Stands for the seconds that a patient needs to reach a till, in which every running node learns of a first donor.
+    pub async fn let_nodes_catch_up(&self) {
+        let client = self.client(Role::Nation.reader_name());
+        let reads = self.addresses.iter().map(|address| {
+            client.send(
+                Request::get(format!("https://{address}/v1/policy")).body(Bytes::new()).expect("a request"),
+            )
+        });
+        futures::future::join_all(reads).await;
     }
 
     /// Reads a record or a list. The error says why there is none.

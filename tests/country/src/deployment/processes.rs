@@ -144,7 +144,8 @@ impl Processes {
         let certs = ledger.certificates.folder_of(&format!("gateway/{}", province.code));
         let config = gateway_settings(&folder, systems, province.code, hospitals).await;
         let nodes = addresses.join(",");
-        for number in 0..GATEWAYS_PER_PROVINCE {
+        let gateways = if province.calls_ledger() { 0 } else { GATEWAYS_PER_PROVINCE };
+        for number in 0..gateways {
             let invocation = Invocation::new(
                 program::gongji(),
                 &[&"gateway", &"--config", &config, &"--certs", &certs, &"--addr", &nodes],
@@ -196,9 +197,7 @@ impl Processes {
         self.start_daemons().await;
     }
 
-    /// Saves a backup, loses all nodes, and restores the ledger on a new one. Returns the address of that node.
-    pub async fn restore_from_backup(&mut self, ledger: &Ledger) -> String {
-        self.daemons.iter_mut().for_each(Daemon::kill);
+    pub async fn save_backup(&self, ledger: &Ledger) {
         let backup = self.folder.join("last.backup");
         let operator = ledger.certificates.folder_of("operator");
         let nodes = ledger.addresses.join(",");
@@ -207,7 +206,13 @@ impl Processes {
             &[&"backup", &"save", &"--out", &backup, &"--certs", &operator],
         );
         save.and(&["--addr", &nodes]).run(&self.clock).await;
+    }
+
+    /// Loses all nodes, and restores the backup on a new one. Returns the address of that node.
+    pub async fn restore_from_backup(&mut self, ledger: &Ledger) -> String {
+        self.daemons.iter_mut().for_each(Daemon::kill);
         self.cluster.kill_all();
+        let backup = self.folder.join("last.backup");
 
         // The new node has the addresses of a lost one.
         let lost = self.cluster.member(0);
@@ -262,15 +267,16 @@ impl Processes {
 
     /// Kills processes, and starts them again.
     pub async fn kill_and_restart(&mut self, victim: Victim, rng: &mut StdRng) {
+        let nodes = self.cluster.running();
         match victim {
-            Victim::Node => {
-                let node = rng.random_range(0..self.cluster.nodes.len());
-                self.cluster.kill(node);
-                self.cluster.restart(node).await.expect("the node starts");
-            }
-            Victim::AllNodes => {
+            Victim::AllNodes if nodes.len() > 1 => {
                 self.cluster.kill_all();
                 self.cluster.start_all().await.expect("the nodes start");
+            }
+            Victim::Node | Victim::AllNodes => {
+                let node = nodes[rng.random_range(0..nodes.len())];
+                self.cluster.kill(node);
+                self.cluster.restart(node).await.expect("the node starts");
             }
             Victim::Gateways | Victim::Bridges => {
                 for daemon in &mut self.daemons {

@@ -77,7 +77,8 @@ fn compare_rows(country: &Country, bill: &Bill) -> Option<String> {
     let theirs: Vec<Row> = platform.rows.iter().filter(is_of_bill).cloned().collect();
     let rows = &country.hospitals[bill.hospital?].rows;
     let till = || rows.iter().filter(is_of_bill);
-    let ours: Vec<Row> = till().map(Row::without_aid).collect();
+    let ours: Vec<Row> =
+        till().map(if platform.calls_ledger { Row::clone } else { Row::without_aid }).collect();
     if ours != theirs {
         return Some(format!("the till has the rows {ours:?}, and the platform {theirs:?}"));
     }

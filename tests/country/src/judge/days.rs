@@ -79,7 +79,7 @@ impl Comparison<'_> {
 
     async fn send(&self, infno: &'static str, input: Value) -> Result<Bytes, String> {
         let message = self.country.message(self.hospital.code(), infno, input);
-        self.hospital.send(&self.country.clock, &message).await.ok_or(format!("{infno} has no answer"))
+        self.country.post(self.hospital, &message).await.ok_or(format!("{infno} has no answer"))
     }
 
     /// Returns the output of a message that must be done without a warning.

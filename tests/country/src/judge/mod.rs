@@ -4,6 +4,7 @@
 //! little later than the ledger decides, so it reads again until all agrees or its patience ends.
 
 mod accounts;
+mod banks;
 mod bills;
 mod days;
 mod desks;
@@ -12,10 +13,12 @@ mod provinces;
 mod readings;
 mod senders;
 
+pub use banks::{compare_banks, told};
 pub use desks::compare_items;
 pub use people::compare_registers;
-pub use senders::compare_senders;
+pub use senders::{compare_restored_senders, compare_senders};
 
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::story::Subject;
 use readings::Readings;
@@ -39,7 +42,7 @@ pub struct Finding {
 /// Compares persons, quotas, tills, platforms, accounts and what the provinces owe one another.
 pub async fn compare_books(country: &mut Country) {
     country.story.subject = Subject::default();
-    crate::steps::quotas::read_answers(country).await;
+    read_answers(country).await;
     let country = &*country;
     until_agreed(country, async || {
         let readings = match Readings::take(country).await {

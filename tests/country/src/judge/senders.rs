@@ -3,7 +3,6 @@
 use super::desks::{compare_decisions, decision_id};
 use crate::country::Country;
 use crate::deployment::ledger::Ledger;
-use crate::deployment::processes::Processes;
 use crate::deployment::programs::Invocation;
 use crate::money::{items, text};
 use serde_json::Value;
@@ -13,8 +12,8 @@ use tests::program;
 /// The sender of each decision, by the decision's id.
 type Senders = BTreeMap<String, Value>;
 
-/// Replaces the cluster by a restored one, so this comes last.
-pub async fn compare_senders(country: &Country, processes: &mut Processes) {
+/// Checks all decisions so far, and returns their senders.
+pub async fn compare_senders(country: &Country) -> Senders {
     let ledger = &country.ledger;
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("journal.jsonl").display().to_string();
@@ -36,15 +35,18 @@ pub async fn compare_senders(country: &Country, processes: &mut Processes) {
         exported.insert(decision_id(line), line["sender"].clone());
     }
     compare_decisions(country, &lines);
+    exported
+}
 
-    let restored = processes.restore_from_backup(ledger).await;
+pub async fn compare_restored_senders(country: &Country, exported: &Senders) {
+    let ledger = &country.ledger;
     let mut by_name: BTreeMap<&str, Vec<(&String, &Value)>> = BTreeMap::new();
-    for (decision, sender) in &exported {
+    for (decision, sender) in exported {
         by_name.entry(text(&sender["name"])).or_default().push((decision, sender));
     }
     for (name, decisions) in by_name {
         let query = ["query", "decisions", "--name", name, "--rows", "1000000", "-o", "json"];
-        let listed = as_auditor(ledger, &restored, &query).run(&country.clock).await;
+        let listed = as_auditor(ledger, &ledger.addresses[0], &query).run(&country.clock).await;
         let listed: Value = serde_json::from_str(&listed).expect("JSON");
         let listed: BTreeMap<&str, &Value> =
             items(&listed["decisions"]).iter().map(|row| (text(&row["decision"]), &row["sender"])).collect();

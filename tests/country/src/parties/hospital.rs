@@ -61,6 +61,11 @@ pub struct Message {
 }
 
 impl Message {
+    pub fn json(&self, area: &str) -> Value {
+        let Message { infno, code, msgid, input } = self;
+        json!({"infno": infno, "msgid": msgid, "mdtrtarea_admvs": area, "fixmedins_code": code, "input": input})
+    }
+
     /// A message that an institution sends now. `serial` has the last four digits of its id.
     pub fn new(clock: &Clock, code: &str, serial: &str, infno: &'static str, input: Value) -> Message {
         let time = clock.date_time().replace(['-', ' ', ':'], "");
@@ -110,13 +115,10 @@ impl Hospital {
 
     /// Sends a message once. Returns the body of the answer, or none if the outcome is unknown.
     pub async fn send(&self, clock: &Clock, message: &Message) -> Option<Bytes> {
-        let Message { infno, code, msgid, input } = message;
+        let Message { code, msgid, .. } = message;
         let gateways = self.gateways.as_ref().expect("its province has a platform");
         let (client, address) = wait_for(READY_TIMEOUT, "a gateway", async || gateways.next()).await;
-        let body = json!({
-            "infno": infno, "msgid": msgid, "mdtrtarea_admvs": self.area, "fixmedins_code": code, "input": input,
-        });
-        let body = Bytes::from(body.to_string());
+        let body = Bytes::from(message.json(self.area).to_string());
         let key = Key { id: code.clone(), secret: Hospital::secret(code) };
         let mut request = Request::post(format!("https://{address}/fsi/api"));
         for (name, value) in self.signature.1.sign(&key, &body, clock.now(), msgid) {

@@ -1,5 +1,5 @@
-//! A province's platform. It settles with the fund and with the accounts in the province's book, and does not know
-//! the ledger.
+//! A province's platform. It settles with the fund and with the accounts in the province's book. The aid comes from a
+//! gateway, or from [`crate::integration`].
 
 use super::book::Book;
 use super::rows::{self, Row};
@@ -46,6 +46,8 @@ impl Conduct {
 }
 
 pub struct Platform {
+    /// True if it has the aid in its rows, and no gateway in front of it.
+    pub calls_ledger: bool,
     pub rows: Vec<Row>,
     /// The conduct for the message with an id, and the time that it takes. All others are answered at once.
     pub script: HashMap<String, (Conduct, Duration)>,
@@ -83,6 +85,7 @@ pub async fn answer(platform: Arc<Mutex<Platform>>, message: Value) -> Option<By
 impl Platform {
     pub fn new(clock: Clock, book: Arc<Mutex<Book>>) -> Platform {
         Platform {
+            calls_ledger: false,
             rows: Vec::new(),
             script: HashMap::new(),
             clock,
@@ -152,10 +155,11 @@ impl Platform {
             total: -settled.total,
             fund: -settled.fund,
             account: -settled.account,
+            aid: -settled.aid,
             cash: -settled.cash,
             ..settled.clone()
         };
-        self.book.lock().credit(patient(&row.psn_no), settled.account);
+        self.book.lock().credit(patient(&row.psn_no), settled.account - settled.aid);
         let output = json!({"setlinfo": row.setlinfo()});
         self.rows.push(row);
         Ok(output)
@@ -166,9 +170,9 @@ impl Platform {
         for row in self.rows.extract_if(.., |row| row.msgid == original) {
             let mut book = self.book.lock();
             if row.cancels.is_some() {
-                book.pay(patient(&row.psn_no), -row.account);
+                book.pay(patient(&row.psn_no), row.aid - row.account);
             } else {
-                book.credit(patient(&row.psn_no), row.account);
+                book.credit(patient(&row.psn_no), row.account - row.aid);
             }
         }
         Value::Null

@@ -37,6 +37,11 @@ impl OwnSystems {
 }
 
 impl Province {
+    /// True if its platform needs no gateway.
+    pub fn calls_ledger(&self) -> bool {
+        self.systems.as_ref().is_some_and(|systems| systems.platform.lock().calls_ledger)
+    }
+
     pub fn book(&mut self, person: usize, amount: Fen) {
         *self.booked.entry(person).or_default() += amount;
     }

@@ -6,6 +6,7 @@ use crate::deployment::desk::Clerk;
 use crate::deployment::ledger::Role;
 use crate::deployment::programs::Invocation;
 use crate::money::{self, Fen, fen, items, text, yuan};
+use crate::parties::rows::institution;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::Cursor;
@@ -14,7 +15,7 @@ use time::Date;
 
 pub const PAYMENT_RECALLED: &str = "the payment of a clearing line is recalled, and entered again";
 
-/// A row of a statement about another province, by the English parts of its headings.
+/// A row of a statement, by the English parts of its headings.
 type StatementRow = BTreeMap<String, String>;
 
 pub async fn clear(country: &mut Country, first_day: Date) {
@@ -36,7 +37,15 @@ pub async fn clear(country: &mut Country, first_day: Date) {
 
     let mut statements = BTreeMap::new();
     for province in provinces {
-        statements.insert(province, statement(country, &month, province).await);
+        let [others, payees] = statement(country, &month, province).await;
+        let others: BTreeMap<String, StatementRow> =
+            others.into_iter().map(|row| (row["their province"].clone(), row)).collect();
+        statements.insert(province, others);
+        for row in payees {
+            let payee =
+                if row["institution"].is_empty() { province } else { institution(&row["institution"]) };
+            *country.bank_accounts.entry(payee.to_owned()).or_default() += money::parse(&row["due"]);
+        }
     }
     for (province, rows) in &statements {
         for (other, row) in rows {
@@ -121,19 +130,23 @@ async fn statement_command(country: &Country, province: &'static str, arguments:
     invocation.and(&["--certs", &certs.to_string_lossy(), "--addr", &nodes]).run(&country.clock).await
 }
 
-/// Downloads the statement of a province, and returns its rows by the other provinces.
-async fn statement(country: &Country, month: &str, province: &'static str) -> BTreeMap<String, StatementRow> {
+/// Downloads the statement of a province, and returns its rows about other provinces and about its payees.
+async fn statement(country: &Country, month: &str, province: &'static str) -> [Vec<StatementRow>; 2] {
     let clerk = finance(province);
     let download = country.desk(clerk).get(clerk, &format!("/desk/statements/{month}/files.zip")).await;
     let mut files = zip::ZipArchive::new(Cursor::new(download.success())).expect("an archive");
-    let file = files.by_name(&format!("gongji-{month}-{province}-provinces.csv")).expect("a statement");
+    ["provinces", "payees"].map(|page| {
+        read_page(files.by_name(&format!("gongji-{month}-{province}-{page}.csv")).expect("a page"))
+    })
+}
+
+fn read_page(file: impl std::io::Read) -> Vec<StatementRow> {
     let mut reader = csv::Reader::from_reader(file);
     let english = |heading: &str| heading.split_once(' ').expect("two languages").1.to_owned();
     let headings: Vec<String> = reader.headers().expect("headings").iter().map(english).collect();
     let rows = reader.records().map(|record| {
         let cells = record.expect("a row").iter().map(|cell| cell.trim().to_owned()).collect::<Vec<_>>();
-        let row: StatementRow = headings.iter().cloned().zip(cells).collect();
-        (row["their province"].clone(), row)
+        headings.iter().cloned().zip(cells).collect()
     });
     rows.collect()
 }

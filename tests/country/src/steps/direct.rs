@@ -1,6 +1,6 @@
 //! Payments whose payees call the ledger themselves: the bills of a hospital without a platform, and premiums.
 
-use super::quotas;
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::ledger::{Done, Role};
 use crate::expected::Refusals;
@@ -70,7 +70,7 @@ async fn visit(country: &mut Country, patient: usize) -> Option<(Bill, Role, Val
     let hospital = country.hospitals.iter().position(|hospital| hospital.gateways.is_none())?;
     let bill = new_bill(country, patient, Some(hospital));
     country.bill_mut(&bill.number).code = country.hospitals[hospital].code().to_owned();
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let fields = json!({
         "beneficiary": country.people[patient].id, "amount": yuan(country.amount(200)), "quota_first": country.chance(0.5),
         "institution": country.hospitals[hospital].code(), "bill": bill.number, "reference": bill.number,
@@ -140,7 +140,7 @@ pub async fn hold(country: &mut Country) -> Option<()> {
 async fn pick_paid(country: &mut Country) -> Option<(Bill, Role)> {
     let bill =
         country.pick_bill(|_, bill| bill.hospital.is_some() && bill.payment.is_some() && bill.owed() > 0)?;
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let role = country.hospitals[bill.hospital?].role();
     Some((bill, role))
 }
@@ -201,7 +201,7 @@ async fn pay_premium_as(
     relation: Option<usize>,
 ) -> Option<()> {
     let bill = new_bill(country, patient, None);
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let is_for_next_year = country.chance(0.5);
     let year = country.clock.today().year() + i32::from(is_for_next_year);
     let fields = json!({
@@ -237,7 +237,7 @@ async fn pay_premium_as(
 /// The province that was paid takes back a payment of any kind, which it finds by the number of its bill.
 async fn recover_any(country: &mut Country) -> Option<(Bill, Role, Done)> {
     let bill = country.pick_bill(|_, bill| bill.owed() > 0)?;
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let role = Role::Province(bill.province);
     let payment = match &bill.payment {
         Some(payment) => payment.as_str().into(),

@@ -1,6 +1,7 @@
 //! Each province loads its daily exports with `gongji load`: late, twice, and in any order between the provinces.
 
-use super::{quotas, till};
+use super::till;
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
 use crate::deployment::programs::Invocation;
@@ -101,7 +102,7 @@ fn command(country: &Country, code: &'static str, export: &Export) -> Invocation
 /// Loads a province's current file, while a family that it does not concern pays a bill.
 async fn load(country: &mut Country, code: &'static str) {
     country.story.subject = Subject::default();
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let export = country.province(code).register.last_loaded.clone();
     let verdicts: Vec<(usize, Verdict)> = export
         .iter()

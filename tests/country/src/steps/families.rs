@@ -1,6 +1,7 @@
 //! Relatives bind and part, in the app or at a counter.
 
 use super::{enrolment, quotas};
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
 use crate::expected::Refusals;
@@ -12,13 +13,6 @@ use rand::seq::IteratorRandom;
 use serde_json::json;
 
 pub const MOVED_BY_BINDING: &str = "a binding moves a person";
-
-/// The person in the app, or the agency at its counter.
-pub fn app_or_counter(country: &mut Country, person: usize) -> Role {
-    let is_in_app = country.chance(0.8);
-    let person = &country.people[person];
-    if is_in_app { person.app() } else { person.agency() }
-}
 
 pub fn is_employee(country: &Country, person: usize) -> bool {
     country.insurance_of(person).is_some_and(|entry| entry.insurance == Insurance::Employee)
@@ -54,9 +48,9 @@ pub async fn bind_newcomer(country: &mut Country) -> Option<()> {
 /// The request names the insurances that both really have. The beneficiary accepts if the policy needs that, and the
 /// donor gives the first quota.
 async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Option<()> {
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let has_moved = country.insurance_of(donor)?.area != country.people[donor].area;
-    let role = if has_moved { country.people[donor].app() } else { app_or_counter(country, donor) };
+    let role = if has_moved { country.people[donor].app() } else { country.app_or_counter(donor) };
     let mut fields = json!({"kinship": "KINSHIP_SIBLING"});
     let mut refusals = Refusals::default();
     let mut arrivals = Vec::new();
@@ -92,7 +86,7 @@ async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Opt
         if relative.status == Status::NotEnrolled {
             country.demand(&relative.app(), "activate_wallet", json!({"person": relative.id})).await;
         }
-        let role = app_or_counter(country, beneficiary);
+        let role = country.app_or_counter(beneficiary);
         country.demand(&role, "accept_relation", json!({"relation": id})).await;
     }
     country.relations.push(Relation { id, donor, beneficiary, is_active: true, ..Relation::default() });
@@ -111,7 +105,7 @@ pub async fn part(country: &mut Country) -> Option<()> {
 pub async fn release(country: &mut Country, index: usize) {
     let relation = country.relations[index].clone();
     let party = if country.chance(0.5) { relation.donor } else { relation.beneficiary };
-    let role = app_or_counter(country, party);
+    let role = country.app_or_counter(party);
     country.demand(&role, "release_relation", json!({"relation": relation.id})).await;
     country.end_relation(index);
 }

@@ -45,6 +45,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
     let outside = OUTSIDE.into_iter().map(|named| province(named, Some(OwnSystems::new(&clock))));
     let provinces: Vec<Province> = outside.chain([province(INSIDE, None)]).collect();
     provinces[0].systems.as_ref().expect("a book").book.lock().is_old = true;
+    provinces[0].systems.as_ref().expect("a platform").platform.lock().calls_ledger = true;
 
     let refund_flag = *REFUND_FLAGS.choose(&mut rng).expect("a flag");
     let hospitals = INSTITUTIONS.map(|(code, area)| {
@@ -82,6 +83,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
         freed_numbers: Vec::new(),
         days: Vec::new(),
         statements: Default::default(),
+        bank_accounts: Default::default(),
         last_family: None,
         disturbed_until: None,
         serial: Default::default(),

@@ -1,7 +1,8 @@
 //! People get new ids, for good reasons and by mistake.
 
 use super::enrolment::{self, FAMILIES};
-use super::{quotas, till};
+use super::till;
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
 use crate::parties::book::Book;
@@ -92,13 +93,22 @@ async fn enrol_stranger(country: &mut Country, number: String) -> usize {
 /// The nation joins a person with a stranger who has just been enrolled, and undoes that.
 pub async fn join_strangers(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_person(|_| true)?;
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     country.people[index].has_shared_id = true;
     let other = enrol_stranger(country, country.card_number()).await;
     let mut ids = [person.id, country.people[other].id.clone()];
-    if country.chance(0.5) {
+    let mut active = country.relations.iter().filter(|relation| relation.is_active);
+    let is_in_use = active.any(|relation| [relation.donor, relation.beneficiary].contains(&index))
+        || country.balance_inside(index) > 0;
+    let may_have_money = country.may_retain(index) || *country.frozen(index).end() > 0;
+    let is_reversed = country.chance(0.5) && (is_in_use || !may_have_money);
+    if is_reversed {
         ids.reverse();
     }
+    // The record that continues gets the other's account if it has none, and keeps it, empty, after the undoing.
+    let (survivor, absorbed) = if is_reversed && !is_in_use { (other, index) } else { (index, other) };
+    country.people[survivor].account_area =
+        country.people[survivor].account_area.or(country.people[absorbed].account_area);
     let fields = json!({"person": ids[0], "new_id": ids[1], "file": country.case_number()});
     country.demand(&Role::Nation, "replace_id", fields).await;
     till::settle_for(country, index).await;

@@ -1,7 +1,8 @@
 //! People move, are suspended, and die.
 
 use super::enrolment::{end_insurance, insure};
-use super::{exports, families, quotas, till};
+use super::{exports, families, till};
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
 use crate::expected::Refusals;
@@ -61,7 +62,7 @@ async fn change_province(
     insurance: Insurance,
     to: &'static str,
 ) -> Option<()> {
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let from = country.province(country.insurance_of(index)?.area).code;
     let status = if country.chance(0.5) { Status::Stopped } else { Status::Terminated };
     end_insurance(country, index, status);
@@ -78,7 +79,7 @@ pub async fn transfer(country: &mut Country) -> Option<()> {
     let has_account_here = |person: &Person| person.account_area == Some(person.area);
     let (index, person) =
         country.pick_person(|person| person.insurance == Insurance::Employee && has_account_here(person))?;
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let to = area_elsewhere(country, person.area);
     let status = |status: &str| json!({"person": person.id, "status": status});
     country.demand(&person.agency(), "set_insurance_status", status("INSURANCE_STATUS_STOPPED")).await;
@@ -97,7 +98,7 @@ pub async fn transfer(country: &mut Country) -> Option<()> {
 pub async fn fetch_left_account(country: &mut Country) -> Option<()> {
     let (index, person) =
         country.pick_person(|person| person.account_area.is_some_and(|area| area != person.area))?;
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     country.end_given(index);
     transfer_account(country, index, person.area).await
 }
@@ -137,7 +138,7 @@ async fn transfer_account(country: &mut Country, index: usize, to: &'static str)
 
 /// Registers a death, and pays out the estate. Returns what the ledger has paid out.
 async fn register_death(country: &mut Country, index: usize, person: &Person) -> Fen {
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     country.demand(&person.agency(), "register_death", json!({"person": person.id})).await;
     country.end_relations(index);
     let Some(area) = person.account_area.filter(|area| country.province(area).systems.is_none()) else {
@@ -179,7 +180,7 @@ pub async fn register_death_by_mistake(country: &mut Country) -> Option<()> {
 /// A province suspends a person while the tills go on working.
 pub async fn suspend_for_a_while(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_person(|_| true)?;
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     let province = Role::Province(country.province(person.area).code);
     let party = json!({"person": person.id});
     let fields = json!({"party": party, "reason": "SUSPENSION_REASON_OTHER", "file": country.case_number()});

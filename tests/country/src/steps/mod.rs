@@ -14,7 +14,7 @@ pub mod ids;
 mod institutions;
 mod lives;
 pub mod quotas;
-mod till;
+pub mod till;
 
 use crate::country::{Country, DESK_CUT_OFF, DESK_KILLED};
 use crate::expected::grants::RETURNED_LATE;

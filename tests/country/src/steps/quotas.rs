@@ -1,23 +1,21 @@
 //! Donors and their counters set quotas.
 
-use super::families::app_or_counter;
 use super::{accounts, till};
+use crate::applications::read_answers;
 use crate::calendar;
 use crate::country::Country;
 use crate::deployment::ledger::{ANSWER_TIMEOUT, Role};
 use crate::expected::Refusals;
 use crate::expected::relation::{Application, Relation};
 use crate::judge;
-use crate::money::{Fen, fen, text, yuan};
+use crate::money::{Fen, text, yuan};
 use crate::parties::people::Status;
-use crate::story::Subject;
 use rand::RngExt;
 use serde_json::json;
 use tests::harness::wait_for;
 
 pub const EXPIRY_SET: &str = "a quota gets an expiry";
 pub const UNCOVERED: &str = "a counter funds more than the account has";
-const LOOKED_UP: &str = "a donor looks her quota up, because a refund was undone after a reduction";
 
 /// Chooses a relation whose donor knows her quota.
 pub async fn pick(country: &mut Country) -> Option<(usize, Relation)> {
@@ -51,7 +49,7 @@ pub async fn raise(country: &mut Country, index: usize) -> Option<()> {
         .certain(country.people[donor].status == Status::Stopped, "INSURANCE_STOPPED")
         .certain(amount > *available.end(), "BALANCE_EXCEEDED")
         .possible(amount > *available.start(), "BALANCE_EXCEEDED");
-    let role = app_or_counter(country, donor);
+    let role = country.app_or_counter(donor);
     let done = country.ask(&role, "set_quota", fields, refusals).await?;
     if expires.is_some() {
         country.story.counts.add(EXPIRY_SET);
@@ -64,60 +62,6 @@ pub async fn raise(country: &mut Country, index: usize) -> Option<()> {
         country.relations[index].grant(amount, expires);
     }
     Some(())
-}
-
-/// The donors of the present family, or of all, wait for the answers to their applications.
-pub async fn read_answers(country: &mut Country) {
-    let subject = country.story.subject.clone();
-    for index in 0..country.relations.len() {
-        let family = country.people[country.relations[index].donor].family;
-        if subject.family.is_none_or(|present| present == family) {
-            country.story.subject = Subject::family(family);
-            read_answer(country, index).await;
-            look_up_if_uncertain(country, index).await;
-        }
-    }
-    country.story.subject = subject;
-}
-
-/// An application must be funded, unless the book has refused it.
-async fn read_answer(country: &mut Country, index: usize) {
-    let Some(application) = country.relations[index].application.take() else { return };
-    let Application { id, amount, expires, area, may_be_shared } = application;
-    let app = country.people[country.relations[index].donor].app();
-    let path = format!("/v1/applications/{id}");
-    let ended = async || {
-        Some(country.read(&app, &path).await["application"].take())
-            .filter(|found| found["state"] != "APPLICATION_STATE_OPEN")
-    };
-    let answer = wait_for(ANSWER_TIMEOUT, format!("the answer to the application {id}"), ended).await;
-    country.tell(format!("the application {id} is {} {}", answer["state"], answer["reason"]));
-    if answer["state"] == "APPLICATION_STATE_FUNDED" {
-        return country.relations[index].grant(amount, expires);
-    }
-    let book = &country.province(area).systems.as_ref().expect("a book").book;
-    let refused = book.lock().declined.get(&format!("gongji:A:{id}")).copied();
-    let reason = refused.or(may_be_shared.then_some("ACCOUNT_BLOCKED"));
-    let is_explained = reason.is_some_and(|reason| text(&answer["reason"]).ends_with(reason));
-    country.ensure(is_explained, "an application has ended without a reason of the book");
-}
-
-async fn look_up_if_uncertain(country: &mut Country, index: usize) {
-    let Relation { id, donor, unused, uncertain: uncertain @ 1.., .. } = country.relations[index].clone()
-    else {
-        return;
-    };
-    let shown =
-        country.read(&country.people[donor].app(), &format!("/v1/relations/{id}")).await["relation"].take();
-    country.ensure(
-        (unused - uncertain..=unused).contains(&fen(&shown["unused"])),
-        "an undone refund has changed a quota wrongly",
-    );
-    let relation = &mut country.relations[index];
-    relation.unused = fen(&shown["unused"]);
-    relation.used = fen(&shown["used"]);
-    relation.uncertain = 0;
-    country.story.counts.add(LOOKED_UP);
 }
 
 pub async fn reduce(country: &mut Country) -> Option<()> {

@@ -1,6 +1,6 @@
-//! A till behind a gateway settles, cancels and reverses, by the rules that `docs/gateway.md` gives to vendors.
+//! A till settles, cancels and reverses, by the rules that `docs/gateway.md` gives to vendors.
 
-use super::quotas;
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::expected::relation::total;
 use crate::money::{text, yuan};
@@ -65,7 +65,8 @@ pub async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
     country.story.subject = country.subject_of(&bill);
     country.bills.push(bill.clone());
     country.tell(format!("{} comes to {} with the bill {}", person.id, message.code, bill.number));
-    quotas::read_answers(country).await;
+    read_answers(country).await;
+    country.ledger.let_nodes_catch_up().await;
     transact(country, &bill, "settlement", message).await.map(drop)
 }
 
@@ -132,7 +133,7 @@ async fn pick_last_row(country: &mut Country, fits: fn(&Row) -> bool) -> Option<
     let bill = country.pick_bill(|country, bill| {
         !bill.is_recovered && last_row(country, bill).is_some_and(|row| fits(&row))
     })?;
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     last_row(country, &bill).map(|row| (bill, row))
 }
 
@@ -169,10 +170,13 @@ async fn reverse_row(
             check_refusal(country, &answer);
         }
         // The ledger has undone the refund before the platform was asked, and has made it anew.
-        if row.cancels.is_some() && text(&answer["err_msg"]).contains(platform::REFUSAL) {
+        if !country.province(bill.province).calls_ledger()
+            && row.cancels.is_some()
+            && text(&answer["err_msg"]).contains(platform::REFUSAL)
+        {
             country.note_aid(&bill.number, -row.aid);
             country.note_aid(&bill.number, 0);
-            quotas::read_answers(country).await;
+            read_answers(country).await;
         }
         // The aid of a settlement has gone back before the platform is asked.
         if row.cancels.is_none() && text(&answer["err_msg"]).contains(TAKE_CASH) {
@@ -184,7 +188,7 @@ async fn reverse_row(
         return None;
     }
     change_rows(country, bill, |rows| rows.retain(|other| other != row));
-    quotas::read_answers(country).await;
+    read_answers(country).await;
     Some(())
 }
 
@@ -234,7 +238,7 @@ async fn send(
         systems.platform.lock().script.insert(message.msgid.clone(), (conduct, latency));
         country.story.counts.add(trouble_kind(purpose, conduct));
     }
-    let answer = country.hospitals[bill.hospital.expect("a hospital")].send(&country.clock, message).await;
+    let answer = country.post(&country.hospitals[bill.hospital.expect("a hospital")], message).await;
     let answer: Option<Value> = answer.map(|body| serde_json::from_slice(&body).expect("JSON"));
 
     let original =

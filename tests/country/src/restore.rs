@@ -1,0 +1,168 @@
+//! All nodes are lost, and the backup lacks the last work of the tills. The provinces do what `docs/backup.md` says.
+
+use crate::applications::read_answers;
+use crate::country::Country;
+use crate::deployment::processes::Processes;
+use crate::deployment::programs::Invocation;
+use crate::expected::relation::total;
+use crate::judge;
+use crate::money::{items, text, yuan};
+use crate::parties::bill::Bill;
+use crate::parties::platform::patient;
+use crate::parties::rows::Row;
+use crate::steps::founding::OUTSIDE;
+use crate::steps::{STEPS, quotas, till};
+use crate::story::Subject;
+use rand::seq::IndexedRandom;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use tests::program;
+
+pub const REENTERED: &str = "a row that a restore has lost is entered again";
+pub const LISTED: &str = "a payment whose quota a restore has lost is listed";
+const LOST_STEPS: usize = 14;
+const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_setl_id,psn_no,psn_cert_type,certno,\
+    acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time\n";
+
+pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) {
+    let senders = judge::compare_senders(country).await;
+    processes.save_backup(&country.ledger).await;
+    let rows = aided_rows(country);
+    let (people, relations, mut bills) =
+        (country.people.clone(), country.relations.clone(), country.bills.clone());
+    work(country).await;
+    judge::compare_books(country).await;
+
+    country.ledger.addresses = vec![processes.restore_from_backup(&country.ledger).await];
+    country.tell("all nodes are lost, and the backup is restored".into());
+    judge::compare_restored_senders(country, &senders).await;
+    let unpaid = |bill: &Bill| Bill::new(bill.number.clone(), bill.patient, bill.hospital, bill.province);
+    bills.extend(country.bills[bills.len()..].iter().map(unpaid));
+    (country.people, country.relations, country.bills) = (people, relations, bills);
+
+    processes.start_daemons().await;
+    for (province, _) in OUTSIDE {
+        reenter(country, province, &rows).await;
+    }
+    judge::compare_books(country).await;
+}
+
+/// The work that is lost: a quota that nobody grants again, and that of the tills.
+async fn work(country: &mut Country) {
+    let relations = country.relations.iter().enumerate();
+    let relations = relations.filter(|(_, relation)| relation.is_active && country.is_inside(relation.donor));
+    if let Some((index, patient)) = relations
+        .map(|(index, relation)| (index, relation.beneficiary))
+        .min_by_key(|(_, patient)| total(&country.due_legs(*patient, 100_000)))
+    {
+        quotas::raise(country, index).await;
+        for _ in 0..4 {
+            till::settle_for(country, patient).await;
+        }
+    }
+    let steps: Vec<_> = STEPS.iter().filter(|step| step.name.starts_with("till::")).collect();
+    for _ in 0..LOST_STEPS {
+        country.story.begin_step();
+        let step = steps.choose_weighted(&mut country.rng, |step| step.weight).expect("a step");
+        (step.take)(country).await;
+    }
+}
+
+/// The rows of all tills, in the order in which they were made.
+fn aided_rows(country: &Country) -> Vec<Row> {
+    let mut rows: Vec<Row> = country
+        .hospitals
+        .iter()
+        .flat_map(|hospital| &hospital.rows)
+        .filter(|row| row.aid != 0)
+        .cloned()
+        .collect();
+    rows.sort_by(|left, right| left.setl_id.cmp(&right.setl_id));
+    rows
+}
+
+/// A province enters the rows that its tills have made or reversed since the backup, which had the rows `before`.
+async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
+    let after = aided_rows(country);
+    let only_in = |rows: &[Row], others: &[Row]| -> Vec<Row> {
+        rows.iter()
+            .filter(|row| row.code[1..].starts_with(province) && !others.contains(row))
+            .cloned()
+            .collect()
+    };
+    let new = only_in(&after, before);
+    let void = only_in(before, &after);
+    let command = command(country, province, &new, &void);
+    let (entered, listed) = run(country, &command).await;
+    country.story.subject = Subject::default();
+    country.tell(format!("{province} enters {entered} rows again, and lists {listed:?}"));
+    (0..entered).for_each(|_| country.story.counts.add(REENTERED));
+    country.ensure(run(country, &command).await == (0, listed.clone()), "a second run has another result");
+
+    let stands = |bill: &str| after.iter().filter(|row| row.bill() == bill).count() == 1;
+    let mut unpaid = BTreeSet::new();
+    void.iter().filter(|row| row.cancels.is_none()).for_each(|row| country.note_aid(row.bill(), 0));
+    for row in &new {
+        if row.cancels.is_some() {
+            country.note_aid(row.bill(), 0);
+            continue;
+        }
+        let legs = country.due_legs(patient(&row.psn_no), row.aid);
+        if total(&legs) == row.aid {
+            country.note_payment(row.bill(), legs);
+        } else {
+            unpaid.insert(row.bill().to_owned());
+        }
+    }
+    for row in void.iter().filter(|row| row.cancels.is_some() && stands(row.bill())) {
+        if country.can_undo(row.bill()) || !listed.contains(row.bill()) {
+            country.note_aid(row.bill(), -row.aid);
+        } else {
+            unpaid.insert(row.bill().to_owned());
+        }
+    }
+    let due: BTreeSet<String> = unpaid.iter().filter(|bill| stands(bill)).cloned().collect();
+    country.ensure(listed == due, &format!("the list must have the bills {due:?}"));
+    listed.iter().for_each(|_| country.story.counts.add(LISTED));
+    unpaid.iter().for_each(|bill| collect_cash(country, province, bill));
+    read_answers(country).await;
+}
+
+/// The patient pays what no relative does, and the till and the platform book it as cash.
+fn collect_cash(country: &mut Country, province: &str, bill: &str) {
+    let platform = country.province(province).systems.as_ref().expect("a platform").platform.clone();
+    let mut platform = platform.lock();
+    let rows = country.hospitals.iter_mut().flat_map(|hospital| &mut hospital.rows).chain(&mut platform.rows);
+    rows.filter(|row| row.bill() == bill).for_each(|row| *row = row.without_aid());
+}
+
+fn command(country: &Country, province: &str, new: &[Row], void: &[Row]) -> Invocation {
+    let mut table = HEADINGS.to_owned();
+    for (row, flag) in new.iter().map(|row| (row, 1)).chain(void.iter().map(|row| (row, 0))) {
+        let Row { code, setl_id, msgid, psn_no, insutype, clr_type, setl_time, .. } = row;
+        let original = row.cancels.as_deref().unwrap_or_default();
+        let number = &country.people[patient(psn_no)].number;
+        table +=
+            &format!("{code},{setl_id},{original},{flag},{msgid},{psn_no},01,{number},{},", yuan(row.aid));
+        table += &format!("{insutype},{clr_type},{},{setl_time}\n", &code[1..7]);
+    }
+    let folder = country.folder.join(format!("province-{province}"));
+    let file = folder.join("tills.csv");
+    std::fs::write(&file, table).expect("written");
+    let certs = country.ledger.certificates.folder_of(&format!("gateway/{province}"));
+    Invocation::new(
+        program::gongji(),
+        &[&"reenter", &file, &"--certs", &certs, &"--person-key", &folder.join("person.key")],
+    )
+    .and(&["-o", "json", "--addr", &country.ledger.addresses[0]])
+}
+
+/// Returns the number of the entered rows, and the listed bills.
+async fn run(country: &Country, command: &Invocation) -> (usize, BTreeSet<String>) {
+    let output = command.finish(&country.clock).await;
+    let report: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    let listed: BTreeSet<String> =
+        items(&report["differences"]).iter().map(|row| text(&row["setl_id"]).to_owned()).collect();
+    assert_eq!(output.code, Some(if listed.is_empty() { 0 } else { 8 }), "{output:?}");
+    (text(&report["entered"]).parse().expect("a number"), listed)
+}
