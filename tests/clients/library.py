@@ -384,7 +384,41 @@ def check_device(java: list[str]) -> None:
     print("a key that cannot leave its token connects and seals", flush=True)
 
 
-def check_first_payment() -> None:
+def check_platform(java: list[str], demo: dict[str, str]) -> None:
+    """Kills Platform.java after each step of each message. The next start must agree with the ledger."""
+    patient, stranger = demo["PATIENT"], PATIENT
+    books: dict[str, str] = {}
+
+    def serve(*lines: str) -> tuple[set[str], list[str]]:
+        said = run(*java, "Crashes", HOSPITAL, today(), text="\n".join(lines), **demo).splitlines()
+        assert said[: len(books)] == [f"{bill} {state}" for bill, state in sorted(books.items())], said
+        # The demo has paid other bills.
+        return set(re.findall(r"PF-\w+", said[len(books)])), said[len(books) + 1 :]
+
+    states = {"settle": "SETTLED", "cancel": "CANCELLED", "uncancel": "SETTLED", "reverse": "REVERSED"}
+    for message, state in states.items():
+        for step in (1, 2, 3):
+            assert serve(f"{message} PF-{step} {patient} kill-{step}") == (set(), [])
+            books[f"PF-{step}"] = f"{state} 7.00"
+    script = {
+        f"settle PF-4 {patient} lost-request": "unknown",
+        f"reverse PF-4 {patient} -": "answered after 5",
+        f"settle PF-5 {patient} lost-answer": "unknown",
+        f"settle PF-5 {patient} -": "answered after 2",
+        # Without donors, the platform's own commit is the only step.
+        f"settle PF-6 {stranger} -": "answered after 1",
+        f"cancel PF-6 {stranger} -": "answered after 1",
+    }
+    assert serve(*script) == (set(), list(script.values()))
+    books |= {"PF-4": "REVERSED 7.00", "PF-5": "SETTLED 7.00", "PF-6": "CANCELLED 0"}
+    assert serve() == (set(), [])
+    Path("settlements/PF-5").unlink()
+    del books["PF-5"]
+    assert serve() == ({"PF-5"}, [])
+    print("the example of a platform agrees with the ledger after 12 kills and two unknown outcomes", flush=True)
+
+
+def check_first_payment(java: list[str]) -> None:
     """Runs the first payment of the pages in the demo, with the variables that it asks to export."""
     demo = Program(GONGJI, "demo", TMPDIR=os.getcwd())
     exported: dict[str, str] = {}
@@ -393,6 +427,7 @@ def check_first_payment() -> None:
     Path("client").symlink_to(ROOT / "client")
     said = shell(example("javac "), **exported)
     assert re.fullmatch(r"DONE \S+, cash 0\.00", said.splitlines()[-1]), said
+    check_platform(java, exported)
     demo.process.send_signal(signal.SIGINT)
     demo.process.wait()
     print("the first example of the pages pays in the demo", flush=True)
@@ -445,8 +480,8 @@ def main() -> None:
             unused_examples.update(examples())
             build()
         check_pages()
-        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons", "Verbs")]
-        run(*JAVAC, "--release", "8", "-cp", JAR, LIBRARY / "examples/Pay.java", *programs)
+        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons", "Verbs", "Crashes")]
+        run(*JAVAC, "--release", "8", "-cp", JAR, *LIBRARY.glob("examples/*.java"), *programs)
         check_jar(java)
         try:
             nodes = form()
@@ -458,7 +493,7 @@ def main() -> None:
             for node in nodes:
                 node.process.kill()
             check_restore_and_seals(java, last)
-            check_first_payment()
+            check_first_payment(java)
             assert not unused_examples, f"no test runs these examples: {unused_examples}"
         finally:
             for process in started:
