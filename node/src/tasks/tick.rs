@@ -47,8 +47,11 @@ pub(crate) async fn run(shared: Arc<Shared>) {
 async fn tick_if(shared: &Shared, is_due: fn(&State, Stamp) -> bool) -> bool {
     // A tick removes what has expired at the time of its entry.
     let Some(now) = shared.consensus.stamp().await else { return false };
+    // A worker of an idle runtime that waits for a hung ledger can stop all timers and sockets, and so the health checks.
+    let state = shared.state.clone();
+    let check = host::blocking(move || state.reader().is_ok_and(|reader| is_due(&reader, now)));
     // If the state is gone, the node stops and reports the reason elsewhere.
-    if !shared.state.reader().is_ok_and(|reader| is_due(&reader, now)) {
+    if !check.await.unwrap_or(false) {
         return false;
     }
     let tick = unsigned_transaction(now, Caller::Node, Call::Tick(Tick));
