@@ -51,16 +51,17 @@ pub fn touched_relations(model: &Model, call: &Call, events: &[Event]) -> Vec<Re
     }
     if let Some(person) = person(model, call).map(|id| model.leads_to(id)) {
         // The transfer of an account that was left behind does not concern the aid that its owner receives.
-        let only_gives = matches!(
-            call,
-            Call::ApplyTransfer(_)
-                | Call::AcceptTransfer(_)
-                | Call::SendTransfer(_)
-                | Call::ReceiveTransfer(_)
-                | Call::CompleteTransfer(_)
-                | Call::AbandonTransfer(_)
-                | Call::FailTransfer(_)
-        );
+        let only_gives = model.rule_level >= ledger::level::INSURER_TABLE
+            && matches!(
+                call,
+                Call::ApplyTransfer(_)
+                    | Call::AcceptTransfer(_)
+                    | Call::SendTransfer(_)
+                    | Call::ReceiveTransfer(_)
+                    | Call::CompleteTransfer(_)
+                    | Call::AbandonTransfer(_)
+                    | Call::FailTransfer(_)
+            );
         let relations = model.relations.iter().rev().filter(|(_, relation)| {
             relation.donor == person || relation.beneficiary == person && !only_gives
         });
