@@ -34,7 +34,8 @@ fn the_check_names_what_is_wrong() {
             (Defect::BlocksAllCalls, "in the closed account: /give_back answers ACCOUNT_BLOCKED"),
             (Defect::ReadsFromAStaleCopy, "does not store the version as it is"),
         ];
-        let whole = [&check[..], &["--floor", "10", "--area", "320500", "--closed-account", CLOSED]].concat();
+        let whole =
+            [&check[..], &["--floor", "10.00", "--area", "320500", "--closed-account", CLOSED]].concat();
         let install = |defect| {
             let mut book = MemoryBook::default();
             book.defect = defect;
