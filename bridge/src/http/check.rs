@@ -21,7 +21,7 @@ const MIN_BALANCE: i64 = 100;
 /// The amount of most calls, and the amount that is frozen while they are made. Both lose a fen on their way through
 /// a floating-point number of yuan.
 const AMOUNT: i64 = 29;
-const FROZEN: i64 = 57;
+const FROZEN: i64 = 2 * AMOUNT;
 /// The number of calls that are made at the same time.
 const CONCURRENT_CALLS: usize = 8;
 const EXCEEDED: Decision = Decision::Refused(DeclineReason::BalanceExceeded);
