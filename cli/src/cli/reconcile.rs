@@ -170,8 +170,7 @@ impl Reconciliation {
             for row in page.rows {
                 if let Some(institutions) = self.institutions.as_mut().filter(|_| !row.institution.is_empty())
                 {
-                    let parts = row.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
-                    institutions.entry(row.institution.clone()).or_default().add(1, parts);
+                    institutions.entry(row.institution.clone()).or_default().add(1, parts_of(node, &row)?);
                 }
                 if let Some(rows) = &mut self.rows {
                     if self
@@ -228,8 +227,7 @@ async fn compare_row(
     comparison: &mut Comparison,
     row: v1::ReconcileRow,
 ) -> Result<(), CliError> {
-    let parts = row.parts.as_ref().and_then(parts_from_proto);
-    let parts = parts.ok_or_else(|| node.invalid_response(tr!("a row without its amounts")))?;
+    let parts = parts_of(node, &row)?;
     let mut row = DayRow {
         id: row.position,
         payment: row.payment,
@@ -257,6 +255,11 @@ fn net(totals: &[v1::ReconcileTotal]) -> RowTotals {
         sum.add(total.count, total.parts.as_ref().and_then(parts_from_proto).unwrap_or_default());
     }
     sum
+}
+
+fn parts_of(node: &Connection, row: &v1::ReconcileRow) -> Result<Parts, CliError> {
+    let parts = row.parts.as_ref().and_then(parts_from_proto);
+    parts.ok_or_else(|| node.invalid_response(tr!("a row without its amounts")))
 }
 
 fn parts_from_proto(parts: &v1::ReconcileParts) -> Option<Parts> {
