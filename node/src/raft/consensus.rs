@@ -4,7 +4,6 @@
 //! the leader lease and reports the [`RaftStatus`]. Each submodule adds the methods for one job:
 //!
 //! * `election`: the election timer and pre-votes. `early_votes` shortens elections on slow disks.
-//! * `heartbeat`: answers heartbeats while the disk is slow.
 //! * `read_index`: confirms leadership for linearizable reads.
 //! * `step_down`: makes a stalled or unreachable leader step down.
 //! * `membership`: membership changes and leadership transfer.
@@ -18,7 +17,6 @@ pub mod clocks;
 mod compaction;
 mod early_votes;
 mod election;
-mod heartbeat;
 mod lend;
 mod membership;
 mod overruled;
@@ -63,8 +61,8 @@ use vote_floor::VoteFloor;
 
 /// The maximum number of entries that openraft puts into one append request, or one write to the log.
 const MAX_ENTRIES_PER_APPEND: u64 = 64;
-/// The lag in entries above which openraft regards a follower as lagging.
-const REPLICATION_LAG_THRESHOLD: u64 = 100;
+/// A disk whose sync takes longer than this hangs. The leader must not count on such a node.
+const MAX_SYNC_TIME: Duration = Duration::from_secs(5);
 /// The number of election timeouts without an acknowledgement after which a node is logged as unresponsive.
 const UNRESPONSIVE_ELECTION_TIMEOUTS: u32 = 3;
 
@@ -92,7 +90,6 @@ impl RaftSettings {
             election_timeout_max: election_ms * 2,
             max_payload_entries: MAX_ENTRIES_PER_APPEND,
             max_append_entries: Some(MAX_ENTRIES_PER_APPEND),
-            replication_lag_threshold: REPLICATION_LAG_THRESHOLD,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_entries),
             // `compaction` purges the log, because openraft would not wait for nodes that need it.
             max_in_snapshot_log_to_keep: u64::MAX,
@@ -204,10 +201,10 @@ impl Consensus {
         let config = settings.to_openraft()?;
         let log = log.with_group_commit();
         let machine = StateMachine::new(state.clone(), applied, pool.clone());
-        let network = NetworkFactory::new(pool.clone(), log.clone());
+        let network = NetworkFactory::new(pool.clone());
         let raft = Raft::new(node, Arc::new(config), network, log.clone(), machine)
             .await
-            .map_err(|fatal| root_cause(&log, &state, &fatal))?;
+            .map_err(|error| root_cause(&log, &state, &error))?;
 
         // openraft publishes no members before its core has run once.
         let running = raft.with_raft_state(|_| ()).await;
@@ -468,8 +465,10 @@ fn not_leader(error: ClientWriteError<TypeConfig>) -> NotLeader {
 }
 
 /// The fault of the log or the state that has stopped consensus. openraft only quotes it, without its exit code.
-fn root_cause(log: &LogStore, state: &State, fatal: &Fatal<TypeConfig>) -> Fault {
-    log.fault().or_else(|| state.fault().borrow().clone()).unwrap_or_else(|| stopped(fatal))
+fn root_cause(log: &LogStore, state: &State, error: &impl ToString) -> Fault {
+    log.fault()
+        .or_else(|| state.fault().borrow().clone())
+        .unwrap_or_else(|| Fault::Stopped { reason: error.to_string() })
 }
 
 fn stopped(fatal: &Fatal<TypeConfig>) -> Fault {

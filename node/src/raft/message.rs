@@ -7,7 +7,7 @@ use super::entry_format;
 use super::types::{self, Entry, InvalidData, NodeId, TypeConfig, VoteBytes};
 use bytes::{Buf, Bytes};
 use ledger::codec;
-use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteResponse};
 use serde::{Deserialize, Serialize};
 use state::LogId;
 
@@ -79,23 +79,23 @@ pub(super) enum AppendResponseBody {
 }
 
 impl AppendResponseBody {
-    pub fn of(result: StreamAppendResult<TypeConfig>) -> AppendResponseBody {
+    pub fn of(result: AppendResult<TypeConfig>) -> AppendResponseBody {
         match result {
             Ok(matched) => AppendResponseBody::Matched(matched.as_ref().map(types::from_raft_log_id)),
-            Err(StreamAppendError::Conflict(at)) => {
+            Err(AppendError::Conflict { log_id: at, .. }) => {
                 AppendResponseBody::Conflict(types::from_raft_log_id(&at))
             }
-            Err(StreamAppendError::HigherVote(vote)) => {
-                AppendResponseBody::HigherVote(VoteBytes::from(&vote))
-            }
+            Err(AppendError::HigherVote(vote)) => AppendResponseBody::HigherVote(VoteBytes::from(&vote)),
         }
     }
 
-    pub fn into_result(self) -> StreamAppendResult<TypeConfig> {
+    pub fn into_result(self) -> AppendResult<TypeConfig> {
         match self {
             AppendResponseBody::Matched(matched) => Ok(matched.map(types::to_raft_log_id)),
-            AppendResponseBody::Conflict(at) => Err(StreamAppendError::Conflict(types::to_raft_log_id(at))),
-            AppendResponseBody::HigherVote(vote) => Err(StreamAppendError::HigherVote(vote.into())),
+            AppendResponseBody::Conflict(at) => {
+                Err(AppendError::Conflict { log_id: types::to_raft_log_id(at), hint: None })
+            }
+            AppendResponseBody::HigherVote(vote) => Err(AppendError::HigherVote(vote.into())),
         }
     }
 }

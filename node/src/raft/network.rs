@@ -11,12 +11,10 @@ mod snapshot;
 
 pub(crate) use snapshot::SNAPSHOT_TIMEOUT;
 
-use super::log::LogStore;
 use super::message::{
     AppendResponseBody, TransferLeaderBody, VoteKind, VoteRequestBody, VoteResponseBody, encode_append,
 };
 use super::promises::Promise;
-use super::runtime::VOTE_TIMEOUT;
 use super::state_machine::RaftSnapshot;
 use super::transport::{ConnectionPool, PeerChannel, TrafficClass};
 use super::types::{self, Member, NodeId, TypeConfig, Vote, VoteBytes};
@@ -28,10 +26,10 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
 use ledger::codec;
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
-use openraft::network::{RPCOption, RaftNetworkV2};
+use openraft::network::{RPCOption, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory};
 use proto::v1::peer_client::PeerClient;
@@ -42,17 +40,19 @@ use std::time::Duration;
 
 /// The timeout for opening a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
+/// The timeout for a vote, unless the election timeout is longer. The voter waits for two syncs before it responds,
+/// and its disk may be slow.
+pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Creates the connection to a peer for openraft.
 pub struct NetworkFactory {
     pool: Arc<ConnectionPool>,
-    log: LogStore,
 }
 
 impl NetworkFactory {
-    /// Creates a factory that sends the entries of `log`.
-    pub fn new(pool: Arc<ConnectionPool>, log: LogStore) -> NetworkFactory {
-        NetworkFactory { pool, log }
+    /// Creates a factory that uses the connections of `pool`.
+    pub fn new(pool: Arc<ConnectionPool>) -> NetworkFactory {
+        NetworkFactory { pool }
     }
 }
 
@@ -61,24 +61,26 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 
     async fn new_client(&mut self, to: NodeId, member: &Member) -> PeerNetwork {
         let window = Arc::default();
-        PeerNetwork { pool: self.pool.clone(), log: self.log.clone(), to, member: member.clone(), window }
+        PeerNetwork { pool: self.pool.clone(), to, member: member.clone(), window, is_for_heartbeats: false }
+    }
+
+    async fn new_heartbeat_client(&mut self, to: NodeId, member: &Member) -> PeerNetwork {
+        PeerNetwork { is_for_heartbeats: true, ..self.new_client(to, member).await }
     }
 }
 
 /// openraft's connection to one peer.
 pub struct PeerNetwork {
     pool: Arc<ConnectionPool>,
-    log: LogStore,
     to: NodeId,
     member: Member,
     window: Arc<SendWindow>,
+    is_for_heartbeats: bool,
 }
 
 impl PeerNetwork {
     fn client(&self, class: TrafficClass) -> Result<PeerClient<PeerChannel>, RpcError> {
-        // openraft 0.10.0-alpha.37 keeps using the old address when a member has moved.
-        let member = self.pool.member(self.to).unwrap_or_else(|| self.member.clone());
-        self.pool.client(self.to, &member, class).map_err(|error| unreachable(&error))
+        self.pool.client(self.to, &self.member, class).map_err(|error| unreachable(&error))
     }
 
     fn header(&self) -> Option<proto::v1::PeerHeader> {
@@ -90,7 +92,7 @@ impl PeerNetwork {
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
         option: &RPCOption,
-    ) -> Result<StreamAppendResult<TypeConfig>, RpcError> {
+    ) -> Result<AppendResult<TypeConfig>, RpcError> {
         let header = self.header();
         let body = encode_append(request);
         let mut client = self.client(TrafficClass::Control)?;
@@ -121,7 +123,7 @@ impl PeerNetwork {
         let request_body = VoteRequestBody {
             vote: VoteBytes::from(&request.vote),
             last: request.last_log_id.as_ref().map(types::from_raft_log_id),
-            transfer: request.leadership_transfer,
+            transfer: request.leadership_transfer_from.is_some(),
         };
         let header = self.header();
         let body = Bytes::from(codec::encode(&request_body));
@@ -153,36 +155,23 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
-        Ok(match self.append(&request, &option).await? {
-            Ok(_) => AppendEntriesResponse::Success,
-            Err(StreamAppendError::Conflict(_)) => AppendEntriesResponse::Conflict,
-            Err(StreamAppendError::HigherVote(vote)) => AppendEntriesResponse::HigherVote(vote),
-        })
+    ) -> Result<AppendResult<TypeConfig>, RpcError> {
+        self.append(&request, &option).await
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RpcError>>, RpcError>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<TypeConfig>, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
+        if self.is_for_heartbeats {
+            return stream_append_sequential(self, input, option);
+        }
         Box::pin(async move {
             let mut input = input;
-            // openraft 0.10.0-alpha.37 sends a heartbeat as a stream with one request. It must not
-            // wait behind entries.
-            let (_, max_requests) = input.size_hint();
-            if max_requests == Some(1) {
-                let response = match input.next().await {
-                    Some(heartbeat) => Some(self.append(&heartbeat, &option).await),
-                    None => None,
-                };
-                let responses: BoxStream<'s, _> = Box::pin(futures::stream::iter(response));
-                return Ok(responses);
-            }
-
             let mut client = self.client(TrafficClass::Entries)?;
             // openraft backs off after an error only if the stream has taken a request. Without this,
             // a leader would retry in a busy loop for as long as a follower is down.
@@ -191,8 +180,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
                 return Ok(nothing);
             };
             let vote = first.vote;
-            let requests =
-                encode_requests(first, input, self.header(), self.log.clone(), self.window.clone());
+            let requests = encode_requests(first, input, self.header(), self.window.clone());
             let (mut pump, body) = SendPump::new(requests);
             let responses =
                 pump.drive_while(await_response(OPEN_TIMEOUT, client.append_stream(body))).await?;
@@ -269,7 +257,6 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
 
 #[cfg(test)]
 mod tests {
-    use super::super::log::LogSettings;
     use super::super::transport::{GrpcRequest, GrpcResult, Transport};
     use super::*;
     use parking_lot::Mutex;
@@ -335,12 +322,12 @@ mod tests {
         }
     }
 
-    async fn link(folder: &std::path::Path, transport: Arc<dyn Transport>) -> PeerNetwork {
-        let settings = LogSettings { cache_bytes: 1 << 20, chunk_bytes: 1 << 20 };
-        let log = LogStore::open(folder, 1, settings).expect("a log");
-        let pool = Arc::new(ConnectionPool::new(1, [0; 16], None).with_transport(transport));
-        let member = Member { peer: "2".into(), ..Member::default() };
-        NetworkFactory::new(pool, log).new_client(2, &member).await
+    fn factory(transport: Arc<dyn Transport>) -> NetworkFactory {
+        NetworkFactory::new(Arc::new(ConnectionPool::new(1, [0; 16], None).with_transport(transport)))
+    }
+
+    async fn link(transport: Arc<dyn Transport>) -> PeerNetwork {
+        factory(transport).new_client(2, &Member::default()).await
     }
 
     fn request() -> AppendEntriesRequest<TypeConfig> {
@@ -350,9 +337,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_stream_that_nobody_reads_ends_and_leaves_openrafts_lock() {
-        let folder = tempfile::tempdir().expect("a folder");
         let stuck = Arc::new(Stuck::default());
-        let mut link = link(folder.path(), stuck.clone()).await;
+        let mut link = link(stuck.clone()).await;
         // openraft holds a lock while it waits for the next entry, and needs it for the next stream.
         let lock = Arc::new(tokio::sync::Mutex::new(()));
         let held = lock.clone().lock_owned().await;
@@ -371,8 +357,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_probe_ends_although_the_end_of_its_stream_is_lost() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let mut link = link(folder.path(), Arc::new(Endless)).await;
+        let mut link = link(Arc::new(Endless)).await;
         let probe = futures::stream::unfold(true, async |is_first| is_first.then(|| (request(), false)));
         let option = RPCOption::new(Duration::from_secs(1));
         let mut replies = link.stream_append(probe.boxed(), option).await.expect("a stream");
@@ -383,15 +368,15 @@ mod tests {
 
     #[tokio::test]
     async fn heartbeats_do_not_wait_behind_entries() {
-        let folder = tempfile::tempdir().expect("a folder");
         let nowhere = Arc::new(Nowhere::default());
-        let mut link = link(folder.path(), nowhere.clone()).await;
-        // openraft's heartbeats and replication use these kinds of streams.
+        let mut link = link(nowhere.clone()).await;
+        let mut heartbeats = factory(nowhere.clone()).new_heartbeat_client(2, &Member::default()).await;
         let heartbeat = Box::pin(futures::stream::once(async move { request() }));
         let unfolded = futures::stream::unfold(true, async |is_first| is_first.then(|| (request(), false)));
         let entries: BoxStream<'static, _> = Box::pin(unfolded);
         let option = RPCOption::new(Duration::from_secs(1));
-        let response = link.stream_append(heartbeat, option.clone()).await.expect("a stream").next().await;
+        let response =
+            heartbeats.stream_append(heartbeat, option.clone()).await.expect("a stream").next().await;
         assert!(matches!(response, Some(Err(_))), "nobody answers");
         assert!(link.stream_append(entries, option).await.is_err(), "nobody answers");
         let sent = nowhere.0.lock().clone();

@@ -10,10 +10,6 @@ use std::future::Future;
 use std::io;
 use std::time::Duration;
 
-/// The timeout for a vote, unless the election timeout is longer. The voter waits for two syncs before it responds,
-/// and its disk may be slow.
-pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
-
 type Seeded = DeterministicRng<TokioRuntime>;
 
 /// The runtime.
@@ -45,14 +41,11 @@ impl AsyncRuntime for Runtime {
         TokioRuntime::sleep_until(deadline)
     }
 
-    /// Raises each of openraft's timeouts to [`VOTE_TIMEOUT`]. openraft 0.10.0-alpha.37 would drop a vote that takes longer
-    /// than the election timeout, and has no setting for that. Heartbeats and the other calls still end in time, because
-    /// `network` has timeouts of its own. The only other use is a wait for openraft's end after a lost reply.
     fn timeout<R, F: Future<Output = R> + OptionalSend>(
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout(duration.max(VOTE_TIMEOUT), future)
+        TokioRuntime::timeout(duration, future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(

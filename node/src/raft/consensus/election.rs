@@ -12,9 +12,8 @@
 //! be elected. The time for an election therefore follows from the node's own sync time, and doubles after each
 //! failed one. The wait ends early if the election is known to have failed.
 
-use super::Consensus;
-use super::heartbeat::MAX_SYNC_TIME;
-use crate::raft::runtime::VOTE_TIMEOUT;
+use super::{Consensus, MAX_SYNC_TIME};
+use crate::raft::network::VOTE_TIMEOUT;
 use crate::raft::types::{TypeConfig, VoteBytes};
 use openraft::alias::InstantOf;
 use openraft::async_runtime::{Instant, WatchReceiver};
@@ -44,7 +43,13 @@ impl Consensus {
         let jitter = PRE_VOTE_JITTER.min(self.election_timeout / 5);
         let mut changes = self.raft.server_metrics();
         let mut elections_allowed = self.elections_allowed.subscribe();
-        let mut term = self.dated_vote().await.vote.term;
+        let mut new_votes = self.log.progress.unsynced_vote.subscribe();
+        let stored = self.dated_vote().await.vote;
+        if stored.committed && stored.node != self.node {
+            // openraft renews the lease at a restart, which would hold up an election that needs this node.
+            self.end_lease(stored).await;
+        }
+        let mut term = stored.term;
         // The number of new terms that this node has seen since it last had a leader.
         let mut elections = 0u32;
         // The number of its pre-votes since it last had a leader or a new term.
@@ -93,7 +98,9 @@ impl Consensus {
             // Waits until the timer runs out, or something happens that may reset it.
             tokio::select! {
                 biased;
-                _ = changes.changed() => {}
+                // These metrics change with each message of a leader.
+                _ = changes.changed(), if !has_leader => {}
+                _ = new_votes.changed(), if has_leader => {}
                 _ = elections_allowed.changed() => {}
                 () = self.stream_ended.notified() => {
                     if has_leader && self.is_down(current.vote).await {

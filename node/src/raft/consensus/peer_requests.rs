@@ -2,7 +2,7 @@
 //!
 //! Each message is decoded and validated (see `validation`) before openraft sees it.
 
-use super::Consensus;
+use super::{Consensus, MAX_SYNC_TIME};
 use crate::raft::message::{
     AppendResponseBody, TransferLeaderBody, VoteKind, VoteRequestBody, VoteResponseBody, decode_append,
 };
@@ -88,16 +88,11 @@ impl Consensus {
     /// Answers a single append request, such as a heartbeat.
     pub async fn on_append(&self, body: &[u8]) -> Result<Vec<u8>, Status> {
         let request = self.decode_and_validate(body).await?;
-        let prev = request.prev_log_id;
-        let last = request.entries.last().map(|entry| entry.log_id);
-        let vote = request.vote;
-        let result = tokio::select! {
-            biased;
-            reply = self.raft.append_entries(request) => {
-                reply.map_err(stopped)?.into_stream_result(prev, last.or(prev))
-            }
-            () = self.may_acknowledge_early(vote, prev), if last.is_none() => Ok(prev),
-        };
+        let result = self.raft.append_entries(request).await.map_err(stopped)?;
+        // The answer to a heartbeat does not wait for the disk.
+        if self.sync_progress().is_pending && self.log.progress.unchanged_for() >= MAX_SYNC_TIME {
+            return Err(Status::unavailable("this node's disk hangs"));
+        }
         Ok(codec::encode(&AppendResponseBody::of(result)))
     }
 
@@ -111,10 +106,16 @@ impl Consensus {
             // openraft would grant it right after the sync, and so end the election that this vote is about to decide.
             return Err(Status::unavailable("this node is voting in an election"));
         }
+        // The message does not say which leader has handed over. Any lease may end for it, because no read relies on one.
+        let leadership_transfer_from = if decoded.transfer {
+            Some(self.raft.with_raft_state(|state| *state.vote_ref()).await.map_err(stopped)?)
+        } else {
+            None
+        };
         let request = VoteRequest {
             vote: decoded.vote.into(),
             last_log_id: decoded.last.map(types::to_raft_log_id),
-            leadership_transfer: decoded.transfer,
+            leadership_transfer_from,
         };
         let response = match kind {
             VoteKind::PreVote => self.raft.pre_vote(request).await,

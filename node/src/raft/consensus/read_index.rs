@@ -4,9 +4,7 @@
 //! each voter a pre-vote, which changes nothing, and whose response names the voter's vote. If a quorum has
 //! no higher vote than the leader's, no other leader was elected before the read began.
 //!
-//! The lease alone is not safe for this in openraft 0.10.0-alpha.37. It takes the response to an older append
-//! request for one to a later request that ends at the same entry. A partitioned leader could thus count late
-//! responses as a current quorum, and serve stale reads.
+//! The lease alone is not safe for this, because `election` ends leases early.
 
 use super::{Consensus, NotLeader};
 use crate::raft::message::{VoteRequestBody, VoteResponseBody};

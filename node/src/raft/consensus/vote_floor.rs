@@ -70,7 +70,8 @@ impl Consensus {
             // The node may have cast this vote and lost it. It casts it again locally, which binds only itself.
             let vote = VoteBytes { term, node, committed: false };
             let last_log_id = last.max(ours.last).map(types::to_raft_log_id);
-            let request = VoteRequest { vote: vote.into(), last_log_id, leadership_transfer: true };
+            let leadership_transfer_from = self.raft.with_raft_state(|state| *state.vote_ref()).await.ok();
+            let request = VoteRequest { vote: vote.into(), last_log_id, leadership_transfer_from };
             if !self.raft.vote(request).await.is_ok_and(|response| response.vote_granted) {
                 return false;
             }

@@ -9,14 +9,12 @@
 use super::flow_control::SendWindow;
 use super::response::{RpcError, decode_append_response, unreachable};
 use crate::raft::entry_format::entry_size;
-use crate::raft::log::LogStore;
 use crate::raft::message::{AppendResponseBody, encode_append};
 use crate::raft::types::{Entry, TypeConfig};
 use bytes::Bytes;
 use futures::future::{BoxFuture, Fuse};
 use futures::stream::BoxStream;
 use futures::{FutureExt, Stream, StreamExt};
-use openraft::LogIdOptionExt;
 use openraft::raft::AppendEntriesRequest;
 use proto::v1::{AppendStreamRequest, AppendStreamResponse, PeerHeader};
 use std::collections::VecDeque;
@@ -57,7 +55,6 @@ pub(super) fn encode_requests<S>(
     first: AppendEntriesRequest<TypeConfig>,
     input: S,
     header: Option<PeerHeader>,
-    log: LogStore,
     window: Arc<SendWindow>,
 ) -> impl Stream<Item = AppendStreamRequest> + Send + use<S>
 where
@@ -68,7 +65,7 @@ where
     let input = coalesce_commits(input).fuse().boxed();
     // openraft begins no other stream until the follower has ended this one. So the end needs an answer in time, too.
     let end = futures::stream::once(window.clone().reserve_end()).filter_map(|()| std::future::ready(None));
-    let encoder = StreamEncoder { input, pending: VecDeque::new(), is_first: true, log, window };
+    let encoder = StreamEncoder { input, pending: VecDeque::new(), is_first: true, window };
     let messages = futures::stream::unfold(encoder, StreamEncoder::next);
     let request = move |(position, body)| {
         let sequence = position as u64 + 1;
@@ -83,7 +80,6 @@ struct StreamEncoder {
     /// Requests that were not sent yet.
     pending: VecDeque<AppendEntriesRequest<TypeConfig>>,
     is_first: bool,
-    log: LogStore,
     window: Arc<SendWindow>,
 }
 
@@ -94,14 +90,6 @@ impl StreamEncoder {
             Some(pending) => pending,
             None => self.input.next().await?,
         };
-
-        // After an error, openraft 0.10.0-alpha.37 can resume a stream that it had replaced by a snapshot. Such a
-        // stream looks for purged entries, finds none, and would send empty requests for ever. It ends here, so
-        // that openraft decides again what to do.
-        let is_purged = request.prev_log_id.next_index() <= self.log.purged_index();
-        if !self.is_first && request.entries.is_empty() && is_purged {
-            return None;
-        }
 
         let is_probe = self.is_first && self.has_one_request();
         self.is_first = false;
