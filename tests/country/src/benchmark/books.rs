@@ -16,7 +16,7 @@ use time::Date;
 
 /// The moment at which the donor's book has booked the aid of a settlement, if it had any.
 pub fn booked_at(population: &Population, settlement: &Settlement) -> Option<Instant> {
-    let Settlement { family, row, .. } = settlement;
+    let Settlement { family: Some(family), row, .. } = settlement else { return None };
     let book = population.book_of(*family).lock();
     book.accounts[family].spends.iter().find(|(amount, _)| *amount == row.aid).map(|(_, at)| *at)
 }
@@ -25,7 +25,10 @@ pub fn booked_at(population: &Population, settlement: &Settlement) -> Option<Ins
 pub async fn compare(population: &Population, ledger: &Ledger, settlements: &[Settlement], days: [Date; 2]) {
     let mut aid_by_family = vec![0; population.families.len()];
     for settlement in settlements {
-        aid_by_family[settlement.family] += settlement.row.aid;
+        match settlement.family {
+            Some(family) => aid_by_family[family] += settlement.row.aid,
+            None => assert_eq!(settlement.row.aid, 0, "the aid of a patient without a donor"),
+        }
     }
     stream::iter(aid_by_family.iter().enumerate())
         .for_each_concurrent(CONCURRENT_FAMILIES, |(family, aid)| {

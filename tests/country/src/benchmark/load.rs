@@ -1,11 +1,12 @@
 //! An open loop: each settlement is sent when it is due, whether or not earlier ones are answered.
 
-use super::plan::Plan;
-use super::population::{Population, share};
+use super::plan::{MAX_HOSPITAL_MESSAGES, Plan};
+use super::population::{Population, person, share};
 use crate::calendar::Clock;
 use crate::deployment::ledger::ANSWER_TIMEOUT;
 use crate::money::yuan;
 use crate::parties::hospital::Message;
+use crate::parties::people::Insurance;
 use crate::parties::platform::{self, OUTPATIENT};
 use crate::parties::rows::Row;
 use futures::{StreamExt, stream};
@@ -15,7 +16,8 @@ use tests::harness::wait_for;
 
 /// A settlement as its till has seen it.
 pub struct Settlement {
-    pub family: usize,
+    /// None for a patient without a donor.
+    pub family: Option<usize>,
     pub row: Row,
     /// Its times count from here, so that a sender that falls behind hides no delay.
     pub due: Instant,
@@ -30,24 +32,37 @@ pub async fn send(plan: Plan, population: &Population, clock: &Clock) -> Vec<Set
         tokio::time::sleep_until(due.into()).await;
         (number, due)
     });
-    let answers = when_due.map(|(number, due)| settle(population, clock, number, due));
+    let answers = when_due.map(|(number, due)| settle(plan, population, clock, number, due));
     let mut settlements: Vec<Settlement> = answers.buffer_unordered(usize::MAX).collect().await;
     settlements.sort_by_key(|settlement| settlement.due);
     settlements
 }
 
-async fn settle(population: &Population, clock: &Clock, number: usize, due: Instant) -> Settlement {
-    let family = number % population.families.len();
-    let round = number / population.families.len();
-    let patient = &population.families[family].patient;
+async fn settle(
+    plan: Plan,
+    population: &Population,
+    clock: &Clock,
+    number: usize,
+    due: Instant,
+) -> Settlement {
+    let families = population.families.len();
+    let aided_before = plan.aided_among(number);
+    let is_aided = plan.aided_among(number + 1) > aided_before;
+    let turn = if is_aided { aided_before } else { number - aided_before };
+    let family = turn % families;
+    let round = turn / families;
     let hospital = &population.hospitals[population.families[family].hospital];
+    let patient_number = if is_aided { family } else { families + turn };
+    let patient = person(patient_number, Insurance::Resident, hospital.area);
     // The fund pays half of the fee.
     let data = json!({
-        "psn_no": platform::psn_no(family), "mdtrt_cert_type": "02", "mdtrt_cert_no": patient.number,
+        "psn_no": platform::psn_no(patient_number), "mdtrt_cert_type": "02", "mdtrt_cert_no": patient.number,
         "insutype": patient.insurance.insutype(), "med_type": OUTPATIENT.class, "medfee_sumamt": yuan(2 * share(round)),
         "mdtrt_id": format!("V{number}"), "chrg_bchno": "1", "acct_used_flag": "0",
     });
-    let serial = format!("{:04}", number / population.hospitals.len());
+    // Patients with a donor count upwards, and the others downwards.
+    let visit = turn / population.hospitals.len();
+    let serial = format!("{:04}", if is_aided { visit } else { MAX_HOSPITAL_MESSAGES - 1 - visit });
     let message = Message::new(clock, hospital.code(), &serial, OUTPATIENT.settle, json!({"data": data}));
 
     let body = wait_for(ANSWER_TIMEOUT, &message.msgid, || hospital.send(clock, &message)).await;
@@ -55,5 +70,5 @@ async fn settle(population: &Population, clock: &Clock, number: usize, due: Inst
     let answer: Value = serde_json::from_slice(&body).expect("JSON");
     assert_eq!(answer["infcode"], 0, "the machine may be too slow for this rate: {answer}");
     let row = Row::from_setlinfo(&answer["output"]["setlinfo"], hospital.code(), None);
-    Settlement { family, row, due, answered_at }
+    Settlement { family: is_aided.then_some(family), row, due, answered_at }
 }

@@ -32,12 +32,13 @@ fn the_whole_way() {
     let _lock = harness::lock_exclusive();
     let plan = Plan {
         rate: number_from_env("GONGJI_TEST_RATE", 500) as usize,
+        aided_percent: number_from_env("GONGJI_TEST_AIDED_PERCENT", 7) as usize,
         seconds: number_from_env("GONGJI_TEST_SECONDS", 60) as usize,
         warm_up_seconds: 5,
     };
     let report = run(plan);
     assert!(report.has_kept_leader, "the leader has changed, so the floor does not hold");
-    assert_eq!(report.bookings.len(), report.answers.len(), "every settlement must have aid");
+    assert_eq!(report.bookings.len(), report.answers.len(), "every patient with a donor must have aid");
 }
 
 /// Judges no time, because the machine may be busy.
@@ -45,14 +46,15 @@ fn the_whole_way() {
 #[ignore = "slow"]
 fn a_short_run_reaches_the_books() {
     let _lock = harness::lock_shared();
-    let report = run(Plan { rate: 5, seconds: 2, warm_up_seconds: 1 });
-    assert_eq!(report.answers.len(), 10);
+    let report = run(Plan { rate: 10, aided_percent: 50, seconds: 2, warm_up_seconds: 1 });
+    assert_eq!([report.answers.len(), report.unaided_answers.len()], [10, 10]);
     assert!(!report.bookings.is_empty(), "no settlement had aid");
 }
 
 /// Runs the benchmark, and prints its report. After a failure, the folder with the logs stays.
 fn run(plan: Plan) -> Report {
     assert!(plan.rate > 0 && plan.seconds > 0, "the rate and the seconds must be at least 1");
+    assert!((1..=100).contains(&plan.aided_percent), "the share with aid must be 1 to 100 percent");
     let mut network = Network::new();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let limit = TIMEOUT + Duration::from_secs(plan.seconds as u64);
@@ -98,9 +100,14 @@ async fn measure(plan: Plan, network: &mut Network) -> Report {
     let measured = &settlements[plan.warm_up_settlements()..];
     let until_booked =
         |settlement: &load::Settlement| Some(books::booked_at(&population, settlement)? - settlement.due);
+    let answers = |has_donor: bool| {
+        let chosen = measured.iter().filter(|settlement| settlement.family.is_some() == has_donor);
+        chosen.map(|settlement| settlement.answered_at - settlement.due).collect()
+    };
     let report = Report {
         plan,
-        answers: measured.iter().map(|settlement| settlement.answered_at - settlement.due).collect(),
+        answers: answers(true),
+        unaided_answers: answers(false),
         bookings: measured.iter().filter_map(until_booked).collect(),
         aid: settlements.iter().map(|settlement| settlement.row.aid).sum(),
         at_rest,

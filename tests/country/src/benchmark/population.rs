@@ -153,7 +153,7 @@ impl Population {
     }
 }
 
-fn person(family: usize, insurance: Insurance, area: &'static str) -> Person {
+pub fn person(family: usize, insurance: Insurance, area: &'static str) -> Person {
     let number = format!("TEST-ID-{}-{family}", insurance.insutype());
     let account_area = (insurance == Insurance::Employee).then_some(area);
     Person { account_area, ..Person::new(family, number, insurance, area) }

@@ -33,7 +33,7 @@ impl ProcessorTimes {
         let programs = processes.ids().map(|(kind, ids)| {
             (format!("{} {kind}", ids.len()), ids.into_iter().map(cpu_time).sum::<Duration>())
         });
-        let own = ("hospitals, platforms, books and lines".to_owned(), cpu_time(std::process::id()));
+        let own = ("load generator, mocks and delays".to_owned(), cpu_time(std::process::id()));
         ProcessorTimes { at: Instant::now(), by_kind: programs.into_iter().chain([own]).collect() }
     }
 
@@ -49,6 +49,8 @@ pub struct Report {
     pub plan: Plan,
     /// The times from the moment at which a message was due until the hospital had its answer.
     pub answers: Vec<Duration>,
+    /// The same for patients without a donor.
+    pub unaided_answers: Vec<Duration>,
     /// The times from the same moment until the donor's book had the aid.
     pub bookings: Vec<Duration>,
     /// The aid of all settlements, with those of the warm-up.
@@ -86,6 +88,10 @@ impl Report {
         {
             let [p50, p99, longest] = [50, 99, 100].map(|percent| percentile(times, percent));
             writeln!(f, "  {end:38}{p50:9.1}{p99:9.1}{longest:9.1}{floor:9.1}{:13.2}", p99 / floor)?;
+        }
+        if !self.unaided_answers.is_empty() {
+            let [p50, p99, longest] = [50, 99, 100].map(|percent| percentile(&self.unaided_answers, percent));
+            writeln!(f, "  {:38}{p50:9.1}{p99:9.1}{longest:9.1}", "to the answer, without a donor")?;
         }
         writeln!(f, "\nthe floor, in ms, from the shortest times before the load")?;
         writeln!(
@@ -143,7 +149,7 @@ impl fmt::Display for Report {
         self.write_probes(f)?;
         writeln!(f)?;
         self.write_processor_times(f)?;
-        writeln!(f, "\n{} of {} settlements had aid", self.bookings.len(), self.answers.len())?;
+        writeln!(f, "\n{} of {} settlements had aid", self.bookings.len(), rate * seconds)?;
         writeln!(f, "tills, ledger and books agree on {} yuan of aid, with the warm-up", yuan(self.aid))
     }
 }
