@@ -62,6 +62,27 @@ fn all_voters_repair_their_logs_at_once_without_a_snapshot() {
     });
 }
 
+#[test]
+fn a_torn_write_does_not_wait_for_an_absent_voter() {
+    run(async |seed| {
+        let mut scenario = Scenario::start(seed, Options::default()).await;
+        let cluster = &mut scenario.cluster;
+        cluster.converged().await;
+        let absent = (cluster.leader().await + 1) % 3;
+        cluster.kill(absent);
+        let leader = cluster.leader().await;
+        let torn = 3 - leader - absent;
+        cluster.kill(torn);
+        tear_last_write(&cluster.nodes[torn].data, &mut scenario.rng);
+        cluster.start_node(torn).await;
+
+        let recorder = Recorder::new(&cluster.client(leader), &scenario.history);
+        recorder.expect_done(&Caller::National, |client| client.register_area("659000")).await;
+        cluster.start_node(absent).await;
+        assert!(cluster.converged().await[torn].trouble.contains("entry by entry"));
+    });
+}
+
 /// A stopped cluster whose last payment is on two of its three voters.
 struct BareQuorum {
     cluster: Cluster,

@@ -24,14 +24,36 @@ pub(crate) type Reports = BTreeMap<NodeId, pb::NodeStatusResponse>;
 pub(super) enum Condition {
     /// The cluster cannot count on it: it does not acknowledge the leader, is far behind, or is unfit.
     Absent,
-    /// It takes part, but has a warning or gives no status. It keeps its vote, and is given nothing.
+    /// It takes part, but has a warning, gives no status, or has no link to a voter that takes part. It keeps its vote, and
+    /// is given nothing.
     Impaired,
     /// It has caught up, is fit, and has no warning about its disk, its files or its clock.
     Sound,
 }
 
 impl Condition {
-    fn of(is_caught_up: bool, report: Option<&pb::NodeStatus>) -> Condition {
+    fn of(node: NodeId, status: &RaftStatus, reports: &Reports) -> Condition {
+        let alone = |node: NodeId| {
+            Condition::alone(
+                status.is_caught_up(node),
+                reports.get(&node).and_then(|report| report.status.as_ref()),
+            )
+        };
+        let cannot_call = |from: NodeId, to: NodeId| {
+            reports.get(&from).is_some_and(|report| report.unreachable.contains(&to))
+        };
+        // Without the present leader, such a pair could not form a quorum.
+        let is_parted_from = |&voter: &NodeId| {
+            alone(voter) != Condition::Absent && (cannot_call(voter, node) || cannot_call(node, voter))
+        };
+        match alone(node) {
+            Condition::Sound if status.voters.iter().any(is_parted_from) => Condition::Impaired,
+            condition => condition,
+        }
+    }
+
+    /// The condition of a member, whatever its links to the other followers are.
+    fn alone(is_caught_up: bool, report: Option<&pb::NodeStatus>) -> Condition {
         let is_harmless =
             |warning: &i32| HARMLESS_WARNINGS.iter().any(|harmless| i32::from(*harmless) == *warning);
         match report {
@@ -89,7 +111,7 @@ impl History {
         let mut streaks = BTreeMap::new();
         for &node in status.members.keys().filter(|node| **node != status.node) {
             let report = reports.get(&node).and_then(|report| report.status.as_ref());
-            let condition = Condition::of(status.is_caught_up(node), report);
+            let condition = Condition::of(node, &status, reports);
             let started_at = report.and_then(|report| report.started_at);
             // A node that has restarted between two samples is not steady. One that restarts all the time stays absent.
             let continues = |streak: &&Streak| {

@@ -61,6 +61,8 @@ struct Model {
     old_voters: BTreeSet<NodeId>,
     membership: LogId,
     health: BTreeMap<NodeId, Health>,
+    /// Calls from the first node of each pair to the second one fail.
+    broken_links: Vec<(NodeId, NodeId)>,
     started: BTreeMap<NodeId, i64>,
     autopilots: BTreeMap<NodeId, AutopilotStatus>,
     history: Option<History>,
@@ -94,6 +96,7 @@ impl Model {
             voters,
             membership: LogId { term: 1, node: NODES[0], index: 1 },
             health: NODES.map(|node| (node, Health::Sound)).into(),
+            broken_links: Vec::new(),
             started: NODES.map(|node| (node, 0)).into(),
             autopilots: NODES.map(|node| (node, AutopilotStatus::default())).into(),
             history: None,
@@ -194,7 +197,9 @@ impl Model {
         let raft_status = self.status(node);
         let led_ago = self.autopilots.entry(node).or_default().observe_lead(now, &raft_status);
         let led_ago_ms = led_ago.map(|ago| ago.as_millis() as u64);
-        pb::NodeStatusResponse { status: Some(status), led_ago_ms, ..Default::default() }
+        let fails = |to: &NodeId| self.health[to] == Health::Down || self.broken_links.contains(&(node, *to));
+        let unreachable = NODES.into_iter().filter(fails).collect();
+        pb::NodeStatusResponse { status: Some(status), led_ago_ms, unreachable, ..Default::default() }
     }
 
     /// Lets a second pass, in which the leader takes a sample and acts.
@@ -340,6 +345,14 @@ fn a_replaced_voter_comes_back_as_a_learner_and_stays_one() {
     model.play([Event::Wait(1), Event::Become(NODES[4], Health::Sound), Event::Wait(100)]);
     // The sixth node would be the second voter of its province.
     assert_eq!(model.actions, [Action::Replace { voter: NODES[4], learner: NODES[6] }]);
+}
+
+#[test]
+fn a_learner_needs_links_to_all_living_voters_in_both_directions() {
+    let mut model = all_may_vote();
+    model.broken_links = vec![(NODES[1], NODES[6]), (NODES[7], NODES[2])];
+    model.play([Event::Become(NODES[4], Health::Down), Event::Wait(100)]);
+    assert_eq!(model.actions, [Action::Replace { voter: NODES[4], learner: NODES[8] }]);
 }
 
 #[test]

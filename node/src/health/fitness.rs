@@ -229,6 +229,16 @@ impl PeerVerdicts {
         self.0.lock().get(&node).map(|verdict| verdict.fitness).unwrap_or_default()
     }
 
+    /// The peers to which the last call has failed.
+    pub fn unreachable(&self) -> Vec<NodeId> {
+        let verdicts = self.0.lock();
+        verdicts
+            .iter()
+            .filter(|(_, verdict)| verdict.failing_since.is_some())
+            .map(|(node, _)| *node)
+            .collect()
+    }
+
     /// The time since which all calls to a peer have failed.
     pub fn failing_since(&self, node: NodeId) -> Option<Instant> {
         self.0.lock().get(&node)?.failing_since

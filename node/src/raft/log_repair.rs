@@ -1,11 +1,12 @@
 //! Repairs the log of a starting node with the entries of its peers.
 //!
-//! The new log must have every entry that was committed with this node's acknowledgement, or still can be. Three logs
+//! The new log must have every entry that was committed with this node's acknowledgement, or still can be. Four logs
 //! are certain to have them, and the node takes the first one that it can complete:
 //!
 //! 1. Its own log, if the damage has spared the end.
 //! 2. The log of a leader that a quorum has just confirmed.
-//! 3. The most advanced log that the voters can assemble, once all have answered. It must reach every entry that any of
+//! 3. The log of the leader that this node has last voted for, if that leader still runs.
+//! 4. The most advanced log that the voters can assemble, once all have answered. It must reach every entry that any of
 //!    them is known to have synced.
 //!
 //! "Repair" in `docs/consensus.md` has the argument. `peers` makes the calls.
@@ -169,6 +170,16 @@ impl<'a> LogRepair<'a> {
                     Err(Fault::Overruled { index })
                 }
             };
+        }
+
+        // This leader may have been deposed, so a state that came from a peer can be ahead of its log.
+        let mut elected =
+            answers.values().filter(|log| log.is_elected).flat_map(|log| log.ends.last().copied());
+        if let Some(last) = elected.find(|last| self.log.has_voted_for_leader_of(*last))
+            && Some(last) >= self.applied
+            && let Attempt::Complete(log) = self.complete(Some(last), &lenders).await?
+        {
+            return Ok(Round::Complete(log));
         }
 
         self.survey.extend(answers);

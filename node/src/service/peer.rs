@@ -413,6 +413,7 @@ impl pb::peer_server::Peer for PeerService {
         };
 
         let led_ago = status.as_ref().and_then(|_| self.shared.led_ago());
+        let unreachable = status.as_ref().map(|_| self.shared.progress.peer_verdicts.unreachable());
 
         let wants_newest = request.digest_index == NEWEST_DIGEST;
         let digest_index =
@@ -436,6 +437,7 @@ impl pb::peer_server::Peer for PeerService {
             term: self.shared.consensus.term(),
             promise: self.shared.consensus.durable_promise(),
             revocations: certificate.map_or_else(Bytes::new, |certificate| certificate.lists_hash()),
+            unreachable: unreachable.unwrap_or_default(),
             led_ago_ms: led_ago.map(|ago| ago.as_millis() as u64),
             last_backup_ms: self.shared.last_backup.at().map_or(0, |at| at.0),
         }))

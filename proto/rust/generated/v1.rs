@@ -19987,6 +19987,10 @@ pub struct DescribeLogResponse {
     /// The newest membership that the node can read, as in a log entry.
     #[prost(bytes = "bytes", tag = "5")]
     pub membership: ::prost::bytes::Bytes,
+    /// True if the node has written its last entry as the leader, and has neither restarted nor voted
+    /// since. Its log then has every entry that it has sent.
+    #[prost(bool, tag = "6")]
+    pub is_elected: bool,
 }
 impl ::prost::Name for DescribeLogResponse {
     const NAME: &'static str = "DescribeLogResponse";
@@ -20288,6 +20292,9 @@ pub struct NodeStatusResponse {
     /// since its start, or since the autopilot was set. Only with `status`.
     #[prost(uint64, optional, tag = "14")]
     pub led_ago_ms: ::core::option::Option<u64>,
+    /// The members to which its last call has failed. Only with `status`.
+    #[prost(uint64, repeated, tag = "15")]
+    pub unreachable: ::prost::alloc::vec::Vec<u64>,
 }
 impl ::prost::Name for NodeStatusResponse {
     const NAME: &'static str = "NodeStatusResponse";

@@ -1,7 +1,7 @@
 //! Answers a peer that repairs its log: see `log_repair`.
 
 use super::Consensus;
-use crate::raft::promises::position;
+use crate::raft::promises::{Promise, position};
 use proto::v1 as pb;
 use std::ops::RangeInclusive;
 
@@ -9,7 +9,9 @@ impl Consensus {
     /// Describes the end of the log. It may block.
     pub(crate) fn describe_log(&self) -> pb::DescribeLogResponse {
         let is_leader = self.raft.is_leader();
-        let last = self.log.promise().last;
+        let Promise { term, node, last } = self.log.promise();
+        let ends_with_own_entry =
+            node == self.node && last.is_some_and(|last| last.term == term && last.node == node);
         // A leader may still commit any of its entries, with an acknowledgement that the peer has sent before.
         let durable = if is_leader { last } else { self.log.committed_id() };
         pb::DescribeLogResponse {
@@ -17,6 +19,7 @@ impl Consensus {
             ends: last.map(position).into_iter().collect(),
             durable: durable.map(position),
             leads: false,
+            is_elected: is_leader && ends_with_own_entry,
             membership: self.encoded_membership().into(),
         }
     }

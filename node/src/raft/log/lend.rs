@@ -85,6 +85,7 @@ impl Salvage {
             ends: self.runs().filter_map(Run::last).map(position).collect(),
             durable: self.durable().map(position),
             leads: false,
+            is_elected: false,
             membership: codec::encode(&membership).into(),
         }
     }

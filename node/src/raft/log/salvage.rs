@@ -350,6 +350,11 @@ impl Salvage {
         self.membership.get_node(&node).is_some()
     }
 
+    /// True if the node's last vote is known to be for the leader that has written this entry.
+    pub fn has_voted_for_leader_of(&self, entry: LogId) -> bool {
+        self.vote().is_some_and(|vote| vote.term == entry.term && vote.node == entry.node)
+    }
+
     /// True if the node's vote is known for sure.
     pub fn has_vote(&self) -> bool {
         self.vote().is_some()

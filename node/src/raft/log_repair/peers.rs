@@ -25,6 +25,7 @@ pub(super) struct PeerLog {
     pub ends: Vec<LogId>,
     pub durable: Option<LogId>,
     pub leads: bool,
+    pub is_elected: bool,
     pub membership: StoredMembership,
 }
 
@@ -35,6 +36,7 @@ impl From<pb::DescribeLogResponse> for PeerLog {
             ends: response.ends.into_iter().map(log_id).collect(),
             durable: response.durable.map(log_id),
             leads: response.leads,
+            is_elected: response.is_elected,
             membership: membership.and_then(MembershipBytes::into_stored).unwrap_or_default(),
         }
     }

@@ -95,6 +95,7 @@ fn fuzz_between_nodes() {
                 membership: Bytes::from_static(&[7; 9]),
                 removed: true,
                 led_ago_ms: None,
+                unreachable: Vec::new(),
             },
         ),
         sealed(11, &pb::RevocationListsRequest { header: header() }),
