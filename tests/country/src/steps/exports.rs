@@ -123,8 +123,17 @@ async fn load(country: &mut Country, code: &'static str) {
 
     let command = command(country, code, &export).and(&["--known-only"]);
     let clock = country.clock.clone();
-    let (output, _) =
-        tokio::join!(command.finish(&clock), async { till::settle_for(country, patient?).await });
+    let is_disturbed = country.disturbed_until.is_some();
+    let until_reached = async {
+        loop {
+            let output = command.finish(&clock).await;
+            // Exit code 5 tells a province's job to try again, because no node has answered.
+            if !is_disturbed || output.code != Some(5) {
+                return output;
+            }
+        }
+    };
+    let (output, _) = tokio::join!(until_reached, async { till::settle_for(country, patient?).await });
     assert!(matches!(output.code, Some(0 | 3)), "the load of {code}: {output:?}");
     let report: Value = serde_json::from_str(&output.stdout).expect("a report");
     let rejects =
