@@ -5,6 +5,7 @@
 //! or if partly received messages use up their memory budget. It also refuses a large answer to a query while the
 //! budget for answers has no room.
 
+use super::budget::GroupQueues;
 use super::unread::{ResponseBudgets, SMALL_BYTES, is_submission};
 use super::{Budget, ConnectionInfo, LogThrottle, Origin, Permit};
 use crate::health::admin_log::AdminLog;
@@ -47,6 +48,8 @@ pub(crate) struct LimitedRoutes {
     buffers: Budget,
     /// The memory for answers, in bytes. None at the port for nodes.
     answers: Option<Budget>,
+    /// A client needs its turn here to have a long message converted to JSON.
+    pub(crate) conversions: Arc<GroupQueues>,
     max_message_bytes: usize,
     call_times: CallTimes,
     /// This node, if methods are restricted by identity. None at the port for nodes, whose service
@@ -73,6 +76,7 @@ impl LimitedRoutes {
             calls: Budget::new(MAX_OPEN_CALLS),
             buffers: Budget::new(max_buffered_bytes),
             answers: None,
+            conversions: Arc::new(GroupQueues::new(1)),
             max_message_bytes,
             call_times,
             node: None,

@@ -78,11 +78,8 @@ pub(crate) fn routes(services: &LimitedRoutes) -> Router {
     let for_feed = services.clone();
     let feed_page = async move |request: Request| {
         let form = ResponseForm::of(&request);
-        let page = handle_feed_page(for_feed, request).await;
-        page.map_or_else(
-            |status| response::error_response(form, &status),
-            |page| response::respond(form, &page),
-        )
+        let page = handle_feed_page(form, for_feed, request).await;
+        page.unwrap_or_else(|status| response::error_response(form, &status))
     };
     let router = Router::new().route("/openapi.json", get(description));
     let router = with_route(router, "/v1/{*path}", get(unknown));
@@ -117,11 +114,8 @@ impl ClientRoutes {
             let services = services.clone();
             let handler = async move |request: Request| {
                 let form = ResponseForm::of(&request);
-                let response = handle_post(services, &method, request).await;
-                response.map_or_else(
-                    |status| response::error_response(form, &status),
-                    |message| response::respond(form, &message),
-                )
+                let response = handle_post(form, services, &method, request).await;
+                response.unwrap_or_else(|status| response::error_response(form, &status))
             };
             with_route(router, &path, post(handler))
         });
@@ -231,12 +225,15 @@ async fn handle_get(
     let messages = call::call(services, method, &message, request.into_parts().0).await?;
 
     if !method.is_server_streaming() {
-        let response = messages.single().await?;
-        if method.name() == "GetReceipt" && !response.has_field_by_name("result") {
-            let detail = "no decision is known: the transaction may still be on its way. Send it again with the same id";
-            return Err(status::status(Reason::OutcomeUnknown, detail));
-        }
-        return Ok(response::respond(form, &response));
+        let is_receipt = method.name() == "GetReceipt";
+        let respond = move |response: DynamicMessage| {
+            if is_receipt && !response.has_field_by_name("result") {
+                let detail = "no decision is known: the transaction may still be on its way. Send it again with the same id";
+                return Err(status::status(Reason::OutcomeUnknown, detail));
+            }
+            Ok(response::respond(form, &response))
+        };
+        return messages.single(respond).await?;
     }
     match method.name() {
         "Watch" => stream::watch(form, messages).await,
@@ -253,20 +250,25 @@ fn feed_method() -> MethodDescriptor {
 }
 
 /// Opens the feed, and closes it after one page.
-async fn handle_feed_page(services: LimitedRoutes, request: Request) -> Result<DynamicMessage, Status> {
+async fn handle_feed_page(
+    form: ResponseForm,
+    services: LimitedRoutes,
+    request: Request,
+) -> Result<Response, Status> {
     let method = feed_method();
     let mut message = DynamicMessage::new(method.input());
     read_query(&mut message, request.uri())?;
     let messages = call::call(services, &method, &message, request.into_parts().0).await?;
-    feed_page::read(messages).await
+    feed_page::read(form, messages).await
 }
 
 /// Calls a method with the transactions in the body of a request. A single transaction is the whole body.
 async fn handle_post(
+    form: ResponseForm,
     services: LimitedRoutes,
     method: &MethodDescriptor,
     request: Request,
-) -> Result<DynamicMessage, Status> {
+) -> Result<Response, Status> {
     let mut message = DynamicMessage::new(method.input());
     read_query(&mut message, request.uri())?;
     let (head, body) = request.into_parts();
@@ -294,7 +296,12 @@ async fn handle_post(
         }
         None => message = parse(&method.input(), body)?,
     }
-    let response = async { call::call(services, method, &message, head).await?.single().await };
+    let response = async {
+        call::call(services, method, &message, head)
+            .await?
+            .single(move |message| response::respond(form, &message))
+            .await
+    };
     response.await.map_err(|status| match status::field_of(&status) {
         // The field of the request is the whole body here.
         Some((field, problem)) => {

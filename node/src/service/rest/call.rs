@@ -1,10 +1,11 @@
 //! Calls the gRPC services of this node.
 
-use crate::listener::LimitedRoutes;
+use crate::listener::{GroupQueues, LimitedRoutes, Origin};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use http_body_util::BodyExt;
 use prost::Message;
 use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor};
+use std::sync::Arc;
 use tonic::body::Body;
 use tonic::codegen::{Service, http};
 use tonic::{Code, Status};
@@ -13,6 +14,8 @@ use tonic::{Code, Status};
 const GRPC_TIMEOUT: &str = "15S";
 /// The header of a gRPC message: one byte for compression, and four for the length.
 const FRAME_HEADER_BYTES: usize = 5;
+/// A longer message is converted outside the threads that serve payments.
+const MAX_INLINE_BYTES: usize = 4 << 10;
 
 /// The headers that become metadata of the call.
 pub(super) const METADATA: [&str; 5] =
@@ -24,6 +27,8 @@ pub(super) struct ResponseMessages {
     /// The bytes of messages that were not returned yet.
     bytes: BytesMut,
     descriptor: MessageDescriptor,
+    origin: Origin,
+    conversions: Arc<GroupQueues>,
 }
 
 /// Sends a message to a service of this node. `asked` carries the client's identity.
@@ -41,6 +46,7 @@ pub(super) async fn call(
     let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
     *request.method_mut() = http::Method::POST;
     *request.uri_mut() = path.parse().expect("the names of services and methods form a valid URI");
+    let origin = Origin::of(&http_request.extensions);
     *request.extensions_mut() = http_request.extensions;
     let headers = request.headers_mut();
     headers.insert("content-type", http::HeaderValue::from_static("application/grpc"));
@@ -56,16 +62,50 @@ pub(super) async fn call(
     std::future::poll_fn(|cx| services.poll_ready(cx)).await.unwrap_or_else(|never| match never {});
     let response = services.call(request).await.unwrap_or_else(|never| match never {});
     check_status(response.headers())?;
-    Ok(ResponseMessages { body: response.into_body(), bytes: BytesMut::new(), descriptor: method.output() })
+    Ok(ResponseMessages {
+        body: response.into_body(),
+        bytes: BytesMut::new(),
+        descriptor: method.output(),
+        origin,
+        conversions: services.conversions,
+    })
 }
 
 impl ResponseMessages {
-    /// Returns the next message, or none at the end.
-    pub(super) async fn next(&mut self) -> Result<Option<DynamicMessage>, Status> {
+    /// Converts the next message, or returns none at the end.
+    pub(super) async fn next<T: Send + 'static>(
+        &mut self,
+        convert: impl FnOnce(DynamicMessage) -> T + Send + 'static,
+    ) -> Result<Option<T>, Status> {
+        let Some(encoded) = self.next_encoded().await? else { return Ok(None) };
+        self.convert(encoded, convert).await.map(Some)
+    }
+
+    /// Decodes and converts a message. Each group of clients gets one thread for long ones.
+    pub(super) async fn convert<T: Send + 'static>(
+        &mut self,
+        encoded: Bytes,
+        convert: impl FnOnce(DynamicMessage) -> T + Send + 'static,
+    ) -> Result<T, Status> {
+        let is_short = encoded.len() <= MAX_INLINE_BYTES;
+        let descriptor = self.descriptor.clone();
+        let work = move || {
+            DynamicMessage::decode(descriptor, encoded)
+                .map(convert)
+                .map_err(|error| Status::internal(error.to_string()))
+        };
+        if is_short {
+            return work();
+        }
+        let _turn = self.conversions.turn(self.origin).await;
+        host::blocking(work).await.map_err(|error| Status::internal(error.to_string()))?
+    }
+
+    /// Returns the bytes of the next message, or none at the end.
+    pub(super) async fn next_encoded(&mut self) -> Result<Option<Bytes>, Status> {
         loop {
             if let Some(message) = self.take_frame() {
-                let message = DynamicMessage::decode(self.descriptor.clone(), message);
-                return message.map(Some).map_err(|error| Status::internal(error.to_string()));
+                return Ok(Some(message));
             }
             let Some(frame) = self.body.frame().await else { return Ok(None) };
             match frame?.into_data() {
@@ -75,11 +115,14 @@ impl ResponseMessages {
         }
     }
 
-    /// Returns the only message.
-    pub(super) async fn single(mut self) -> Result<DynamicMessage, Status> {
-        let first = self.next().await?;
+    /// Converts the only message.
+    pub(super) async fn single<T: Send + 'static>(
+        mut self,
+        convert: impl FnOnce(DynamicMessage) -> T + Send + 'static,
+    ) -> Result<T, Status> {
+        let first = self.next(convert).await?;
         // The status follows the message, in the trailers.
-        self.next().await?;
+        self.next_encoded().await?;
         first.ok_or_else(|| Status::internal("a response without a message"))
     }
 

@@ -1,7 +1,10 @@
 //! Reads one page of the feed. Generated clients wait for the end of a response, so they cannot follow a stream.
 
 use super::call::ResponseMessages;
-use prost_reflect::{DynamicMessage, ReflectMessage};
+use super::compatibility::ResponseForm;
+use super::response::respond;
+use axum::response::Response;
+use prost::Message;
 use proto::v1::FeedResponse;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -11,19 +14,18 @@ use tonic::Status;
 const MAX_SEARCH: Duration = Duration::from_secs(1);
 
 /// Returns the next whole entries that have events, or an empty page.
-pub(super) async fn read(mut messages: ResponseMessages) -> Result<DynamicMessage, Status> {
+pub(super) async fn read(form: ResponseForm, mut messages: ResponseMessages) -> Result<Response, Status> {
     let started = Instant::now();
     let ended = || Status::unavailable("the feed has ended");
     // The first heartbeat is sent before the journal is read.
-    messages.next().await?;
+    messages.next_encoded().await?;
     let mut page = FeedResponse::default();
     loop {
-        let message = messages.next().await?.ok_or_else(ended)?;
-        let part = message.transcode_to().map_err(|error| Status::internal(error.to_string()))?;
+        let encoded = messages.next_encoded().await?.ok_or_else(ended)?;
+        let part = FeedResponse::decode(encoded).map_err(|error| Status::internal(error.to_string()))?;
         if append(&mut page, part, started.elapsed() > MAX_SEARCH) {
-            let mut whole = DynamicMessage::new(message.descriptor());
-            whole.transcode_from(&page).map_err(|error| Status::internal(error.to_string()))?;
-            return Ok(whole);
+            let encoded = std::mem::take(&mut page).encode_to_vec();
+            return messages.convert(encoded.into(), move |page| respond(form, &page)).await;
         }
     }
 }

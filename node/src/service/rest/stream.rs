@@ -78,16 +78,17 @@ async fn server_sent_events(
     mut messages: ResponseMessages,
     write: impl Fn(&DynamicMessage) -> String + Copy + Send + Sync + 'static,
 ) -> Result<Response, Status> {
-    let first = messages.next().await;
+    let write = move |message: DynamicMessage| write(&message);
+    let first = messages.next(write).await;
     first.as_ref().map_err(Status::clone)?;
     let events =
         unfold((Some(first), messages), move |(next, mut messages): (_, ResponseMessages)| async move {
             let next = match next {
                 Some(next) => next,
-                None => messages.next().await,
+                None => messages.next(write).await,
             };
             match next {
-                Ok(message) => Some((write(&message?), (None, messages))),
+                Ok(text) => Some((text?, (None, messages))),
                 // The next call ends the response.
                 Err(status) => {
                     let mut text = json!({"error": error_to_json(&status).1});
@@ -141,18 +142,22 @@ fn watch_event(form: ResponseForm, message: &DynamicMessage) -> String {
 /// Sends the rows of a long list as one message, while they are read. After an error, the response is aborted
 /// in the middle of its JSON, so that no client takes it for complete.
 pub(super) async fn rows(form: ResponseForm, mut messages: ResponseMessages) -> Result<Response, Status> {
-    let first = messages.next().await?;
+    let to_json = move |message: DynamicMessage| {
+        let mut json = json::write(&message, false);
+        form.adapt(message.descriptor().name(), &mut json);
+        json
+    };
+    let first = messages.next(to_json).await?;
     let parts = unfold(Some((first, messages, "{\"rows\":[")), move |state| async move {
         let (first, mut messages, mut separator) = state?;
         // No message is read ahead, because a decoded one takes many times its size.
-        let message = if first.is_some() { Ok(first) } else { messages.next().await };
+        let message = if first.is_some() { Ok(first) } else { messages.next(to_json).await };
         let message =
             message.and_then(|message| message.ok_or_else(|| Status::internal("a list without totals")));
-        let (mut message, kind) = match message {
-            Ok(message) => (json::write(&message, false), message.descriptor()),
+        let mut message = match message {
+            Ok(message) => message,
             Err(status) => return Some((Err(io::Error::other(status)), None)),
         };
-        form.adapt(kind.name(), &mut message);
         let mut text = String::new();
         for row in message["rows"].take().as_array().into_iter().flatten() {
             text += &format!("{separator}{row}");
