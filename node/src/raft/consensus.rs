@@ -63,6 +63,8 @@ use vote_floor::VoteFloor;
 const MAX_ENTRIES_PER_APPEND: u64 = 64;
 /// A disk whose sync takes longer than this hangs. The leader must not count on such a node.
 const MAX_SYNC_TIME: Duration = Duration::from_secs(5);
+/// The pause between two looks at openraft's metrics, which change several times with each entry.
+const METRICS_INTERVAL: Duration = Duration::from_millis(50);
 /// The number of election timeouts without an acknowledgement after which a node is logged as unresponsive.
 const UNRESPONSIVE_ELECTION_TIMEOUTS: u32 = 3;
 
@@ -415,15 +417,19 @@ impl Consensus {
         let unresponsive_after = self.election_timeout * UNRESPONSIVE_ELECTION_TIMEOUTS;
         let mut events = ClusterEvents::new(self.node, unresponsive_after);
         loop {
-            {
+            let has_leader = {
                 let metrics = receiver.borrow_watched();
                 if let Err(fatal) = &metrics.running_state {
                     return root_cause(&self.log, &self.state, fatal);
                 }
                 events.log_changes(&metrics);
+                metrics.current_leader.is_some()
+            };
+            if has_leader {
+                tokio::time::sleep(METRICS_INTERVAL).await;
             }
             if WatchReceiver::changed(&mut receiver).await.is_err() {
-                return stopped(&Fatal::Stopped);
+                return root_cause(&self.log, &self.state, &Fatal::<TypeConfig>::Stopped);
             }
         }
     }
