@@ -404,7 +404,8 @@ pub fn read_archive(
 pub(crate) fn create_state(dir: &Path, applied: Applied, source: PartSource) -> Result<(), Fault> {
     create_folders(dir)?;
     let generation =
-        build_generation(dir, Some((applied, source)), None, &StateSettings::offline(), &Arc::default())?;
+        build_generation(dir, Some((applied, source)), None, &StateSettings::offline(), &Arc::default())?
+            .with_keys(&StateSettings::offline())?;
     make_current(dir, generation.store.number)
 }
 

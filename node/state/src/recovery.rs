@@ -7,6 +7,7 @@
 //! only if the digests of all parts add up to its manifest. Otherwise it is moved to `quarantine/`, and a new one is built
 //! from the newest snapshot. Raft then replays the log from there.
 
+mod index_build;
 mod indexes;
 pub(crate) mod load;
 pub mod salvage;
@@ -45,7 +46,7 @@ pub(crate) struct Generation {
 }
 
 impl Generation {
-    /// Loads the state from a store, and verifies it.
+    /// Loads the state from a store, and verifies it. It has no keys yet.
     fn load(
         store: Arc<Store>,
         manifest: Manifest,
@@ -54,17 +55,20 @@ impl Generation {
         on_progress: &mut dyn FnMut(),
     ) -> Result<Generation, Fault> {
         let disk = Arc::new(CheckpointReader::latest(store.clone(), poison.clone()));
-        let has_keys = store.keys.load(&manifest)?;
-        let ledger = if has_keys {
-            load::lazily(&disk, settings, on_progress)?
-        } else {
-            load::with_keys(&disk, &manifest, settings, on_progress)?
-        };
+        let ledger = load::lazily(&disk, settings, on_progress)?;
         if ledger.digest != manifest.applied.digest {
             let index = manifest.applied.index();
             return Err(store.corrupt(format!("its ledger does not have the digest of index {index}")));
         }
         Ok(Generation { store, manifest, ledger })
+    }
+
+    /// Opens the keys of the indexes, or builds them.
+    pub(crate) fn with_keys(self, settings: &StateSettings) -> Result<Generation, Fault> {
+        if !self.store.keys.load(&self.manifest)? {
+            index_build::build(&self.store, &self.manifest, settings)?;
+        }
+        Ok(self)
     }
 }
 
@@ -156,7 +160,7 @@ pub(crate) fn next_generation_number(dir: &Path) -> Result<u64, Fault> {
 }
 
 /// Builds a new generation from the parts of a state, or an empty one. It is durable, but not current yet.
-/// `older` is the store that it replaces.
+/// `older` is the store that it replaces. [`Generation::with_keys`] must follow.
 pub(crate) fn build_generation(
     dir: &Path,
     from: Option<(Applied, PartSource)>,
@@ -216,7 +220,7 @@ fn rebuild(
         let opened = snapshot::open(&snapshot.path, settings.cluster)?;
         content = Some((opened.head.applied, opened.source));
     }
-    let generation = build_generation(dir, content, None, settings, poison)?;
+    let generation = build_generation(dir, content, None, settings, poison)?.with_keys(settings)?;
     settings.steps.at("generation built");
     make_current(dir, generation.store.number)?;
     settings.steps.at("generation current");
@@ -346,7 +350,8 @@ fn open_generation(
     });
     let manifest = store.recover(&steps).map_err(classify)?;
     let settings = StateSettings { steps, ..settings.clone() };
-    Generation::load(store.into(), manifest, &settings, poison, &mut on_progress).map_err(classify)
+    let loaded = Generation::load(store.into(), manifest, &settings, poison, &mut on_progress);
+    loaded.and_then(|generation| generation.with_keys(&settings)).map_err(classify)
 }
 
 /// Removes all generations but the current one, and old ones from the quarantine.

@@ -55,6 +55,8 @@ pub trait Collection {
     }
     /// Drops the unused records of the fetched chunks, unless whole chunks are kept.
     fn trim_fetched(&mut self) {}
+    /// Drops the fetched chunks with all their records.
+    fn drop_fetched(&mut self) {}
     /// Decides if the unused records of fetched chunks stay resident, too.
     fn keep_whole_chunks(&mut self, _enabled: bool) {}
     /// The size of the records in memory, in bytes.

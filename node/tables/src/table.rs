@@ -445,6 +445,10 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
         self.rows.fetched_count() > MAX_FETCHED_CHUNKS
     }
 
+    fn drop_fetched(&mut self) {
+        self.rows.drop_fetched();
+    }
+
     fn trim_fetched(&mut self) {
         self.rows.trim_fetched();
     }

@@ -40,7 +40,7 @@ impl State {
         for table in TABLE_SPECS {
             table.field.get_mut(self).begin_image(table.number, include_resident);
         }
-        self.begin_keys();
+        self.for_each_collection(|_, table| table.begin_key_image());
     }
 
     /// Returns about `limit` parts of the image, and none at its end. Entries that are applied between two
@@ -60,11 +60,6 @@ impl State {
             table.field.get(self).parts(table.number, &mut parts);
         }
         parts
-    }
-
-    /// Begins an image of the keys alone, while a state is loaded.
-    pub fn begin_keys(&mut self) {
-        self.for_each_collection(|_, table| table.begin_key_image());
     }
 
     /// Returns up to `limit` key changes of the image, and none at its end. Entries may be applied between
@@ -130,6 +125,13 @@ impl State {
     pub fn trim_fetched(&mut self) {
         for table in TABLE_SPECS {
             table.field.get_mut(self).trim_fetched();
+        }
+    }
+
+    /// Drops all fetched records, after a scan that will not come back to them.
+    pub fn drop_fetched(&mut self) {
+        for table in TABLE_SPECS {
+            table.field.get_mut(self).drop_fetched();
         }
     }
 

@@ -1,20 +1,14 @@
-//! Loads a ledger from the parts of a checkpoint: lazily, or completely if its keys must be built.
+//! Loads a ledger from the parts of a checkpoint. Most parts are read only when a rule needs them.
 
 use crate::StateSettings;
-use crate::store::manifest::Manifest;
-use crate::store::parts::END_NAME;
 use crate::store::reader::CheckpointReader;
 use host::fault::Fault;
 use ledger::codec::DecodeError;
-use ledger::state::{KeyChange, Storage};
+use ledger::state::Storage;
 use std::sync::Arc;
 
-/// The number of parts that are loaded before their keys are taken, and records are evicted.
+/// The number of parts that are loaded before records are evicted.
 const PARTS_PER_STEP: usize = 5_000;
-/// The keys are collected in memory until they take this size. The larger a run begins, the less often it is merged.
-const KEY_BUFFER_BYTES: usize = 128 << 20;
-/// The buffer takes at most the memory of the process, divided by this.
-const KEY_BUFFER_DIVISOR: usize = 16;
 
 /// A ledger before genesis whose records are on this disk.
 fn empty_ledger(disk: &Arc<CheckpointReader>) -> Box<ledger::State> {
@@ -62,57 +56,6 @@ pub(crate) fn lazily(
     }
     ledger.finish_loading();
     Ok(ledger)
-}
-
-/// Loads all parts, and builds the keys of the indexes from them.
-pub(super) fn with_keys(
-    disk: &Arc<CheckpointReader>,
-    manifest: &Manifest,
-    settings: &StateSettings,
-    on_progress: &mut dyn FnMut(),
-) -> Result<Box<ledger::State>, Fault> {
-    let mut ledger = empty_ledger(disk);
-    let keys = &disk.store.keys;
-    let mut loaded = 0usize;
-    let mut buffer = Vec::new();
-    let buffer_bytes = KEY_BUFFER_BYTES.min(settings.memory_bytes.unwrap_or(usize::MAX) / KEY_BUFFER_DIVISOR);
-    let parts = disk.parts();
-    let mut read_bytes = 0;
-    let mut logged_percent = 0;
-    settings.index_percent.send_replace(Some(0));
-    parts.scan(&[], END_NAME, |name, row| {
-        on_progress();
-        loaded += 1;
-        read_bytes += u64::from(row.location.length);
-        if loaded.is_multiple_of(PARTS_PER_STEP) {
-            take_keys(&mut ledger, &mut buffer);
-            if size_of_val(&buffer[..]) >= buffer_bytes {
-                keys.write_changes(std::mem::take(&mut buffer), &settings.steps)?;
-            }
-            settings.evict_until_fit(&mut ledger);
-            let percent = read_bytes * 100 / parts.bytes().max(1);
-            if percent > logged_percent {
-                logged_percent = percent;
-                settings.index_percent.send_replace(Some(percent));
-                tracing::info!(percent, "the indexes are being built");
-            }
-        }
-        load_part(&mut ledger, disk, name, &parts.read(name, row.location)?)
-    })?;
-    take_keys(&mut ledger, &mut buffer);
-    keys.write_changes(buffer, &settings.steps)?;
-    keys.mark_complete();
-    keys.commit(manifest)?;
-    settings.index_percent.send_replace(None);
-    ledger.finish_loading();
-    Ok(ledger)
-}
-
-/// Moves the new keys of a ledger into a buffer. The ledger need not find them there, because loading looks up no key.
-fn take_keys(ledger: &mut ledger::State, buffer: &mut Vec<KeyChange>) {
-    ledger.begin_keys();
-    buffer.extend(ledger.take_keys(usize::MAX));
-    ledger.image_stored();
 }
 
 fn undecodable(disk: &CheckpointReader, name: &[u8], error: &DecodeError) -> Fault {

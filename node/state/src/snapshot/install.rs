@@ -98,19 +98,22 @@ impl Inner {
         // Build a new generation beside the current one.
         let received = snapshot::open(path, self.cluster())?;
         let from = Some((received.head.applied, received.source));
-        let Generation { store, manifest, ledger } =
+        let generation =
             recovery::build_generation(&self.dir, from, Some(&writing.store), &self.settings, &self.poison)?;
-        let applied = manifest.applied.clone();
-        store.enable_peer_repair(&self.repairs);
+        let applied = generation.manifest.applied.clone();
         steps.at("install loaded");
 
         // Keep a snapshot of it, from which a damaged generation can be rebuilt.
         let existing = self.snapshots.lock().iter().find(|snapshot| snapshot.applied == applied).cloned();
         let installed = match existing {
             Some(snapshot) => snapshot,
-            None => self.take_snapshot(&store, &applied)?,
+            None => self.take_snapshot(&generation.store, &applied)?,
         };
         steps.at("install snapshot kept");
+
+        // If the node stops meanwhile, its next start finds that snapshot, and goes on with the keys.
+        let Generation { store, manifest, ledger } = generation.with_keys(&self.settings)?;
+        store.enable_peer_repair(&self.repairs);
 
         // Switch to the new generation, first on disk and then in memory.
         recovery::make_current(&self.dir, store.number)?;

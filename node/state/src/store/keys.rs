@@ -18,9 +18,10 @@
 //! Most hashes that they look for are in no run, or in one, and a Bloom filter for each small run tells which.
 //!
 //! All keys follow from the parts of the ledger. After any damage, the next start therefore removes all runs, and builds
-//! them again from the parts (`recovery/load.rs`).
+//! them again from the parts (`recovery/index_build.rs`).
 
 mod run;
+pub(crate) mod sort;
 #[cfg(test)]
 mod tests;
 
@@ -29,7 +30,7 @@ use crate::files::{self, on_corruption, strip_checksum, with_checksum};
 use crate::store::manifest::Manifest;
 use host::fault::Fault;
 use ledger::codec;
-use ledger::state::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, StoredKey};
+use ledger::state::{HASH_PREFIX_LEN, KeyChange, StoredKey};
 use parking_lot::{Mutex, RwLock};
 use run::{Cursor, MAX_KEY, MIN_KEY, Run, RunWriter, sort_key};
 use std::path::{Path, PathBuf};
@@ -189,13 +190,16 @@ impl KeyStore {
         if !older.is_complete.load(Ordering::Acquire) {
             return Ok(false);
         }
-        let link = |run: &Arc<Run>| {
-            let number = self.next_run.fetch_add(1, Ordering::Relaxed);
-            files::hard_link(&older.run_path(run.number), &self.run_path(number))?;
-            Run::open(&self.run_path(number), number).map(Arc::new)
-        };
+        let link = |run: &Arc<Run>| self.new_run(|path| files::hard_link(&older.run_path(run.number), path));
         *self.runs.write() = Runs(Arc::new(older.runs().0.iter().map(link).collect::<Result<_, _>>()?));
         Ok(true)
+    }
+
+    /// Moves a run into the store, as its only one.
+    pub(crate) fn adopt(&self, run: &Path) -> Result<(), Fault> {
+        let adopted = self.new_run(|path| files::rename(run, path))?;
+        *self.runs.write() = Runs(Arc::new(vec![adopted]));
+        Ok(())
     }
 
     /// Removes all lists, so that the next start builds the keys again.
@@ -244,13 +248,14 @@ impl KeyStore {
 
     /// Sorts changes, and writes them into a new run.
     fn write_run(&self, changes: &mut [KeyChange]) -> Result<Arc<Run>, Fault> {
-        changes.sort_unstable_by_key(|(key, _)| sort_key(key));
-        let hashes = changes.iter().filter(|(key, _)| key[0] & HASHED_SET_BIT != 0).count();
-        let (number, mut writer) = self.begin_run(hashes)?;
-        for (key, is_added) in changes.iter() {
-            writer.add(key, *is_added)?;
-        }
-        self.finish_run(number, writer)
+        self.new_run(|path| sort::write(path, changes))
+    }
+
+    /// Gives a run its number, and opens it after `create` has made its file.
+    fn new_run(&self, create: impl FnOnce(&Path) -> Result<(), Fault>) -> Result<Arc<Run>, Fault> {
+        let number = self.next_run.fetch_add(1, Ordering::Relaxed);
+        create(&self.run_path(number))?;
+        Run::open(&self.run_path(number), number).map(Arc::new)
     }
 
     /// Begins to merge the newest run with the older ones that are not much larger, if there are any. The runs before

@@ -128,6 +128,37 @@ fn a_node_that_was_away_keeps_its_indexes_and_a_new_one_builds_them() {
 }
 
 #[test]
+fn a_stopped_node_goes_on_with_its_indexes_and_trusts_no_damaged_run() {
+    let log = TestLog::random(66, SHAPE);
+    let (_leader, leader) = replayed(&log, 118);
+    let sent = leader.build_snapshot().expect("snapshot");
+    let [root, stopped] = [temp_dir(), temp_dir()];
+    let [from, to] = [&root, &stopped].map(|folder| folder.path().to_owned());
+    let runs = Arc::new(AtomicU64::new(0));
+    let counter = runs.clone();
+    let steps = Steps::new(move |step| {
+        if step == "keys sorted" && counter.fetch_add(1, Relaxed) == 2 {
+            copy_dir(&from, &to);
+        }
+    });
+    let settings = StateSettings { steps, ..small_settings() };
+    install(&State::open(root.path(), settings.clone()).expect("open"), &sent, &[&leader]);
+    let all_runs = runs.load(Relaxed);
+
+    let folders = files_named(&stopped.path().join("sm"), "");
+    let (_, unfinished) = folders.iter().find(|(name, _)| name.starts_with("indexes-")).expect("three runs");
+    let (_, run) = &files_named(unfinished, "")[0];
+    let mut bytes = std::fs::read(run).expect("a run");
+    bytes[10] ^= 1;
+    std::fs::write(run, bytes).expect("damaged");
+
+    let resumed = State::open(stopped.path(), settings).expect("open");
+    assert_eq!(runs.load(Relaxed) - all_runs, all_runs - 2, "only the two intact runs are kept");
+    assert!(keys_of(&resumed) == keys_of(&leader));
+    log.assert_replays_to_end(&resumed, "resumed");
+}
+
+#[test]
 fn indexes_are_built_if_the_old_state_is_damaged_or_of_another_history() {
     let log = TestLog::random(67, SHAPE);
     let other = TestLog::random(68, SHAPE);

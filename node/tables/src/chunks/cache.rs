@@ -176,6 +176,18 @@ impl<T: Clone> Chunks<T> {
         }
     }
 
+    /// Drops the fetched chunks with all their records, after a scan that will not come back to them.
+    pub fn drop_fetched(&mut self) {
+        let mut from = 0;
+        while self.fetched.len() > 0
+            && let Some(number) = self.fetched.first_from(from)
+        {
+            self.fetched.remove(number);
+            self.groups[number / CHUNKS_PER_GROUP].fetched = OnceBox::new();
+            from = number + 1;
+        }
+    }
+
     /// Advances the CLOCK hand by one of [`EVICTION_STEPS`] steps, and evicts the clean records that were not used since its
     /// last visit. The last image must be stored.
     pub fn evict(&mut self) {

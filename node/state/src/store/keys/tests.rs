@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::tests::memory_dir;
+use ledger::state::HASHED_SET_BIT;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;

@@ -1,0 +1,153 @@
+//! Builds the keys of the indexes from the records, by an external sort on all cores.
+//!
+//! Each slice of the parts gives a sorted run, and rounds of merges make one run of them. The runs lie beside the generations,
+//! in a folder that is named after the digest of the parts. A build that was stopped keeps each one that it can verify.
+
+use super::load;
+use crate::poison::Poison;
+use crate::store::Store;
+use crate::store::keys::sort;
+use crate::store::manifest::Manifest;
+use crate::store::parts::END_NAME;
+use crate::store::reader::CheckpointReader;
+use crate::{StateSettings, files};
+use host::fault::Fault;
+use ledger::state::KeyChange;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// The number of parts whose keys are sorted in memory. They have half a million records.
+const PARTS_PER_SLICE: usize = if cfg!(test) { 4 } else { 8_192 };
+/// The number of runs that one merge reads.
+const RUNS_PER_MERGE: usize = if cfg!(test) { 3 } else { 96 };
+/// The share of `state.memory` that each thread needs.
+const THREAD_MEMORY_BYTES: usize = 128 << 20;
+/// More threads would only wait for the disk, and their merges would need too many open files.
+const MAX_THREADS: usize = if cfg!(test) { 1 } else { 8 };
+
+/// Gives a store without keys those of its records.
+pub(super) fn build(store: &Arc<Store>, manifest: &Manifest, settings: &StateSettings) -> Result<(), Fault> {
+    let steps = &settings.steps;
+    let digest = hex::encode(manifest.digest.bytes());
+    // Another version may derive other keys, or cut other slices.
+    let folder = store.dir.with_file_name(format!("indexes-{}-{digest}", env!("CARGO_PKG_VERSION")));
+    std::fs::create_dir_all(&folder).map_err(|e| Fault::io("create folder", &folder, e))?;
+    settings.index_percent.send_replace(Some(0));
+
+    let slices = slice_starts(store, settings)?;
+    let mut runs = write_runs(&folder, slices.len(), settings, |slice, path| {
+        report_progress(settings, (slice * 100 / slices.len()) as u64);
+        let until = slices.get(slice + 1).map_or(END_NAME, Vec::as_slice);
+        sort::write(path, &mut keys_between(store, &slices[slice], until, settings)?)
+    })?;
+    while runs.len() > 1 {
+        let groups: Vec<&[PathBuf]> = runs.chunks(RUNS_PER_MERGE).collect();
+        runs = write_runs(&folder, groups.len(), settings, |group, path| {
+            sort::merge(groups[group], path, steps)
+        })?;
+    }
+
+    if let Some(run) = runs.first() {
+        store.keys.adopt(run)?;
+    }
+    store.keys.mark_complete();
+    store.keys.commit(manifest)?;
+    settings.index_percent.send_replace(None);
+    std::fs::remove_dir_all(&folder).map_err(|e| Fault::io("remove folder", &folder, e))
+}
+
+fn report_progress(settings: &StateSettings, percent: u64) {
+    if Some(percent) > *settings.index_percent.borrow() {
+        settings.index_percent.send_replace(Some(percent));
+        tracing::info!(percent, "the indexes are being built");
+    }
+}
+
+/// Only the chunks of tables have keys.
+fn has_keys(part: &[u8]) -> bool {
+    part.first().is_some_and(|table| ledger::State::loads_lazily(*table))
+}
+
+/// The name of the first part of each slice.
+fn slice_starts(store: &Store, settings: &StateSettings) -> Result<Vec<Vec<u8>>, Fault> {
+    let mut starts = Vec::new();
+    let mut count = 0usize;
+    store.parts().scan(&[], END_NAME, |name, _| {
+        if has_keys(name) {
+            if count.is_multiple_of(PARTS_PER_SLICE) {
+                settings.steps.at("parts sliced");
+                starts.push(name.to_vec());
+            }
+            count += 1;
+        }
+        Ok(())
+    })?;
+    Ok(starts)
+}
+
+/// The keys of the records in a range of parts.
+fn keys_between(
+    store: &Arc<Store>,
+    from: &[u8],
+    until: &[u8],
+    settings: &StateSettings,
+) -> Result<Vec<KeyChange>, Fault> {
+    // Damage must end only this build, because its caller may have another copy of the state.
+    let poison = Arc::<Poison>::default();
+    poison.run("build indexes", &store.dir, || {
+        let mut tables =
+            load::lazy_tables(&Arc::new(CheckpointReader::latest(store.clone(), poison.clone())))?;
+        let nothing = Box::new(ledger::State::new());
+        let mut keys = Vec::new();
+        store.parts().scan(from, until, |name, _| {
+            if has_keys(name) {
+                let damaged = || store.corrupt(format!("part {} names a missing record", hex::encode(name)));
+                keys.extend(tables.key_changes(&nothing, name).ok_or_else(damaged)?);
+                tables.drop_fetched();
+                settings.steps.at("part indexed");
+            }
+            Ok(())
+        })?;
+        Ok(keys)
+    })
+}
+
+/// Writes the runs of one round in parallel, except for those that are there already.
+fn write_runs(
+    folder: &Path,
+    count: usize,
+    settings: &StateSettings,
+    write: impl Fn(usize, &Path) -> Result<(), Fault> + Sync,
+) -> Result<Vec<PathBuf>, Fault> {
+    let paths: Vec<PathBuf> = (0..count).map(|number| folder.join(format!("{number}-of-{count}"))).collect();
+    let next = AtomicUsize::new(0);
+    let work = || {
+        loop {
+            let number = next.fetch_add(1, Ordering::Relaxed);
+            let Some(path) = paths.get(number) else { return Ok(()) };
+            if sort::verify(path, &settings.steps).is_err() {
+                let written = files::remove(path).and_then(|()| write(number, path));
+                written.inspect_err(|_| next.store(count, Ordering::Relaxed))?;
+                settings.steps.at("keys sorted");
+            }
+        }
+    };
+    std::thread::scope(|scope| {
+        let helpers: Vec<_> = (1..threads(settings).min(count)).map(|_| scope.spawn(work)).collect();
+        let own: Result<(), Fault> = work();
+        let joined = helpers
+            .into_iter()
+            .map(|helper| helper.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+        joined.fold(own, Result::and)
+    })?;
+    Ok(paths)
+}
+
+fn threads(settings: &StateSettings) -> usize {
+    if host::is_simulated() {
+        return 1;
+    }
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    cores.min(MAX_THREADS).min(settings.memory_bytes.unwrap_or(usize::MAX) / THREAD_MEMORY_BYTES)
+}
