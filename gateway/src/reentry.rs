@@ -51,6 +51,8 @@ pub struct Difference {
     pub ledger: i64,
     /// The refusal of the ledger, if there was one.
     pub reason: Option<Reason>,
+    /// True if the ledger has the payment, and has refunded it. A gateway will show its next cancellation as aid, not as cash.
+    pub is_refunded: bool,
 }
 
 /// The result of a run.
@@ -203,6 +205,7 @@ pub async fn reenter(
                 till,
                 ledger,
                 reason,
+                is_refunded: payment.is_some() && ledger == 0,
             });
         }
     }

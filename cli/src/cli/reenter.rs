@@ -150,9 +150,14 @@ fn print(report: &Report, output: Output) {
         return show::line(json!({"entered": report.entered.to_string(), "differences": differences}));
     }
 
-    for Difference { institution, setl_id, till, ledger, reason } in &report.differences {
+    for Difference { institution, setl_id, till, ledger, reason, is_refunded } in &report.differences {
         let amount = yuan::text(i128::from(till - ledger).abs());
-        let duty = if till > ledger {
+        let duty = if *is_refunded {
+            tr!(
+                "the ledger has refunded {amount} yuan, so the institution cancels this settlement, and settles the bill anew",
+                amount
+            )
+        } else if till > ledger {
             tr!(
                 "the ledger lacks {amount} yuan, which the area of treatment pays to the institution and claims from the patient",
                 amount

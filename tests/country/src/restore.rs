@@ -124,7 +124,13 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     let due: BTreeSet<String> = unpaid.iter().filter(|bill| stands(bill)).cloned().collect();
     country.ensure(listed == due, &format!("the list must have the bills {due:?}"));
     listed.iter().for_each(|_| country.story.counts.add(LISTED));
-    unpaid.iter().for_each(|bill| collect_cash(country, province, bill));
+    for bill in &unpaid {
+        let is_refunded = void.iter().any(|row| row.cancels.is_some() && row.bill() == bill);
+        match after.iter().find(|row| is_refunded && row.bill() == bill) {
+            Some(settlement) => till::cancel_refunded(country, settlement).await,
+            None => collect_cash(country, province, bill),
+        }
+    }
     read_answers(country).await;
 }
 

@@ -67,7 +67,7 @@ pub async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
     country.tell(format!("{} comes to {} with the bill {}", person.id, message.code, bill.number));
     read_answers(country).await;
     country.ledger.let_nodes_catch_up().await;
-    transact(country, &bill, "settlement", message).await.map(drop)
+    transact(country, &bill, "settlement", message, &Conduct::TROUBLES).await.map(drop)
 }
 
 /// Checks that a settlement has the aid that the grants allow. Only a gateway that misses the ledger may give none.
@@ -105,10 +105,24 @@ pub async fn cancel_by_mistake(country: &mut Country) -> Option<()> {
 
 async fn cancel_any(country: &mut Country) -> Option<(Bill, Row)> {
     let (bill, row) = pick_last_row(country, |row| row.cancels.is_none()).await?;
+    cancel_row(country, &bill, &row, &Conduct::TROUBLES).await.map(|row| (bill, row))
+}
+
+/// Cancels a settlement whose aid the ledger has refunded already.
+pub async fn cancel_refunded(country: &mut Country, settlement: &Row) {
+    let bill = country.bill_mut(settlement.bill()).clone();
+    let cancellation = cancel_row(country, &bill, settlement, &[]).await;
+    country.ensure(
+        cancellation.is_some_and(|row| row.aid == -settlement.aid),
+        "the till must pay out no cash for aid",
+    );
+}
+
+async fn cancel_row(country: &mut Country, bill: &Bill, row: &Row, troubles: &[Conduct]) -> Option<Row> {
     let data = json!({"psn_no": row.psn_no, "setl_id": row.setl_id, "mdtrt_id": row.mdtrt_id});
     let code = country.hospitals[bill.hospital?].code();
-    let message = country.message(code, treatment(&row).cancel, json!({"data": data}));
-    transact(country, &bill, "cancellation", message).await.map(|row| (bill, row))
+    let message = country.message(code, treatment(row).cancel, json!({"data": data}));
+    transact(country, bill, "cancellation", message, troubles).await
 }
 
 pub async fn reverse_settlement(country: &mut Country) -> Option<()> {
@@ -138,8 +152,14 @@ async fn pick_last_row(country: &mut Country, fits: fn(&Row) -> bool) -> Option<
 }
 
 /// Sends a settlement or a cancellation, and books its answer. If there is none, it reverses the message.
-async fn transact(country: &mut Country, bill: &Bill, purpose: &str, message: Message) -> Option<Row> {
-    let Some(answer) = send(country, bill, purpose, &message, &Conduct::TROUBLES).await else {
+async fn transact(
+    country: &mut Country,
+    bill: &Bill,
+    purpose: &str,
+    message: Message,
+    troubles: &[Conduct],
+) -> Option<Row> {
+    let Some(answer) = send(country, bill, purpose, &message, troubles).await else {
         reverse(country, bill, message.infno, &message.msgid, &[]).await;
         return None;
     };
@@ -231,7 +251,7 @@ async fn send(
     troubles: &[Conduct],
 ) -> Option<Value> {
     let mut conduct = Conduct::Answers;
-    if country.chance(TROUBLE_PROBABILITY) {
+    if !troubles.is_empty() && country.chance(TROUBLE_PROBABILITY) {
         conduct = *troubles.choose(&mut country.rng).expect("a trouble");
         let latency = country.reaction_time();
         let systems = country.province(bill.province).systems.as_ref().expect("a platform");
