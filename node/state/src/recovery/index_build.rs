@@ -12,7 +12,7 @@ use crate::store::parts::END_NAME;
 use crate::store::reader::CheckpointReader;
 use crate::{StateSettings, files};
 use host::fault::Fault;
-use ledger::state::KeyChange;
+use ledger::state::{KeyChange, PartName};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -65,8 +65,8 @@ fn report_progress(settings: &StateSettings, percent: u64) {
 }
 
 /// Only the chunks of tables have keys.
-fn has_keys(part: &[u8]) -> bool {
-    part.first().is_some_and(|table| ledger::State::loads_lazily(*table))
+pub(super) fn has_keys(part: &[u8]) -> bool {
+    PartName::try_from(part).is_ok_and(|[table, ..]| ledger::State::loads_lazily(table))
 }
 
 /// The name of the first part of each slice.

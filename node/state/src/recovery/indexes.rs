@@ -3,13 +3,13 @@
 //! Only the keys of the parts that differ are changed. Building all keys takes minutes for 50 million persons, however
 //! little the node has missed.
 
+use super::index_build::has_keys;
 use super::load;
 use crate::store::Store;
 use crate::store::manifest::Manifest;
 use crate::store::reader::CheckpointReader;
 use crate::{Steps, poison};
 use host::fault::Fault;
-use ledger::state::PartName;
 use std::sync::Arc;
 
 /// The number of parts that are compared before their keys are written, and their records are dropped.
@@ -58,8 +58,7 @@ fn update_keys(
     };
     let mut names = Vec::new();
     store.parts().for_each_changed(&older.parts(), |name| {
-        // Only the chunks of tables have keys.
-        if PartName::try_from(name).is_ok_and(|[table, ..]| ledger::State::loads_lazily(table)) {
+        if has_keys(name) {
             names.push(name.to_vec());
         }
         if names.len() >= PARTS_PER_STEP {
