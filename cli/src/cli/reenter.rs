@@ -141,10 +141,13 @@ fn read_row(reader: &TableReader<impl TableInput>, key: &PersonKey, day: String)
 
 fn print(report: &Report, output: Output) {
     if matches!(output, Output::Json) {
-        let row = |Difference { institution, setl_id, till, ledger, reason }: &Difference| {
+        let row = |Difference { institution, setl_id, till, ledger, reason, is_refunded }: &Difference| {
             let [till, ledger] = [till, ledger].map(|fen| yuan::text(i128::from(*fen)));
             let reason = reason.map(|reason| reason.as_str_name());
-            json!({"institution": institution, "setl_id": setl_id, "till": till, "ledger": ledger, "reason": reason})
+            json!({
+                "institution": institution, "setl_id": setl_id, "till": till, "ledger": ledger,
+                "reason": reason, "refunded": is_refunded,
+            })
         };
         let differences: Vec<_> = report.differences.iter().map(row).collect();
         return show::line(json!({"entered": report.entered.to_string(), "differences": differences}));
