@@ -47,11 +47,10 @@ set -- configure
 %defattr(-,root,root,-)
 %dir /etc/gongji
 %config(noreplace) /etc/gongji/*.toml
-%config(noreplace) /etc/default/gongji-desk
-%config(noreplace) /etc/default/gongji-gateway
+%config(noreplace) /etc/default/gongji-*
 /usr/bin/gongji
 /usr/bin/gongji-bridge
-/usr/lib/systemd/system/*.service
+/usr/lib/systemd/system/*
 /usr/share/bash-completion/completions/gongji
 /usr/share/fish/vendor_completions.d/gongji.fish
 /usr/share/zsh/site-functions/_gongji

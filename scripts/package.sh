@@ -54,7 +54,7 @@ gongji completion zsh >"$share/zsh/vendor-completions/_gongji"
 gongji completion fish >"$share/fish/vendor_completions.d/gongji.fish"
 gongji man "$share/man/man1"
 # The pages link to each other, so they keep their places.
-git ls-files -z '*.md' docs bridge/sql bridge/example | xargs -0 cp --parents --target-directory "$share/doc/gongji"
+git ls-files -z '*.md' docs bridge/sql bridge/example packaging/ansible | xargs -0 cp --parents --target-directory "$share/doc/gongji"
 gzip -9n "$share"/man/man1/*
 size=$(du -sk --apparent-size --exclude DEBIAN "$root" | cut -f 1)
 sed -i "s/@VERSION@/$version/; s/@ARCHITECTURE@/$architecture/; s/@SIZE@/$size/" "$root/DEBIAN/control"

@@ -113,6 +113,7 @@ pub struct Monitor {
     pub call_durations: Histogram,
     kind: BookKind,
     province: String,
+    client: client::Client,
     max_lag: Duration,
     /// The sources of errors that have not recovered yet.
     failing: Mutex<BTreeSet<&'static str>>,
@@ -127,7 +128,7 @@ fn counters(label: &'static str, values: &[&'static str]) -> Counters {
 }
 
 impl Monitor {
-    pub fn new(province: &str, kind: BookKind, max_lag: Duration) -> Monitor {
+    pub fn new(province: &str, client: &client::Client, kind: BookKind, max_lag: Duration) -> Monitor {
         let actions = [Action::Freeze, Action::Spend, Action::GiveBack, Action::Unfreeze];
         Monitor {
             state: Mutex::default(),
@@ -139,6 +140,7 @@ impl Monitor {
             call_durations: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
             kind,
             province: province.into(),
+            client: client.clone(),
             max_lag,
             failing: Mutex::default(),
         }
@@ -208,7 +210,9 @@ impl Monitor {
         let is_healthy = self.reasons_not_ready().is_empty();
         let state = self.state.lock();
         let progress = &state.progress;
+        let certificate = runtime::monitor::ledger_certificate(self.client.certificate_expiry());
         let gauges = [
+            (certificate.name, certificate.help, certificate.value),
             ("healthy", "1 while the health check passes", f64::from(is_healthy)),
             ("book_up", "1 while the book answers", state.database_up.into()),
             ("database_up", "The older name of book_up", state.database_up.into()),

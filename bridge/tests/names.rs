@@ -42,9 +42,10 @@ fn settings_are_published() {
     published::check("bridge-settings", names);
 }
 
-#[test]
-fn metrics_are_published() {
-    let metrics = Monitor::new("32", BookKind::Http, Duration::ZERO).metrics();
+#[tokio::test]
+async fn metrics_are_published() {
+    let client = client::Client::connect_lazy(["http://127.0.0.1:1"]).expect("an address");
+    let metrics = Monitor::new("32", &client, BookKind::Http, Duration::ZERO).metrics();
     let samples = metrics.lines().filter(|line| !line.starts_with('#'));
     let series = samples.filter_map(|sample| sample.split(' ').next());
     published::check("bridge-metrics", series.map(|name| name.replace(env!("CARGO_PKG_VERSION"), "VERSION")));

@@ -139,7 +139,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The last backup is more than 26 hours old"
+          summary: "No backup was stored and verified for 26 hours"
           next: "gongji backup save, then check the job that runs it"
       - alert: GongjiHistoryNotSigned
         expr: gongji_warning{about="history"} > 0

@@ -65,3 +65,10 @@ groups:
         annotations:
           summary: "The ledger does not take fundings, declines or debits of {{ $labels.instance }}"
           next: "See the bridge's log, and check its clock. Money stays frozen meanwhile."
+      - alert: GongjiBridgeLedgerCertificateExpires
+        expr: gongji_bridge_ledger_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate with which {{ $labels.instance }} calls the ledger expires within 30 days"
+          next: "Renew it, or its intermediate authority: docs/certificates.md"

@@ -79,3 +79,10 @@ groups:
         annotations:
           summary: "The certificate that {{ $labels.instance }} shows to hospitals ends within 30 days"
           next: "Replace tls_cert_file and tls_key_file, then systemctl reload gongji-gateway"
+      - alert: GongjiGatewayLedgerCertificateExpires
+        expr: gongji_gateway_ledger_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate with which {{ $labels.instance }} calls the ledger expires within 30 days"
+          next: "Renew it, or its intermediate authority: docs/certificates.md"

@@ -81,7 +81,7 @@ pub struct Gateway {
     pub(crate) budget: MemoryBudget,
     credentials: RwLock<Arc<Credentials>>,
     platform: Platform,
-    client: Client,
+    pub(crate) client: Client,
     platform_probe: Probe,
     ledger_probe: Probe,
 }

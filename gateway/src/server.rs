@@ -315,7 +315,7 @@ impl Server {
         let free = |permits: &Semaphore| permits.available_permits() as f64;
         let is_current = gateway.has_current_settings.load(Ordering::Relaxed);
 
-        let mut gauges = Vec::new();
+        let mut gauges = vec![monitor::ledger_certificate(gateway.client.certificate_expiry())];
         let mut gauge = |name, help, value| gauges.push(GaugeReading { name, help, value });
         gauge("ledger_up", "1 while the ledger answers with a quorum", f64::from(ledger));
         gauge("connections", "Open connections of hospitals", connections - free(&self.connections));

@@ -24,7 +24,9 @@ use crate::read::Reads;
 use crate::service::starting::{LentFiles, StartingNode};
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, Shared, until_stop};
-use crate::tasks::{autopilot, backfill, divergence, heads, progress, promise_check, scrub, tick, trail};
+use crate::tasks::{
+    autopilot, backfill, divergence, heads, progress, promise_check, restrictions, scrub, tick, trail,
+};
 use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
 use client::trust::Keyring;
@@ -274,6 +276,9 @@ impl Node {
             addresses: starting.addresses,
         });
 
+        // A restored node must demand seals from its first client on.
+        restrictions::follow(&shared);
+        fatal.spawn_critical("the restrictions", restrictions::run(shared.clone()));
         fatal.spawn_critical("the ticks", tick::run(shared.clone()));
         fatal.spawn_critical("the progress", progress::run(shared.clone()));
         fatal.spawn_critical("the replay", record_replay(shared.clone(), last_log_index));

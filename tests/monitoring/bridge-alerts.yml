@@ -43,3 +43,13 @@ tests:
       - expr: ALERTS
         eval_time: 20m
         exp_samples: []
+  - name: the certificate for the ledger is announced 30 days before its end
+    interval: 1m
+    input_series:
+      - { series: 'gongji_bridge_ledger_certificate_expiry_timestamp_seconds{instance="soon"}', values: '2500000x30' }
+      - { series: 'gongji_bridge_ledger_certificate_expiry_timestamp_seconds{instance="later"}', values: '2700000x30' }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing", alertname="GongjiBridgeLedgerCertificateExpires"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{instance="soon"}', value: 1 }

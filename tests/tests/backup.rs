@@ -120,19 +120,6 @@ impl Machines {
         }
     }
 
-    /// Runs each job of the page's crontab once. All must succeed.
-    fn run_cron_jobs(&self) {
-        let mut crontab = PAGE.lines().skip_while(|line| !line.starts_with("GONGJI_ADDR="));
-        let addresses = crontab.next().expect("a crontab");
-        let jobs: Vec<&str> = crontab.take_while(|line| *line != "```").collect();
-        assert!(jobs.len() >= 3, "the crontab lacks a job: {jobs:?}");
-        for job in jobs {
-            let (_schedule, command) = job.split_once("  ").expect("a schedule and a command");
-            let done = program::finish(self.shell(OFFICE, &format!("export {addresses}; {command}")), b"");
-            assert_eq!(done.code, Some(0), "{job}: {}{}", done.stdout, done.stderr);
-        }
-    }
-
     fn gongji(&self, line: &str, input: &str) -> CommandOutput {
         program::finish(self.shell(OFFICE, &format!("gongji {line}")), input.as_bytes())
     }
@@ -244,14 +231,14 @@ fn the_backup_page_restores_every_acknowledged_payment() {
             ],
         );
         acknowledged.extend(machines.credit(voters[0], 5));
-        machines.run_cron_jobs();
+        machines.run_block_ok("Every day", 0).await;
         acknowledged.extend(machines.credit(voters[1], 5));
-        machines.run_cron_jobs();
+        machines.run_block_ok("Every day", 0).await;
         acknowledged.extend(machines.credit(voters[2], 1));
         fs::write(machines.path(OFFICE, "/srv/day.jsonl"), CREDITS.replace("PERSON", PERSON))
             .expect("a file");
         assert_eq!(machines.repeated(voters[2]), [false, false]);
-        machines.run_cron_jobs();
+        machines.run_block_ok("Every day", 0).await;
 
         // One node is left. The first commands only inspect it.
         machines.kill(&voters);
@@ -295,6 +282,6 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         assert!(applied.expect("a number") < lost, "an old node has joined: {status}");
         machines.assert_decided(voters[0], &acknowledged);
         // Backups continue in the same folder, and an earlier one can be chosen.
-        machines.run_cron_jobs();
+        machines.run_block_ok("Every day", 0).await;
     });
 }

@@ -27,7 +27,12 @@ impl Bridge {
         Ok(Bridge {
             settings: Arc::new(book.clone()),
             book: Book::open(book)?,
-            monitor: Arc::new(Monitor::new(&ledger.province, BookKind::Http, settings.monitor.max_lag())),
+            monitor: Arc::new(Monitor::new(
+                &ledger.province,
+                &ledger.client,
+                BookKind::Http,
+                settings.monitor.max_lag(),
+            )),
             submitter: ledger.client.submitter(),
             ledger,
         })

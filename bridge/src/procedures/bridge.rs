@@ -24,8 +24,12 @@ pub struct Bridge {
 impl Bridge {
     pub fn new(settings: Settings, server: DatabaseSettings) -> Result<Bridge> {
         let ledger = Ledger::open(&settings)?;
-        let monitor =
-            Arc::new(Monitor::new(&ledger.province, BookKind::Procedures, settings.monitor.max_lag()));
+        let monitor = Arc::new(Monitor::new(
+            &ledger.province,
+            &ledger.client,
+            BookKind::Procedures,
+            settings.monitor.max_lag(),
+        ));
         Ok(Bridge { settings, server, ledger, monitor })
     }
 

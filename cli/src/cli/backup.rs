@@ -4,6 +4,7 @@ mod archive;
 mod folder;
 mod nodes;
 mod save;
+mod service;
 
 use super::block_on;
 use super::export::line::format_stamp;
@@ -32,6 +33,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The commands of `gongji backup`.
 #[derive(Debug, clap::Subcommand)]
 pub enum BackupCommand {
+    /// Archives the log, and takes, verifies and prunes backups when they are due. Run it every minute
+    Run(service::RunArgs),
     /// Takes a backup of the whole ledger from a running node, if possible from a learner
     Save {
         #[command(flatten)]
@@ -83,10 +86,14 @@ pub struct Choice {
     /// The last log index to restore [default: the last available one]
     #[arg(long, value_name = "INDEX")]
     until: Option<u64>,
+    /// The id of the cluster, if the folder has backups of several
+    #[arg(long, value_name = "ID")]
+    cluster: Option<String>,
 }
 
 pub fn run(command: BackupCommand) -> Result<Exit> {
     match command {
+        BackupCommand::Run(args) => block_on(service::run(&args)),
         BackupCommand::Save { nodes, out, changes } => block_on(save::save(&nodes, &out, changes)),
         BackupCommand::Log { nodes, out } => block_on(archive::log(&nodes, &out)),
         BackupCommand::Inspect { from, output } => Ok(inspect(&from, output)?),
@@ -98,7 +105,10 @@ impl Choice {
     /// The files for this choice.
     pub fn source(&self) -> Result<RestorePlan, CliError> {
         let in_folder = self.from.is_dir();
-        let folder = self.read_folders()?;
+        let mut folder = self.read_folders()?;
+        if in_folder {
+            self.choose_cluster(&mut folder)?;
+        }
         folder.damaged.iter().for_each(show::warning);
         let place = self.from.display();
         let source = if in_folder {
@@ -114,7 +124,7 @@ impl Choice {
                 self.until,
             )
         };
-        let source = source.ok_or_else(|| self.out_of_range(&folder))?;
+        let source = source.ok_or_else(|| self.out_of_range())?;
         let Some((from, until)) = folder.gap(&source).filter(|_| self.until.is_none()) else {
             return Ok(source);
         };
@@ -127,6 +137,28 @@ impl Choice {
         Err(CliError::new(Exit::Differs, message).next(tr!(
             "copy their archive from another copy of the folder; or give up everything after them: --until {}",
             from - 1 )))
+    }
+
+    /// Leaves only the backups of one cluster. A rehearsal's cluster looks like the successor of the real one, so no rule can
+    /// choose between them.
+    fn choose_cluster(&self, folder: &mut BackupFolder) -> Result<(), CliError> {
+        let newest = folder.newest_backups();
+        let is_chosen =
+            |head: &BackupHead| self.cluster.as_ref().is_none_or(|cluster| *cluster == head.cluster);
+        if newest.is_empty() || newest.iter().filter(|head| is_chosen(head)).count() == 1 {
+            folder.backups.retain(|(_, head)| is_chosen(head));
+            return Ok(());
+        }
+        let error =
+            CliError::usage(tr!("choose one of the clusters whose backups are in {}", self.from.display()));
+        let error = newest.into_iter().fold(error, |error, head| error.because(describe(head).trim_start()));
+        Err(error.next("--cluster ID"))
+    }
+
+    /// The same choice, with the cluster of the last backup that was written unless it names one.
+    fn or_last_written(&self) -> Result<Choice, CliError> {
+        let last = self.read_folders()?.backups.into_iter().max_by_key(|(_, head)| head.written);
+        Ok(Choice { cluster: self.cluster.clone().or(last.map(|(_, head)| head.cluster)), ..self.clone() })
     }
 
     /// The backups and archives in the folders of `--log` and `--from`.
@@ -142,26 +174,15 @@ impl Choice {
             all.archives.extend(folder.archives);
             all.damaged.extend(folder.damaged);
         }
+        all.backups.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.index));
         Ok(all)
     }
 
-    /// The error for an `--until` that the chosen backups do not reach. It names a backup that does, if there is one.
-    fn out_of_range(&self, folder: &BackupFolder) -> CliError {
+    /// The error for an `--until` that the chosen backups do not reach.
+    fn out_of_range(&self) -> CliError {
         let place = self.from.display();
         let until = self.until.unwrap_or_default();
-        let other = folder
-            .backups
-            .iter()
-            .rfind(|(path, head)| folder.plan_from_backup(path, head, self.until).is_some());
-        let next = match other {
-            Some((path, _)) if self.from.is_dir() => tr!(
-                "for the ledger of an earlier cluster: --from {} --log {place} --until {until}",
-                path.display(),
-                place,
-                until
-            ),
-            _ => format!("gongji backup inspect {place}"),
-        };
+        let next = format!("gongji backup inspect {place}");
         let message = tr!("no backup in {place} can be restored to log index {until}", place, until);
         CliError::new(Exit::NotFound, message).next(next)
     }
@@ -204,7 +225,7 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
 }
 
 fn verify(choice: &Choice, scratch: Option<PathBuf>) -> Result<Exit, CliError> {
-    let source = choice.source()?;
+    let source = choice.or_last_written()?.source()?;
     let parents = scratch.map_or_else(|| scratch_parents(&source.path), |parent| vec![parent]);
     let scratch = TempDir::new("gongji-verify", &parents)
         .map_err(|error| error.next(tr!("--scratch with a folder on a disk")))?;

@@ -1,5 +1,7 @@
 //! `gongji cert`: issues, revokes and shows certificates.
 
+mod batch;
+
 use crate::cli_error::{CliError, Exit, from_issue};
 use crate::remote::connect::unusable_certificates;
 use crate::show;
@@ -50,6 +52,17 @@ pub enum CertCommand {
         #[arg(long = "host")]
         hosts: Vec<String>,
     },
+    /// Issues the certificates of all requests that the file requests.txt in a folder lists
+    SignBatch {
+        /// The folder, which also gets the certificates, ca.crt and the revocation list
+        folder: PathBuf,
+        /// The authority's folder
+        #[arg(long, value_name = "DIR", default_value = "ca")]
+        ca: PathBuf,
+        /// The validity in days
+        #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=3_650))]
+        days: u32,
+    },
     /// Revokes the certificates of a name
     Revoke {
         /// The name whose certificates are revoked
@@ -97,6 +110,7 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
                 "compare the fingerprint with the one that the sender tells you, then send the file back"
             ));
         }
+        CertCommand::SignBatch { folder, ca, days } => batch::sign(&folder, &ca, days)?,
         CertCommand::Revoke { name, serial, ca } => revoke(&name, serial.as_deref(), &ca)?,
         CertCommand::Show { folder } => return show_folder(&folder.unwrap_or_else(Keyring::usual_folder)),
         CertCommand::Local { folder, nodes } => {

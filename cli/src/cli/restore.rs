@@ -132,6 +132,9 @@ impl FirstNode {
             begins
         ));
         show::line(tr!("new cluster {cluster} with one voter, {}", cluster, self.node.node));
+        show::line(tr!(
+            "  its autopilot is off, and its audit log is empty. Start it with the settings of the old nodes"
+        ));
         show::next_step(tr!(
             "gongji start --node {} --data-dir {}, then gongji cluster add-learner and promote for the others",
             self.node.node,

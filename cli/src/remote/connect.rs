@@ -216,7 +216,9 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
         0 => Err(CliError::usage(tr!("no address is given")).next("--addr 127.0.0.1:7701")),
         1 => Err(errors.remove(0)),
         count => {
-            let mut all = CliError::new(Exit::Unreachable, tr!("cannot reach any of {count} nodes", count))
+            let is_refused = errors.iter().any(|error| error.exit == Exit::NotAllowed.code());
+            let exit = if is_refused { Exit::NotAllowed } else { Exit::Unreachable };
+            let mut all = CliError::new(exit, tr!("cannot reach any of {count} nodes", count))
                 .next(tr!("gongji start … on one of them, or --addr with the address of a running node"));
             for error in errors {
                 all.why.push(tr!("{}: {}", error.what, error.why.join(&tr!("; "))));
@@ -314,7 +316,10 @@ fn tls_error(address: &str, error: &io::Error) -> CliError {
         }
         _ => "gongji cert show".into(),
     };
-    step_error(address, tr!("TLS handshake"), error, next)
+    // No other node will take this certificate either.
+    let is_revoked = error.to_string().contains("CertificateRevoked");
+    let exit = if is_revoked { Exit::NotAllowed } else { Exit::Unreachable };
+    CliError { exit: exit.code(), ..step_error(address, tr!("TLS handshake"), error, next) }
 }
 
 async fn open_channel(address: &str, connector: Option<NodeConnector>) -> Result<Channel, CliError> {

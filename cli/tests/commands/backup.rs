@@ -3,6 +3,7 @@
 use crate::family::{populate, yuan};
 use crate::program::{gongji, start_single_node, text, with_addresses};
 use crate::single_node::{NODE, SingleNode, sent};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -119,4 +120,60 @@ async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
     assert_eq!(backup(&cluster, "log").await.done("log entries ").err, "");
     gongji(["backup", "verify", "--from", text(&folder)]).await.done(&format!("and the log to index {last}"));
     cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_service_archives_every_run_and_backs_up_and_prunes_when_due() {
+    let (dir, cluster) = start_single_node().await;
+    let folder = dir.path().join("backups");
+    fs::create_dir(&folder).expect("a folder");
+    let run = async |area: &str, keep: &str| {
+        let index = cluster.done(cluster.national().register_area(area)).await.index;
+        cluster.gongji(["backup", "run", "--out", text(&folder), "--keep", keep]).await.done("");
+        gongji(["backup", "verify", "--from", text(&folder)]).await.done(&format!("at index {index},"));
+        ["backup", "changes"].map(|extension| files(&folder, extension).len())
+    };
+    let let_days_pass = |days: u64| {
+        let path = files(&folder, "schedule").remove(0);
+        let mut times: BTreeMap<String, u64> =
+            serde_json::from_slice(&fs::read(&path).expect("a file")).expect("JSON");
+        times.values_mut().for_each(|time| *time -= days * 86_400_000);
+        fs::write(path, serde_json::to_vec(&times).expect("JSON")).expect("written");
+    };
+    assert_eq!(run("320100", "35").await, [1, 0]);
+    assert_eq!(run("320200", "35").await, [1, 0]);
+    let_days_pass(1);
+    assert_eq!(run("320300", "35").await, [1, 1]);
+    let_days_pass(6);
+    assert_eq!(run("320400", "35").await, [2, 1]);
+    let_days_pass(1);
+    assert_eq!(run("320500", "0").await, [1, 1]);
+    cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_counts_once_it_is_stored_and_restore_does_not_guess_the_cluster() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    let mut ids = Vec::new();
+    for areas in [1, 5] {
+        let dir = tempfile::tempdir().expect("a folder");
+        let cluster = SingleNode::with(with_addresses(NODE, dir.path())).await;
+        cluster.register_areas(areas).await;
+        let mut stub = proto::v1::cluster_client::ClusterClient::new(cluster.client.channel());
+        let mut stream = stub.backup(proto::v1::BackupRequest {}).await.expect("it begins").into_inner();
+        while stream.message().await.expect("a part").is_some() {}
+        assert!(!dir.path().join("last-backup").exists(), "it was only sent");
+        cluster.gongji(["backup", "save", "--out", text(folder)]).await.done("saved ");
+        assert!(dir.path().join("last-backup").exists());
+        let found = node::offline::backup::BackupFolder::list(folder).expect("read").backups;
+        ids.extend(found.into_iter().find(|(_, head)| head.index == cluster.index()).map(|(_, head)| head));
+        cluster.node.shutdown().await;
+    }
+    let new = tempfile::tempdir().expect("a folder");
+    let node = "32000002=127.0.0.1:7700,127.0.0.1:7701";
+    let restore = ["restore", "--from", text(folder), "--data-dir", text(new.path()), "--node", node];
+    let refused = gongji(restore).await;
+    assert!(refused.code == 2 && ids.iter().all(|head| refused.err.contains(&head.cluster)), "{refused:?}");
+    gongji([&restore[..], &["--cluster", &ids[0].cluster]].concat()).await.done(&ids[0].digest[..8]);
 }

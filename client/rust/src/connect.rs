@@ -109,6 +109,15 @@ impl Client {
         Client::of(Some(keyring.clone()), addresses)
     }
 
+    /// The time at which the first of this client's valid certificates expires, as the files are now. It is 1970 if none is
+    /// valid, and none without certificates.
+    pub fn certificate_expiry(&self) -> Option<std::time::SystemTime> {
+        let keys = self.nodes.keyring.as_ref()?.keys();
+        let ends =
+            keys.pairs().filter_map(|pair| keys.authorities().own(pair).ok()).map(|holder| holder.until);
+        Some(ends.min().unwrap_or(std::time::UNIX_EPOCH))
+    }
+
     fn of(keyring: Option<Keyring>, addresses: Vec<String>) -> Result<Client, Error> {
         if tokio::runtime::Handle::try_current().is_err() {
             return Err(Error::NotSent {

@@ -7,7 +7,7 @@ use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
 use serde::Deserialize;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tonic::codegen::http::StatusCode;
@@ -39,6 +39,16 @@ pub struct GaugeReading {
     pub name: &'static str,
     pub help: &'static str,
     pub value: f64,
+}
+
+/// The gauge for the end of a service's certificate for the ledger. Without a certificate, nothing ends.
+pub fn ledger_certificate(expiry: Option<SystemTime>) -> GaugeReading {
+    let seconds = |expiry: SystemTime| expiry.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
+    GaugeReading {
+        name: "ledger_certificate_expiry_timestamp_seconds",
+        help: "The first end in the chain of the certificate for the ledger",
+        value: expiry.map_or(f64::from(u32::MAX), seconds),
+    }
 }
 
 /// Counters that begin at zero, so that an alert sees the first case.

@@ -289,13 +289,12 @@ pub fn only_client_requests(ops: &[Op], entries: &[Entry]) -> Violations {
     violations
 }
 
-/// Returns true for a transaction that the cluster submits itself: a tick, or a step of its genesis.
+/// Returns true for a transaction that the cluster submits itself: a tick, its restrictions, or a step of its genesis.
 fn is_internal(decision: &Decision) -> bool {
     match (&decision.caller, &decision.outcome) {
-        (Caller::Node, _) => decision
-            .transaction
-            .as_ref()
-            .is_none_or(|transaction| matches!(transaction.call, Some(Call::Tick(_)))),
+        (Caller::Node, _) => decision.transaction.as_ref().is_none_or(|transaction| {
+            matches!(transaction.call, Some(Call::Tick(_) | Call::SetRestrictions(_)))
+        }),
         (Caller::National, Outcome::Done(receipt)) => receipt.events.iter().all(|event| {
             use Kind::{LedgerBegun, ProvinceRegistered, RulesActivated};
             matches!(event.kind, Some(LedgerBegun(_) | ProvinceRegistered(_) | RulesActivated(_)))

@@ -35,7 +35,9 @@ impl ServerCertificate {
         let Identity { cert_file, key_file } = identity;
         let chain = certificates(cert_file)?;
         let (_, own) = parse_x509_certificate(&chain[0]).map_err(|_| no_certificate(cert_file))?;
-        let expires = own.validity().not_after.timestamp();
+        let issuers = chain[1..].iter().filter_map(|issuer| parse_x509_certificate(issuer).ok());
+        let ends = issuers.map(|(_, issuer)| issuer.validity().not_after.timestamp());
+        let expires = ends.fold(own.validity().not_after.timestamp(), i64::min);
         let is_rsa = matches!(own.public_key().parsed(), Ok(PublicKey::RSA(_)));
 
         let subjects = clients.iter().flat_map(|authority| authority.verifier.root_hint_subjects());

@@ -244,3 +244,6 @@ pub const PUBLISHED_CALENDARS: u16 = 7;
 
 /// The name of a cancellation does not block a bill with the same number (rule `payment-bill-once`).
 pub const CANCELLATION_CLAIMS_NO_BILL: u16 = 7;
+
+/// The ledger records revocations, the need for seals, and removed nodes (rule `request-restrictions`).
+pub const RESTRICTIONS: u16 = 7;

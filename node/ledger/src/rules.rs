@@ -147,6 +147,7 @@ mod set_policy;
 mod set_priority;
 mod set_province_terms;
 mod set_quota;
+mod set_restrictions;
 mod set_retired;
 mod set_tariff;
 mod set_time_back;
@@ -341,6 +342,7 @@ verbs! {
     SetCoverage in set_coverage,
     FreeId in free_id,
     UndoJoin in undo_join,
+    SetRestrictions in set_restrictions,
 }
 
 /// Refuses unless the condition holds.

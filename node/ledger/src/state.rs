@@ -48,6 +48,7 @@ mod persistence;
 mod person;
 mod relation;
 mod requests;
+mod restrictions;
 mod retention;
 mod schema;
 mod scheme;
@@ -79,6 +80,7 @@ pub use relation::{
 };
 pub(crate) use requests::Forgotten;
 pub use requests::{Identity, RequestRecord, Requests};
+pub use restrictions::RestrictionsRecord;
 pub use retention::Retention;
 pub(crate) use retention::is_cut_short;
 pub(crate) use scheme::add_version;
@@ -243,6 +245,8 @@ pub struct State {
     pub submissions: Table<Position, SubmissionRecord>,
     /// The names, serial numbers and members of staff in them.
     pub sender_keys: Table<SenderKey, SenderKeyRecord>,
+    /// What the cluster refuses. There is one record at most.
+    pub restrictions: Map<(), RestrictionsRecord>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

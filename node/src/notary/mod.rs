@@ -89,7 +89,7 @@ pub(crate) struct Notary {
     /// nodes know.
     failed_attempts: AtomicU64,
     /// The first log entry without a valid seal. This node signs no history that contains it.
-    unsealed: Arc<OnceLock<UnsealedEntry>>,
+    unsealed: Arc<Mutex<Option<UnsealedEntry>>>,
     /// The log index of the first leaf, once the tree is opened.
     first_index: OnceLock<u64>,
     /// This node's public key, once the tree was opened. It has its own lock, because the tree's lock is held
@@ -103,6 +103,8 @@ pub(crate) struct Notary {
 struct UnsealedEntry {
     index: u64,
     reason: String,
+    /// The index of the last entry of this kind.
+    last_index: u64,
 }
 
 /// The extent of an open tree.
@@ -158,8 +160,8 @@ impl Notary {
 
     /// The reason why this node does not sign the ledger's history. The ledger itself goes on.
     pub(crate) fn error(&self) -> Option<String> {
-        match self.unsealed.get() {
-            Some(UnsealedEntry { index, reason }) => {
+        match &*self.unsealed.lock() {
+            Some(UnsealedEntry { index, reason, .. }) => {
                 Some(format!("log entry {index} may be invented: {reason}"))
             }
             None => self.last_error.lock().clone(),
@@ -384,9 +386,26 @@ impl Notary {
                     problem = reason,
                     "an entry was not sent by its senders"
                 );
-                unsealed.get_or_init(|| UnsealedEntry { index: record.index, reason });
+                let first = UnsealedEntry { index: record.index, reason, last_index: 0 };
+                unsealed.lock().get_or_insert(first).last_index = record.index;
             }
             Ok(())
+        }
+    }
+
+    /// True while this node does not sign, because it cannot verify the seals of an entry.
+    pub(crate) fn doubts(&self) -> bool {
+        self.unsealed.lock().is_some()
+    }
+
+    /// Ends that doubt if all such entries are among this many leaves.
+    pub(crate) fn trust_leaves(&self, size: u64) {
+        if let Some(entry) = self.unsealed.lock().take_if(|entry| entry.last_index < self.log_index(size)) {
+            tracing::warn!(
+                entry.index,
+                entry.last_index,
+                "most voters have signed entries whose seals this node refuses"
+            );
         }
     }
 
@@ -398,7 +417,8 @@ impl Notary {
             if let Some(signed) = tree.signed.clone().filter(|signed| signed.head.size >= size) {
                 return Ok(Some(OwnHead { signed, key }));
             }
-            let is_unsealed = notary.unsealed.get().is_some_and(|entry| entry.index < notary.log_index(size));
+            let is_unsealed =
+                notary.unsealed.lock().as_ref().is_some_and(|entry| entry.index < notary.log_index(size));
             if tree.files.size() < size || is_unsealed {
                 return Ok(None);
             }

@@ -53,6 +53,7 @@ use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
 use crate::raft::types::founding_membership;
 use crate::raft::{Member, NodeId};
+use crate::trust::certificate::{RECEIVED_LISTS, restore_lists};
 use bytes::Bytes;
 use host::clock;
 use host::fault::Fault;
@@ -176,6 +177,27 @@ impl BackupFolder {
         folder.backups.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.index));
         folder.archives.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.from, head.until));
         Ok(folder)
+    }
+
+    /// The newest backup of each cluster.
+    pub fn newest_backups(&self) -> Vec<&BackupHead> {
+        let clusters = self.backups.chunk_by(|(_, one), (_, other)| one.cluster == other.cluster);
+        clusters.filter_map(<[_]>::last).map(|(_, head)| head).collect()
+    }
+
+    /// The files of a cluster that no restore to this time or a later one needs. Changes come before their whole backups.
+    pub fn outdated(&self, cluster: &str, keep_from: Stamp) -> Vec<&Path> {
+        let backups = || self.backups.iter().rev().filter(|(_, head)| head.cluster == cluster);
+        let Some((_, oldest)) =
+            backups().find(|(_, head)| head.base.is_none() && head.written <= keep_from.0)
+        else {
+            return Vec::new();
+        };
+        let older = backups()
+            .filter(|(_, head)| head.base.as_ref().map_or(head.index, |base| base.index) < oldest.index);
+        let archives =
+            self.archives.iter().filter(|(_, head)| head.cluster == cluster && head.until <= oldest.index);
+        older.map(|(path, _)| path).chain(archives.map(|(path, _)| path)).map(PathBuf::as_path).collect()
     }
 
     /// The newest cluster. It has higher indexes than all clusters before it.
@@ -309,7 +331,7 @@ pub fn create<E: From<Fault>>(
 /// Removes a state that was built in a directory, so that the operator can try again. If a file
 /// cannot be removed, the next try reports that the directory is not empty.
 fn clear(dir: &Path) {
-    for name in ["snap", "sm", "quarantine", "journal", "log"] {
+    for name in ["snap", "sm", "quarantine", "journal", "log", RECEIVED_LISTS] {
         std::fs::remove_dir_all(dir.join(name)).ok();
     }
     std::fs::remove_file(dir.join("VOTE")).ok();
@@ -326,7 +348,14 @@ fn bootstrap(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -
     let log = LogId { term: last.term + 1, node, index };
 
     let member = Member { instance: data_dir.instance, ..founder.member.clone() };
-    let membership = Some(founding_membership(log, node, member));
+    let restrictions = state.reader()?.restrictions.get(()).cloned().unwrap_or_default();
+    if restrictions.removed_nodes.contains(&node) {
+        let what = format!("node {node} was removed from the old cluster");
+        return Err(Fault::config(what, "--node with an id that no node has had"));
+    }
+    restore_lists(&restrictions.revocation_lists, &data_dir.path)?;
+    let membership =
+        Some(founding_membership(log, node, member, restrictions.removed_nodes.into_iter().collect()));
     state.apply(Entry { log, membership, batch: None })?;
     state.set_cluster(cluster);
     let digest = hex::encode(state.build_snapshot()?.applied.digest);
@@ -343,10 +372,15 @@ fn bootstrap(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -
 /// The first index in the log of a cluster that has reached an index. It is 0, except for a restored
 /// cluster. That one begins at the time in its id, as in [`new_first_index`].
 pub(crate) fn first_index(cluster: [u8; 16], reached: u64) -> u64 {
+    let begins = founded_at(cluster).0 * MAX_ENTRIES_PER_MS;
+    if reached < begins { 0 } else { begins }
+}
+
+/// The time at which a cluster was formed or restored, which is in its id.
+pub(crate) fn founded_at(cluster: [u8; 16]) -> Stamp {
     let created = uuid::Uuid::from_bytes(cluster).get_timestamp();
     let (seconds, nanos) = created.map_or((0, 0), |created| created.to_unix());
-    let begins = (seconds * 1_000 + u64::from(nanos) / 1_000_000) * MAX_ENTRIES_PER_MS;
-    if reached < begins { 0 } else { begins }
+    Stamp(seconds * 1_000 + u64::from(nanos) / 1_000_000)
 }
 
 /// Returns an index that no cluster can have reached yet: neither the old one, nor another one that

@@ -206,10 +206,18 @@ impl MembershipRecord {
 }
 
 /// Encodes the membership record of a cluster with one voter. `log` is the entry that it stands for.
-pub(crate) fn founding_membership(log: LogId, node: NodeId, member: Member) -> Vec<u8> {
+pub(crate) fn founding_membership(
+    log: LogId,
+    node: NodeId,
+    member: Member,
+    removed: BTreeSet<NodeId>,
+) -> Vec<u8> {
     let configs = vec![BTreeSet::from([node])];
     let members = BTreeMap::from([(node, member)]);
-    codec::encode(&MembershipRecord::default().next(MembershipBytes { log: Some(log), configs, members }))
+    codec::encode(&MembershipRecord {
+        current: MembershipBytes { log: Some(log), configs, members },
+        removed,
+    })
 }
 
 /// Reads the membership from an encoded [`MembershipRecord`].
@@ -227,7 +235,7 @@ mod tests {
         let eligible = Eligibility { lead_priority: 0, replace_after_ms: 600_000, steady_for_ms: 60_000 };
         for (eligibility, version) in [(None, codec::VERSION), (Some(eligible), codec::EXTENDED_VERSION)] {
             let member = Member { peer: "a:1".into(), api: "a:2".into(), instance: [7; 16], eligibility };
-            let bytes = founding_membership(log, 1, member.clone());
+            let bytes = founding_membership(log, 1, member.clone(), BTreeSet::new());
             assert_eq!(bytes[0], version);
             assert_eq!(membership_from(&bytes).expect("a membership").get_node(&1), Some(&member));
         }

@@ -38,6 +38,7 @@ pub(super) fn stream_backup(
     let permit = permit.ok_or_else(|| status::status(Reason::Overloaded, "other backups are being taken"))?;
     let owned = shared.clone();
     long_answer::open(&shared.answers, origin, Kind::Backup, async move |sender| {
+        crate::tasks::restrictions::record_changes(&owned).await;
         send_backup(&owned, since, cluster, permit, &sender).await
     })
 }
@@ -68,6 +69,14 @@ async fn send_backup(
         (backup, chunk) = read.await.map_err(task_status)?.map_err(fault_status)?;
         let Some(chunk) = chunk else { break };
         sender.send(pb::BackupResponse { piece: chunk.into(), total_bytes }).await?;
+    }
+    Ok(())
+}
+
+/// Counts a backup that its client has stored and verified.
+pub(super) fn confirm(shared: &Shared, cluster: &str) -> Result<(), Status> {
+    if cluster != require_cluster(shared)? {
+        return Err(status::bad_field("cluster", "is another cluster"));
     }
     shared.last_backup.learn(shared.consensus.time());
     Ok(())

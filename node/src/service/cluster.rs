@@ -230,6 +230,14 @@ impl pb::cluster_server::Cluster for ClusterService {
         Ok(Response::new(Box::pin(chunks.map_ok(|chunk| pb::BackupChangesResponse { backup: Some(chunk) }))))
     }
 
+    async fn confirm_backup(
+        &self,
+        request: Request<pb::ConfirmBackupRequest>,
+    ) -> Reply<pb::ConfirmBackupResponse> {
+        super::backup::confirm(&self.shared, &request.get_ref().cluster)?;
+        Ok(Response::new(pb::ConfirmBackupResponse {}))
+    }
+
     type ReadLogStream = BoxStream<'static, Result<pb::ReadLogResponse, Status>>;
 
     async fn read_log(&self, request: Request<pb::ReadLogRequest>) -> Reply<Self::ReadLogStream> {

@@ -242,7 +242,10 @@ impl Shared {
     /// Returns the verifier of seals if messages must be sealed now. The genesis entry needs no seal.
     fn required_seal_check(&self) -> Option<&SealCheck> {
         let expected_index = *self.applied.borrow() + SEAL_LEAD_ENTRIES;
-        let seals = self.seals.as_deref().filter(|seals| seals.is_required(expected_index))?;
+        let seals = self
+            .seals
+            .as_deref()
+            .filter(|seals| seals.demanded_from().is_some_and(|from| expected_index >= from))?;
         let has_genesis = self.state.applied().time.0 > 0;
         has_genesis.then_some(seals)
     }

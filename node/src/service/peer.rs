@@ -366,7 +366,7 @@ impl pb::peer_server::Peer for PeerService {
         }
         if let Some(seals) = self.shared.required_seal_check() {
             // A stolen node must not bring invented transactions into the log.
-            let checked = seals.check_entry(self.shared.clock.now(), &content);
+            let checked = seals.check_forwarded(self.shared.clock.now(), &content);
             checked.map_err(|error| status::status(Reason::SealMissing, &error))?;
         }
         for transaction in &content.transactions {

@@ -23,6 +23,8 @@ use tokio::time::{sleep, timeout};
 
 /// The delay at the end of the journal, so that many entries are hashed at once.
 const BATCH_DELAY: Duration = Duration::from_millis(100);
+/// The interval at which a node that refuses to sign asks what the others have signed.
+const DOUBT_INTERVAL: Duration = Duration::from_secs(3);
 /// The interval of retries after an error, or if other nodes cannot help yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval at which the leader collects signatures if something was decided. Then a fork is noticed even if
@@ -40,6 +42,7 @@ pub(crate) async fn run(shared: Arc<Shared>) {
         () = until_stop(shared.stopping.clone()) => {}
         () = follow_journal(&shared) => {}
         () = sign_regularly(&shared) => {}
+        () = follow_majority(&shared) => {}
     }
 }
 
@@ -97,6 +100,29 @@ async fn sign_regularly(shared: &Arc<Shared>) {
             if shared.signed_head(size).await.is_none() {
                 tracing::warn!(size, "too few nodes sign the history of the ledger");
             }
+        }
+    }
+}
+
+/// Lets this node sign again once most voters have signed the entries whose seals it refuses. It may lack the authority that
+/// has issued their certificates at the time.
+async fn follow_majority(shared: &Arc<Shared>) {
+    let notary = &shared.notary;
+    loop {
+        sleep(DOUBT_INTERVAL).await;
+        if !notary.doubts() {
+            continue;
+        }
+        let size = notary.size();
+        let voters = shared.consensus.status().voters;
+        let mut votes = 0;
+        for (node, OwnHead { signed: SignedHead { head, .. }, .. }) in shared.fetch_heads(size).await {
+            notary.wait_for_size(head.size).await;
+            let is_same = head.size >= size && notary.root(head.size).await == Some(head.root);
+            votes += usize::from(is_same && voters.contains(&node));
+        }
+        if votes > voters.len() / 2 {
+            notary.trust_leaves(size);
         }
     }
 }

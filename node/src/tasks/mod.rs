@@ -1,6 +1,7 @@
 //! The background tasks of a node.
 //!
 //! * [`tick`] proposes an entry when something in the ledger has expired.
+//! * `restrictions` records revocations and the like in the ledger.
 //! * `heads` collects the signatures of all nodes over the ledger's history (signed tree heads).
 //! * [`divergence`] compares digests with the other nodes.
 //! * `promise_check` stops a node that has lost a vote or an acknowledged entry.
@@ -17,6 +18,7 @@ pub mod divergence;
 pub(crate) mod heads;
 pub(crate) mod progress;
 pub(crate) mod promise_check;
+pub(crate) mod restrictions;
 pub(crate) mod scrub;
 pub(crate) mod survey;
 pub mod tick;

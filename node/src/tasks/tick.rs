@@ -54,9 +54,19 @@ async fn tick_if(shared: &Shared, is_due: fn(&State, Stamp) -> bool) -> bool {
     if !check.await.unwrap_or(false) {
         return false;
     }
-    let tick = unsigned_transaction(now, Caller::Node, Call::Tick(Tick));
-    let name = Reference::new(&format!("node/{}", shared.pool.node())).expect("the name of a node is short");
-    let answers =
-        shared.proposer.submit(SealedTransactions::from(vec![tick]).sent_by(Sender::named(name))).await;
-    answers.is_ok_and(|answers| answers.iter().any(|answer| matches!(answer.outcome, Outcome::Done(_))))
+    shared.submit_own(now, Call::Tick(Tick)).await
+}
+
+impl Shared {
+    /// Sends a transaction of the cluster itself. Returns true if it was done.
+    pub(super) async fn submit_own(&self, now: Stamp, call: Call) -> bool {
+        let transaction = unsigned_transaction(now, Caller::Node, call);
+        let name =
+            Reference::new(&format!("node/{}", self.pool.node())).expect("the name of a node is short");
+        let answers = self
+            .proposer
+            .submit(SealedTransactions::from(vec![transaction]).sent_by(Sender::named(name)))
+            .await;
+        answers.is_ok_and(|answers| answers.iter().any(|answer| matches!(answer.outcome, Outcome::Done(_))))
+    }
 }

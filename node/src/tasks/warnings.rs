@@ -3,6 +3,7 @@
 //! `gongji status`, the console and the metrics all show these, so their thresholds are only here.
 
 use crate::health::last_survey::RaisedWarning;
+use crate::offline::backup::founded_at;
 use crate::raft::clocks;
 use crate::shared::Shared;
 use host::cause;
@@ -126,12 +127,16 @@ impl Shared {
 
     /// Only the leader warns, because all nodes know of the same backups.
     fn backup_warning(&self) -> Option<String> {
-        let at = self.last_backup.at()?;
+        let last = self.last_backup.at();
+        let at = last.unwrap_or(founded_at(self.pool.cluster()?));
         if !self.consensus.leads() {
             return None;
         }
         let age = Duration::from_millis(self.consensus.time().0.saturating_sub(at.0));
         let hours = age.as_secs() / 3_600;
-        (age > MAX_BACKUP_AGE).then(|| format!("the last backup is {hours} hours old: gongji backup save"))
+        (age > MAX_BACKUP_AGE).then(|| match last {
+            Some(_) => format!("the last backup is {hours} hours old: gongji backup save, with the version of the nodes"),
+            None => format!("the cluster has had no backup for {hours} hours: gongji backup save, with the version of the nodes"),
+        })
     }
 }

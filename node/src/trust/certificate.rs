@@ -12,7 +12,7 @@ use host::NodeId;
 use host::fault::Fault;
 use parking_lot::Mutex;
 use state::files;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -27,6 +27,10 @@ const EXPIRY_WARNING_PERIOD: Duration = Duration::from_secs(30 * 86_400);
 
 /// The maximum number of revocation lists that are accepted from another node at a time.
 const MAX_RECEIVED_LISTS: usize = 256;
+/// The maximum size of the revocation lists in the ledger, which is enough for 20,000 certificates.
+const MAX_RECORDED_BYTES: usize = 1 << 20;
+/// The folder for the lists from other nodes, in the data directory.
+pub(crate) const RECEIVED_LISTS: &str = "revoked";
 
 /// The certificate of this node.
 #[derive(Debug)]
@@ -48,6 +52,8 @@ pub(crate) struct Certificate {
 struct RevocationLists {
     newest: BTreeMap<Series, IssuedList>,
     hash: Bytes,
+    /// Those lists and the ones of intermediate authorities, one after the other.
+    recordable: Vec<u8>,
 }
 
 /// A revocation list in DER.
@@ -76,7 +82,7 @@ impl Certificate {
     /// Checks that a certificate names this node, and that others will accept it. Fails if the certificate is
     /// not for this node, or no trusted authority has issued it.
     pub(crate) fn open(keyring: &Keyring, node: NodeId, data_dir: &Path) -> Result<Certificate, Fault> {
-        let received_dir = data_dir.join("revoked");
+        let received_dir = data_dir.join(RECEIVED_LISTS);
         let keyring = keyring.with_lists(received_dir.clone());
         let keys = keyring.keys();
         let pair = keys.pair(&Purpose::Node(node));
@@ -138,7 +144,22 @@ impl Certificate {
         };
         let unused = self.keyring.trouble();
         let unused = unused.map(|error| format!("a certificate file is ignored: {error}"));
-        expiry.into_iter().chain(unused).collect()
+        let too_long = (self.lists().recordable.len() > MAX_RECORDED_BYTES)
+            .then(|| "the revocation lists exceed 1 MiB, so backups lack them: keep copies".to_owned());
+        expiry.into_iter().chain(self.authority_warning()).chain(unused).chain(too_long).collect()
+    }
+
+    /// Nodes ignore the end of a trusted authority's own certificate, but other programs do not.
+    fn authority_warning(&self) -> Option<String> {
+        let keys = self.keyring.keys();
+        let own_end = self.expires_at().and_then(|end| end.duration_since(SystemTime::now()).ok())?;
+        let authorities =
+            keys.authorities().certificates().iter().filter_map(|der| X509Certificate::from_der(der).ok());
+        let left =
+            authorities.filter_map(|(_, authority)| authority.validity().time_to_expiration()).min()?;
+        let days = left.whole_days();
+        (left < EXPIRY_WARNING_PERIOD && own_end >= EXPIRY_WARNING_PERIOD)
+            .then(|| format!("an authority is valid for {days} more days: replace it (docs/certificates.md)"))
     }
 
     fn lists(&self) -> Arc<RevocationLists> {
@@ -147,7 +168,7 @@ impl Certificate {
         match &*cached {
             Some((of, lists)) if Arc::ptr_eq(of, &keys) => lists.clone(),
             _ => {
-                let lists = Arc::new(RevocationLists::of(&keys));
+                let lists = Arc::new(RevocationLists::of(&keys, &[]));
                 *cached = Some((keys, lists.clone()));
                 lists
             }
@@ -163,6 +184,13 @@ impl Certificate {
     pub(crate) fn all_lists(&self) -> Bytes {
         let lists = self.lists();
         lists.newest.values().flat_map(|list| list.der.iter().copied()).collect()
+    }
+
+    /// The lists that belong in the ledger, which has these so far. None if they are the same, or too long.
+    pub(crate) fn lists_to_record(&self, recorded: &[u8]) -> Option<Vec<u8>> {
+        let own = &self.lists().recordable;
+        let may_differ = own != recorded && own.len() <= MAX_RECORDED_BYTES;
+        may_differ.then(|| RevocationLists::of(&self.keyring.keys(), recorded).recordable)
     }
 
     /// True if another node should be asked for its revocation lists, which have this hash. It is
@@ -182,15 +210,12 @@ impl Certificate {
 
     /// Stores the revocation lists of another node that are newer than this node's. Returns their number.
     /// Fails if the data directory cannot be written.
-    pub(crate) fn store_newer_lists(&self, mut lists: &[u8]) -> Result<usize, Fault> {
+    pub(crate) fn store_newer_lists(&self, lists: &[u8]) -> Result<usize, Fault> {
         let _guard = self.write_lock.lock();
         let keys = self.keyring.keys();
         let ours = self.lists();
         let mut stored = 0;
-        for _ in 0..MAX_RECEIVED_LISTS {
-            let Ok((rest, _)) = CertificateRevocationList::from_der(lists) else { break };
-            let list = &lists[..lists.len() - rest.len()];
-            lists = rest;
+        for list in split_lists(lists) {
             let Some((series, issue)) = verify_list(&keys, list) else { continue };
 
             let name = sha256(&[&series.public_key[..], &series.distribution_point].concat());
@@ -210,9 +235,11 @@ impl Certificate {
 }
 
 impl RevocationLists {
-    fn of(keys: &Keys) -> RevocationLists {
+    /// The newest ones among a node's own lists and further ones.
+    fn of(keys: &Keys, further: &[u8]) -> RevocationLists {
+        let own = || keys.authorities().lists().iter().map(|list| &list[..]);
         let mut newest: BTreeMap<Series, IssuedList> = BTreeMap::new();
-        for list in keys.authorities().lists() {
+        for list in own().chain(split_lists(further)) {
             let Some((series, issue)) = verify_list(keys, list) else { continue };
             if newest.get(&series).is_none_or(|known| known.issue < issue) {
                 newest.insert(series, IssuedList { issue, der: Bytes::copy_from_slice(list) });
@@ -220,8 +247,32 @@ impl RevocationLists {
         }
         let lists: Vec<&[u8]> = newest.values().map(|list| &list.der[..]).collect();
         let hash = Bytes::copy_from_slice(&sha256(&lists.concat()));
-        RevocationLists { newest, hash }
+        let of_intermediates: BTreeSet<&[u8]> =
+            own().filter(|list| verify_list(keys, list).is_none()).collect();
+        let recordable = lists.into_iter().chain(of_intermediates).flatten().copied().collect();
+        RevocationLists { newest, hash, recordable }
     }
+}
+
+/// The single lists among concatenated ones.
+pub(crate) fn split_lists(mut lists: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let next = move || {
+        let (rest, _) = CertificateRevocationList::from_der(lists).ok()?;
+        let list = &lists[..lists.len() - rest.len()];
+        lists = rest;
+        Some(list)
+    };
+    std::iter::from_fn(next).take(MAX_RECEIVED_LISTS)
+}
+
+/// Gives the data directory of a restored cluster the lists in its ledger, so that they count from its first connection on.
+pub(crate) fn restore_lists(lists: &[u8], data_dir: &Path) -> Result<(), Fault> {
+    let folder = data_dir.join(RECEIVED_LISTS);
+    for (number, list) in split_lists(lists).enumerate() {
+        files::make_dir(&folder)?;
+        files::replace(&folder.join(format!("restored-{number}.crl")), list)?;
+    }
+    Ok(())
 }
 
 /// Returns the series and the issue of a list, or none if no trusted authority has signed it.

@@ -102,6 +102,7 @@ const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Cluster/HandOver", MAY_OPERATE),
     ("/gongji.v1.Cluster/Backup", MAY_OPERATE),
     ("/gongji.v1.Cluster/BackupChanges", MAY_OPERATE),
+    ("/gongji.v1.Cluster/ConfirmBackup", MAY_OPERATE),
     ("/gongji.v1.Cluster/ReadLog", MAY_OPERATE),
     ("/gongji.v1.Cluster/Diagnose", MAY_OPERATE),
     ("/gongji.v1.Cluster/Init", MAY_CHANGE_MEMBERS),

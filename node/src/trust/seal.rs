@@ -10,10 +10,13 @@
 //!
 //! [`client::proof::check_seal`] describes the signed text.
 
+use super::certificate::split_lists;
 use client::proof::tree::TreeHash;
 use client::proof::{check_seal, may_sign, may_sign_call, transaction_hash};
-use client::trust::{Holder, Keyring, Name, Purpose};
+use client::trust::{Authorities, Holder, Keyring, Name, Purpose};
+use ledger::state::RestrictionsRecord;
 use ledger::{Answer, Call, Caller, Outcome, Stamp, Transaction};
+use parking_lot::Mutex;
 use prost::Message;
 use proto::v1 as pb;
 use state::batch::{Seal, SealedTransactions};
@@ -22,6 +25,8 @@ use wire::BadField;
 
 /// The maximum size of a signature with its certificates.
 const MAX_SEAL_BYTES: usize = 16 << 10;
+/// The time after a revocation's entry in which the log may still get messages that were accepted before it.
+const IN_FLIGHT_MS: u64 = 60_000;
 
 /// The hashes of all transactions in a sealed message, in its order. None if the seal covers transactions
 /// that are not there.
@@ -89,22 +94,43 @@ pub(crate) struct SealCheck {
     ledger: String,
     /// The log index from which on every transaction needs a seal.
     required_from: Option<u64>,
+    /// The same, as the cluster had it from which this one was restored.
+    inherited_from: Mutex<Option<u64>>,
+    /// The restrictions in the ledger. None below their rule level.
+    recorded: Mutex<Option<RestrictionsRecord>>,
 }
 
 impl SealCheck {
     pub(crate) fn new(keyring: &Keyring, node: u64, required_from: Option<u64>) -> SealCheck {
         let ledger = keyring.keys().pair(&Purpose::Node(node)).ledger.clone();
-        SealCheck { keyring: keyring.clone(), ledger, required_from }
+        SealCheck {
+            keyring: keyring.clone(),
+            ledger,
+            required_from,
+            inherited_from: Mutex::default(),
+            recorded: Mutex::default(),
+        }
     }
 
-    /// True if every transaction of a log entry needs a seal.
-    pub(crate) fn is_required(&self, index: u64) -> bool {
-        self.required_from.is_some_and(|from| index >= from)
+    /// Takes the restrictions from the ledger of a cluster whose log begins at an index. Returns true if they are new.
+    pub(crate) fn follow(&self, record: &RestrictionsRecord, first_index: u64) -> bool {
+        *self.inherited_from.lock() = record.seals_from.filter(|_| record.seals_set_in < first_index);
+        self.recorded.lock().replace(record.clone()).as_ref() != Some(record)
     }
 
-    fn signer(&self, seal: &pb::Seal, hashes: &[TreeHash], time: SystemTime) -> Result<Holder, String> {
-        let keys = self.keyring.keys();
-        check_seal(seal, hashes, keys.authorities(), &self.ledger, time).map_err(|error| error.to_string())
+    /// The log index from which this node takes no message without a seal.
+    pub(crate) fn demanded_from(&self) -> Option<u64> {
+        self.required_from.or(*self.inherited_from.lock())
+    }
+
+    fn signer(
+        &self,
+        seal: &pb::Seal,
+        hashes: &[TreeHash],
+        authorities: &Authorities,
+        time: SystemTime,
+    ) -> Result<Holder, String> {
+        check_seal(seal, hashes, authorities, &self.ledger, time).map_err(|error| error.to_string())
     }
 
     /// Checks the seal of a client's message. Fails with the reason why the seal is refused.
@@ -121,8 +147,9 @@ impl SealCheck {
             return Err(bad(format!("is longer than {MAX_SEAL_BYTES} bytes")));
         }
         let hashes: Vec<TreeHash> = transactions.iter().map(transaction_hash).collect();
-        let signer =
-            self.signer(&seal, &hashes, time).map_err(|error| bad(format!("is refused: {error}")))?;
+        let signer = self
+            .signer(&seal, &hashes, self.keyring.keys().authorities(), time)
+            .map_err(|error| bad(format!("is refused: {error}")))?;
         // A transaction without a caller or a call is refused by itself.
         let is_foreign = |transaction: &pb::Transaction| {
             client::Caller::from_proto(transaction.caller.clone()).is_some_and(|caller| {
@@ -146,19 +173,39 @@ impl SealCheck {
         (stamp, entry): &(Stamp, SealedTransactions),
         answers: &[Answer],
     ) -> Result<(), String> {
-        if !self.is_required(index) {
+        if self.required_from.is_none_or(|from| index < from) {
             return Ok(());
         }
         // The nodes themselves begin the ledger. Nobody can do that a second time.
         let is_genesis =
             entry.transactions.first().is_some_and(|first| matches!(first.call, Call::Genesis(_)));
         let is_done = answers.first().is_some_and(|first| matches!(first.outcome, Outcome::Done(_)));
-        if is_genesis && is_done { Ok(()) } else { self.check_entry(*stamp, entry) }
+        if is_genesis && is_done {
+            return Ok(());
+        }
+        let keys = self.keyring.keys();
+        self.check_entry(*stamp, entry, keys.authorities()).or_else(|problem| {
+            // This node may have had a list before the leader. Only those count that the log had by then.
+            let record = self.recorded.lock().clone().ok_or(problem)?;
+            let counts = stamp.0 > record.lists_set_at.0.saturating_add(IN_FLIGHT_MS);
+            let lists = split_lists(&record.revocation_lists).filter(|_| counts);
+            self.check_entry(*stamp, entry, &keys.authorities().with_only_lists(lists))
+        })
+    }
+
+    /// Checks the transactions that another node has forwarded.
+    pub(crate) fn check_forwarded(&self, time: Stamp, entry: &SealedTransactions) -> Result<(), String> {
+        self.check_entry(time, entry, self.keyring.keys().authorities())
     }
 
     /// Checks that every transaction of a log entry was signed by its sender. Only nodes themselves propose
     /// transactions without a seal. Fails with the transaction that has no valid seal.
-    pub(crate) fn check_entry(&self, time: Stamp, entry: &SealedTransactions) -> Result<(), String> {
+    fn check_entry(
+        &self,
+        time: Stamp,
+        entry: &SealedTransactions,
+        authorities: &Authorities,
+    ) -> Result<(), String> {
         let time = SystemTime::UNIX_EPOCH + Duration::from_millis(time.0);
         let mut sealed = vec![false; entry.transactions.len()];
         for seal in &entry.seals {
@@ -166,7 +213,7 @@ impl SealCheck {
                 return Err("a seal covers transactions that are not there".into());
             };
             let message = pb::Seal::decode(&*seal.seal).map_err(|error| error.to_string())?;
-            let signer = self.signer(&message, &hashes, time);
+            let signer = self.signer(&message, &hashes, authorities, time);
             let signer = signer
                 .map_err(|error| format!("the seal of transaction {} is refused: {error}", seal.first))?;
 

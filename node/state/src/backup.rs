@@ -37,7 +37,7 @@ const ARCHIVE_MAGIC: &[u8; 8] = b"GJLOGS01";
 const READ_BYTES: u64 = 1 << 20;
 
 /// The head of a backup.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupHead {
     /// The cluster's id, as a UUID.
     pub cluster: String,
@@ -74,6 +74,13 @@ impl BackupHead {
     pub fn is_base_of(&self, changes: &BackupHead) -> bool {
         let index = changes.base.as_ref().map(|base| base.index);
         self.base.is_none() && self.cluster == changes.cluster && Some(self.index) == index
+    }
+
+    /// True if a later version than this one has written the backup, so that it may have records of unknown kinds.
+    pub fn is_from_later_version(&self) -> bool {
+        let numbers =
+            |version: &str| version.split('.').map_while(|part| part.parse().ok()).collect::<Vec<u64>>();
+        numbers(&self.program) > numbers(env!("CARGO_PKG_VERSION"))
     }
 
     /// Reads the head from the first bytes of a file. They are not verified.
@@ -343,6 +350,10 @@ pub fn missing_base_fault(path: &Path, head: &BackupHead) -> Fault {
 /// damaged, or cannot be read.
 pub fn verify_backup(path: &Path) -> Result<BackupHead, Fault> {
     let OpenedBackup { head, digest, mut source } = open_parts(path)?;
+    if head.is_from_later_version() {
+        // The hash at the end of the file covers all its bytes.
+        return source.for_each(&mut |_, _| Ok(())).map(|()| head);
+    }
     let mut ledger = ledger::State::new();
     let mut damage = None;
     source.for_each(&mut |name, bytes| {
@@ -370,8 +381,15 @@ pub fn restore_backup(path: &Path, dir: &Path) -> Result<BackupHead, Fault> {
     let OpenedBackup { head, digest, source } = open_parts(path)?;
     let log = Some(LogId { term: head.term, node: head.node, index: head.index });
     let time = Stamp(head.ledger_time);
-    create_state(dir, Applied { log, membership: Vec::new(), digest, time }, source)?;
-    Ok(head)
+    match create_state(dir, Applied { log, membership: Vec::new(), digest, time }, source) {
+        Err(Fault::Corrupt { .. } | Fault::Outdated { .. }) if head.is_from_later_version() => {
+            let program = verify_backup(path)?.program;
+            let what =
+                format!("{} is intact, but only gongji {program} or later can read it", path.display());
+            Err(Fault::config(what, format!("install gongji {program} on this machine")))
+        }
+        created => created.map(|()| head),
+    }
 }
 
 /// Passes the index and the bytes of each entry in an archive to `visit`, in order. Fails if the archive is
@@ -433,4 +451,30 @@ fn read_head<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
 
 fn to_json(head: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(head).expect("a head is plain data")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_records_of_a_later_version_are_no_damage() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let written_by = |program: &str| {
+            let path = folder.path().join(program);
+            let head =
+                BackupHead { program: program.into(), digest: "ab".repeat(32), ..BackupHead::default() };
+            let mut file =
+                BlockWriter::create(&path, BACKUP_MAGIC, &to_json(&head), Layout::Archival).expect("a file");
+            file.append(&[200, 1], Some(b"a record of a new table")).expect("written");
+            file.finish().expect("written");
+            path
+        };
+        verify_backup(&written_by("0.4.0")).expect_err("that version had no such table");
+        let later = written_by("99.0.0");
+        verify_backup(&later).expect("it is intact");
+        let dir = tempfile::tempdir().expect("a folder");
+        let refused = restore_backup(&later, dir.path()).expect_err("unreadable").to_string();
+        assert!(refused.contains("is intact, but only gongji 99.0.0"), "{refused}");
+    }
 }

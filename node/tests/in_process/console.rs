@@ -8,7 +8,7 @@ use client::{Caller, Outcome};
 use node::console::ConsoleSettings;
 use node::{Node, Settings};
 use proto::v1::cluster_client::ClusterClient;
-use proto::v1::{BackupRequest, OpenConsoleRequest};
+use proto::v1::{ConfirmBackupRequest, OpenConsoleRequest};
 use rustls::version::TLS13;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -143,8 +143,13 @@ async fn metrics_are_published_and_those_in_alerts_and_dashboard_exist() {
     let refund = hospital.acting_as(Caller::institution(HOSPITAL)).refund("1-0");
     assert!(matches!(refund.send().await, Ok(Outcome::Refused(_))));
     let mut operator = ClusterClient::new(nation.client(&node, &["operator"]).channel());
-    let mut backup = operator.backup(BackupRequest {}).await.expect("a backup").into_inner();
-    while backup.message().await.expect("its next piece").is_some() {}
+    let cluster = operator
+        .server_info(proto::v1::ServerInfoRequest::default())
+        .await
+        .expect("served")
+        .into_inner()
+        .cluster;
+    operator.confirm_backup(ConfirmBackupRequest { cluster }).await.expect("counted");
     assert_eq!(get_secure(&nation, &node, "/readyz", "").await.code, 200);
     let metrics = get_secure(&nation, &node, "/metrics", "").await;
     assert!(metrics.head.contains("application/openmetrics-text") && metrics.body.ends_with("# EOF\n"));

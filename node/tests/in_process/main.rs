@@ -28,6 +28,7 @@ mod raft_suite;
 mod recovery;
 mod removed;
 mod renewal;
+mod restrictions;
 mod rights;
 mod robustness;
 mod seals;

@@ -86,7 +86,8 @@ fn examples() -> BTreeMap<String, Value> {
     let transaction = POOL.get_message_by_name("gongji.v1.Transaction").expect("the message");
     let calls = transaction.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
     let mut examples = BTreeMap::new();
-    for call in calls.fields().filter(|call| !["genesis", "tick"].contains(&call.name())) {
+    for call in calls.fields().filter(|call| !["genesis", "tick", "set_restrictions"].contains(&call.name()))
+    {
         let verb = call.name();
         let fields = lines.iter().find_map(|line| line.get(verb)).cloned().unwrap_or_else(|| {
             let kind = call.kind();

@@ -120,6 +120,30 @@ macro_rules! numbers {
     )*};
 }
 
+impl Read<Vec<String>> for Vec<u64> {
+    fn read(numbers: &Vec<String>) -> Result<Vec<u64>, BadField> {
+        numbers.iter().map(|number| Ok(number.parse().map_err(|_| "is not a number")?)).collect()
+    }
+}
+
+impl Write<String> for u64 {
+    fn write(&self) -> String {
+        self.to_string()
+    }
+}
+
+impl Read<bytes::Bytes> for Vec<u8> {
+    fn read(bytes: &bytes::Bytes) -> Result<Vec<u8>, BadField> {
+        Ok(bytes.to_vec())
+    }
+}
+
+impl Write<bytes::Bytes> for Vec<u8> {
+    fn write(&self) -> bytes::Bytes {
+        self.clone().into()
+    }
+}
+
 numbers! {
     bool, bool, "";
     u64, u64, "";

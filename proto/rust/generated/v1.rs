@@ -734,7 +734,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -994,6 +994,9 @@ pub mod transaction {
         /// Makes two persons of records that were joined by mistake.
         #[prost(message, tag = "92")]
         UndoJoin(super::UndoJoin),
+        /// Records what the cluster refuses. Sent by the cluster itself.
+        #[prost(message, tag = "93")]
+        SetRestrictions(super::SetRestrictions),
     }
 }
 impl ::prost::Name for Transaction {
@@ -2120,6 +2123,30 @@ impl ::prost::Name for Tick {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.Tick".into()
+    }
+}
+/// Records what the cluster refuses, so that a restored cluster refuses the same. Sent by the
+/// cluster itself.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetRestrictions {
+    /// The log index from which transactions need their senders' signatures, if they do.
+    #[prost(uint64, optional, tag = "1")]
+    pub seals_from: ::core::option::Option<u64>,
+    /// The ids of the nodes that were removed.
+    #[prost(string, repeated, tag = "2")]
+    pub removed_nodes: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The certificate revocation lists in DER, one after the other.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub revocation_lists: ::prost::bytes::Bytes,
+}
+impl ::prost::Name for SetRestrictions {
+    const NAME: &'static str = "SetRestrictions";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.SetRestrictions".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.SetRestrictions".into()
     }
 }
 /// Sets ledger time back to the time of day, after wrong clocks have moved it far ahead. Only the
@@ -17694,6 +17721,36 @@ impl ::prost::Name for ServerInfoResponse {
         "/gongji.v1.ServerInfoResponse".into()
     }
 }
+/// The request of `Cluster.ConfirmBackup`.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfirmBackupRequest {
+    /// The id of the cluster, as in the head of the backup.
+    #[prost(string, tag = "1")]
+    pub cluster: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ConfirmBackupRequest {
+    const NAME: &'static str = "ConfirmBackupRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ConfirmBackupRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ConfirmBackupRequest".into()
+    }
+}
+/// The response of `Cluster.ConfirmBackup`.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfirmBackupResponse {}
+impl ::prost::Name for ConfirmBackupResponse {
+    const NAME: &'static str = "ConfirmBackupResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ConfirmBackupResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ConfirmBackupResponse".into()
+    }
+}
 /// The role of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -18273,6 +18330,31 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "BackupChanges"));
             self.inner.server_streaming(req, path, codec).await
         }
+        /// Reports that a backup is stored and verified. Only then does the cluster count it.
+        pub async fn confirm_backup(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ConfirmBackupRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmBackupResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/ConfirmBackup",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmBackup"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Sends log entries for archives. They bring a restored backup forward to any later index. Fails
         /// with INDEX_COMPACTED if the node no longer keeps all of them.
         pub async fn read_log(
@@ -18495,6 +18577,14 @@ pub mod cluster_server {
             request: tonic::Request<super::BackupChangesRequest>,
         ) -> std::result::Result<
             tonic::Response<Self::BackupChangesStream>,
+            tonic::Status,
+        >;
+        /// Reports that a backup is stored and verified. Only then does the cluster count it.
+        async fn confirm_backup(
+            &self,
+            request: tonic::Request<super::ConfirmBackupRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmBackupResponse>,
             tonic::Status,
         >;
         /// Server streaming response type for the ReadLog method.
@@ -19180,6 +19270,51 @@ pub mod cluster_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Cluster/ConfirmBackup" => {
+                    #[allow(non_camel_case_types)]
+                    struct ConfirmBackupSvc<T: Cluster>(pub Arc<T>);
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::ConfirmBackupRequest>
+                    for ConfirmBackupSvc<T> {
+                        type Response = super::ConfirmBackupResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ConfirmBackupRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::confirm_backup(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ConfirmBackupSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

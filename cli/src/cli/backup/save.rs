@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 use tonic::{Code, Status};
 
 /// A backup in its file.
-struct SavedBackup {
-    path: PathBuf,
-    head: BackupHead,
+pub(super) struct SavedBackup {
+    pub path: PathBuf,
+    pub head: BackupHead,
     /// False if the folder already had this backup.
     is_new: bool,
 }
@@ -40,6 +40,27 @@ fn target(out: &Path) -> Result<Target, CliError> {
 }
 
 pub(super) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError> {
+    let saved = store(nodes, out, changes).await?;
+    show::next_step(format!("gongji backup verify --from {}", saved.path.display()));
+    confirm(nodes, &saved.head).await
+}
+
+/// Tells the cluster that a backup is stored and verified.
+pub(super) async fn confirm(nodes: &Nodes, head: &BackupHead) -> Result<Exit, CliError> {
+    let tell = async |node: &Connection| {
+        // An older node has counted the backup when it sent it.
+        let version = node.server_info("backup").await?.version;
+        if ["0.1.", "0.2.", "0.3.", "0.4."].iter().any(|older| version.starts_with(older)) {
+            return Ok(());
+        }
+        let request = v1::ConfirmBackupRequest { cluster: head.cluster.clone() };
+        node.cluster().confirm_backup(request).await.map(drop).map_err(|status| backup_error(&status, node))
+    };
+    try_each_node(nodes, tell).await?.freshness
+}
+
+/// Takes a backup, and reads it back. One from a node without a leader is stored, too, but that is an error.
+pub(super) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<SavedBackup, CliError> {
     let target = target(out)?;
     if changes && matches!(target, Target::File(_)) {
         return Err(CliError::usage(tr!("--changes needs the folder of the backups"))
@@ -52,17 +73,15 @@ pub(super) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exi
             None => save_from(node, &target, None).await,
         }
     };
-    let NodeResult { value: SavedBackup { path, head, is_new }, freshness } =
-        try_each_node(nodes, save).await?;
-    let path = path.display();
-    show::line(if is_new {
+    let NodeResult { value: saved, freshness } = try_each_node(nodes, save).await?;
+    let path = saved.path.display();
+    show::line(if saved.is_new {
         tr!("saved {path}", path)
     } else {
         tr!("nothing new: there is already {path}", path)
     });
-    show::line(describe(&head));
-    show::next_step(format!("gongji backup verify --from {path}"));
-    freshness
+    show::line(describe(&saved.head));
+    freshness.map(|_| saved)
 }
 
 /// The file and the log index of the newest whole backup of a node's cluster in a folder.
@@ -146,7 +165,7 @@ async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Re
     if matches!(target, Target::Folder(_)) && path.exists() {
         match backup::verify_backup(&path) {
             Ok(head) => {
-                // The node counts a backup only once it was received to its end.
+                // An older node counts a backup only once it was received to its end.
                 while next_message(&mut responses, node).await?.is_some() {}
                 touch(&path);
                 return Ok(SavedBackup { path, head, is_new: false });
@@ -163,7 +182,9 @@ async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Re
     file.part.sync()?;
     bar.finish_and_clear();
     // The backup only counts after it was read back. Changes are read together with their whole backup.
-    let head = backup::verify_backup(&file.part.path).map_err(from_fault)?;
+    let written = file.part.path.clone();
+    let verified = node::host::blocking(move || backup::verify_backup(&written)).await;
+    let head = verified.unwrap_or_else(|error| Err(error.into())).map_err(from_fault)?;
     if let Some(damage) = damage {
         quarantine(&path, &from_fault(damage))?;
     }

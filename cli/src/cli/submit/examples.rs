@@ -61,7 +61,7 @@ mod tests {
         let calls = transaction.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
         let mut verbs: Vec<String> = calls.fields().map(|call| call.name().to_owned()).collect();
         // These are for the cluster itself.
-        verbs.retain(|verb| !["genesis", "tick"].contains(&verb.as_str()));
+        verbs.retain(|verb| !["genesis", "tick", "set_restrictions"].contains(&verb.as_str()));
         for verb in verbs {
             let line = example(&verb).unwrap_or_else(|error| panic!("submit/examples.jsonl: {error}"));
             let read = crate::json::read::<v1::Transaction>(&line);

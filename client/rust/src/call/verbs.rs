@@ -487,3 +487,9 @@ impl Verb for pb::UndoJoin {
         PbCall::UndoJoin(self)
     }
 }
+
+impl Verb for pb::SetRestrictions {
+    fn into_call(self) -> PbCall {
+        PbCall::SetRestrictions(self)
+    }
+}

@@ -32,7 +32,7 @@ pub struct Holder {
     pub names: Vec<Name>,
     /// The certificate's serial number, in hexadecimal digits.
     pub serial: String,
-    /// The time at which the certificate expires.
+    /// The time at which the certificate expires, or an intermediate one before it.
     pub until: SystemTime,
 }
 
@@ -154,6 +154,22 @@ impl Authorities {
         &self.lists
     }
 
+    /// The same authorities with these revocation lists (DER) in the place of their own. Unreadable ones are left out.
+    pub fn with_only_lists<'a>(&self, lists: impl IntoIterator<Item = &'a [u8]>) -> Authorities {
+        let read = |der: &[u8]| {
+            let list = CertRevocationList::from(OwnedCertRevocationList::from_der(der).ok()?);
+            Some((list, CertificateRevocationListDer::from(der.to_vec())))
+        };
+        let (revoked, lists) = lists.into_iter().filter_map(read).unzip();
+        Authorities {
+            national: self.national.clone(),
+            provincial: self.provincial.clone(),
+            certificates: self.certificates.clone(),
+            revoked,
+            lists,
+        }
+    }
+
     fn entries(&self) -> usize {
         self.national.len() + self.provincial.values().map(Vec::len).sum::<usize>() + self.revoked.len()
     }
@@ -246,10 +262,17 @@ impl Authorities {
         // The library reveals the expiry only in an error, so the certificate is verified for a time after
         // the end of every certificate.
         let far_future = UnixTime::since_unix_epoch(Duration::from_secs(u64::from(u32::MAX) * 64));
-        let until = match verify(issuer, anchors, &intermediates, far_future, None) {
+        let mut until = match verify(issuer, anchors, &intermediates, far_future, None) {
             Err(webpki::Error::CertExpired { not_after, .. }) => not_after.as_secs(),
             _ => u64::from(u32::MAX),
         };
+        for _ in &intermediates {
+            let last_moment = UnixTime::since_unix_epoch(Duration::from_secs(until));
+            match verify(issuer, anchors, &intermediates, last_moment, None) {
+                Err(webpki::Error::CertExpired { not_after, .. }) => until = not_after.as_secs(),
+                _ => break,
+            }
+        }
         let serial = hex::encode(end_entity.serial());
         Ok(Holder { names, serial, until: SystemTime::UNIX_EPOCH + Duration::from_secs(until) })
     }

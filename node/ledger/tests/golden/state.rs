@@ -298,6 +298,14 @@ fn books(state: &mut State, person: PersonNo, relation: RelationNo) {
 
 fn senders(state: &mut State) {
     let latest = Some(state.submissions.next_number());
+    let restrictions = RestrictionsRecord {
+        seals_from: Some(901),
+        seals_set_in: 902,
+        removed_nodes: vec![32_000_001],
+        revocation_lists: vec![0x30, 0],
+        lists_set_at: ledger::Stamp(903),
+    };
+    state.restrictions.set((), restrictions);
     let name = SenderKey::Name(Reference::new("gateway/41").expect("a name"));
     let key = state.sender_keys.add(name, SenderKeyRecord { latest });
     let links = [Some(SenderLink { key, previous: None }), None, None, None];

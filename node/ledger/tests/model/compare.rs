@@ -181,6 +181,21 @@ impl Model {
             state.payments.find(*payment)
         });
         same!(calendars, self.calendars.len(), |year| self.calendars.get(&year).cloned());
+        same!(restrictions, self.restrictions.len().min(1), |()| {
+            let (_, _, last) = self.restrictions.last()?;
+            let unset = Default::default();
+            let newest_first = || self.restrictions.iter().rev().chain([&unset]);
+            Some(ledger::state::RestrictionsRecord {
+                seals_from: last.seals_from,
+                seals_set_in: newest_first().take_while(|set| set.2.seals_from == last.seals_from).last()?.0,
+                removed_nodes: last.removed_nodes.clone(),
+                revocation_lists: last.revocation_lists.clone(),
+                lists_set_at: newest_first()
+                    .take_while(|set| set.2.revocation_lists == last.revocation_lists)
+                    .last()?
+                    .1,
+            })
+        });
         same!(tariffs, self.tariffs.len(), |key| {
             Some(TariffRecord { versions: by_date(self.tariffs.get(&key)?) })
         });

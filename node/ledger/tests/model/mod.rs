@@ -199,6 +199,8 @@ pub struct Model {
     /// Areas with their pools, and the first month of the merger.
     pub mergers: BTreeMap<Area, (Area, Month)>,
     pub institutions: BTreeMap<Institution, InstitutionRecord>,
+    /// Each setting of the restrictions, with its log index and its time.
+    pub restrictions: Vec<(u64, Stamp, ledger::rules::SetRestrictions)>,
     pub tariffs: BTreeMap<(Area, Premium, u16), Vec<(Stamp, Tariff)>>,
     pub calendars: BTreeMap<u16, CalendarRecord>,
     pub persons: BTreeMap<Person, Insured>,
@@ -256,6 +258,7 @@ impl Model {
             holders: BTreeMap::new(),
             mergers: BTreeMap::new(),
             institutions: BTreeMap::new(),
+            restrictions: Vec::new(),
             tariffs: BTreeMap::new(),
             calendars: BTreeMap::new(),
             persons: BTreeMap::new(),

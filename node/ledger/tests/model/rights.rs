@@ -154,7 +154,7 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
         Call::PayClearing(PayClearing { payer, .. }) | Call::RecallClearing(RecallClearing { payer, .. }) => {
             *caller == Caller::Province(payer.province())
         }
-        Call::Tick(Tick) => *caller == Caller::Node,
+        Call::Tick(Tick) | Call::SetRestrictions(_) => *caller == Caller::Node,
     }
 }
 

@@ -163,6 +163,10 @@ impl Model {
             Call::RecallPrepayment(params) => self.recall_prepayment(&params),
             Call::RecallImport(params) => self.recall_import(&params),
             Call::TrackCancellation(params) => self.track_cancellation(at, caller, &params),
+            Call::SetRestrictions(params) => {
+                self.restrictions.push((at.index, self.now, params.clone()));
+                Ok(Vec::new())
+            }
             Call::Tick(Tick) => Ok(self.tick()),
             Call::SetTimeBack(SetTimeBack) => self.set_time_back(at),
             Call::ActivateRules(ActivateRules { level }) => {

@@ -58,24 +58,21 @@ pub fn recover(
         let log = Salvage::read(&path.join("log"))?;
         survivors.push(Survivor { dir, log });
     }
-    let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
-    let recovered = recover_into(&survivors, founder, &data_dir, dry_run);
-    if !matches!(recovered, Ok((_, Some(_)))) {
-        clear(&data_dir.path);
+    if dry_run {
+        return recover_into(&survivors, founder, None);
     }
-    recovered
+    let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
+    recover_into(&survivors, founder, Some(&data_dir)).inspect_err(|_| clear(&data_dir.path))
 }
 
 fn recover_into(
     survivors: &[Survivor],
     founder: &Founder,
-    data_dir: &DataDir,
-    dry_run: bool,
+    data_dir: Option<&DataDir>,
 ) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
     let no_directory = || Fault::config("no data directory is given", RECOVERY_HINT);
     let newest = survivors.iter().max_by_key(|survivor| survivor.log.last()).ok_or_else(no_directory)?;
     let old = &newest.dir.path;
-    let new = &data_dir.path;
 
     // Find the newest snapshot and the last entry.
     let logs: Vec<&Salvage> = survivors.iter().map(|survivor| &survivor.log).collect();
@@ -115,11 +112,10 @@ fn recover_into(
         time: newest_batch.and_then(|batch| batch.content().ok().map(|(stamp, _)| stamp)),
         committed: committed.unwrap_or(0).min(last.index),
         truncated: truncated.map(|survivor| survivor.dir.node).collect(),
-        history_gaps: journals.merge(snapshot_index, (!dry_run).then_some(new.as_path()))?,
+        history_gaps: journals.merge(snapshot_index, data_dir.map(|new| new.path.as_path()))?,
     };
-    if dry_run {
-        return Ok((report, None));
-    }
+    let Some(data_dir) = data_dir else { return Ok((report, None)) };
+    let new = &data_dir.path;
 
     // Load the snapshot, and replay the remaining entries.
     if let Some(snapshot) = snapshot {

@@ -237,3 +237,14 @@ fn golden_archive() {
     assert_eq!(bytes[16 + head.len() + 13..][..block.len()], block);
     assert_eq!(bytes.len(), 16 + head.len() + 13 + block.len() + 45);
 }
+
+#[test]
+fn files_are_outdated_once_a_later_full_backup_is_old_enough() {
+    let folder = tempfile::tempdir().expect("a folder");
+    backups(folder.path());
+    let found = BackupFolder::list(folder.path()).expect("read");
+    assert!(found.outdated(CLUSTER, Stamp(9)).is_empty() && found.outdated("another", Stamp(99)).is_empty());
+    let older = ["3.backup", "4.log"].map(|name| folder.path().join(name));
+    assert_eq!(found.outdated(CLUSTER, Stamp(10)), older);
+    assert_eq!(found.outdated(CLUSTER, Stamp(u64::MAX)), older, "the last backup stays");
+}

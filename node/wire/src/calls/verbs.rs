@@ -138,6 +138,9 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         }
         PbCall::FreeId(message) => ("free_id", Read::read(message).map(Call::FreeId)),
         PbCall::UndoJoin(message) => ("undo_join", Read::read(message).map(Call::UndoJoin)),
+        PbCall::SetRestrictions(message) => {
+            ("set_restrictions", Read::read(message).map(Call::SetRestrictions))
+        }
     };
     result.map_err(|error| error.within(name))
 }
@@ -225,6 +228,7 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::SetCoverage(verb) => PbCall::SetCoverage(verb.write()),
         Call::FreeId(verb) => PbCall::FreeId(verb.write()),
         Call::UndoJoin(verb) => PbCall::UndoJoin(verb.write()),
+        Call::SetRestrictions(verb) => PbCall::SetRestrictions(verb.write()),
     }
 }
 
@@ -297,6 +301,7 @@ conversions! {
     SetCoverage { person, covered }
     FreeId { id, new_id, file }
     UndoJoin { person, file }
+    SetRestrictions { seals_from, removed_nodes, revocation_lists }
 }
 
 /// A random call of each verb.
@@ -383,5 +388,6 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::SetCoverage(Random::random(source)),
         Call::FreeId(Random::random(source)),
         Call::UndoJoin(Random::random(source)),
+        Call::SetRestrictions(Random::random(source)),
     ]
 }

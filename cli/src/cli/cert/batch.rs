@@ -1,0 +1,111 @@
+//! `gongji cert sign-batch`: issues all certificates of a deployment at once.
+//!
+//! Each line of `requests.txt` has the file of a request, the name for its certificate, and the file's SHA-256. So one
+//! fingerprint, that of the list, covers all keys and names.
+
+use super::{open_authority, rights_of};
+use crate::cli_error::{CliError, Exit, from_issue};
+use crate::show;
+use client::proof::tree::sha256;
+use client::trust::Name;
+use files::io_error;
+use node::trust::issue::{self, DAY, from_now};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> {
+    let authority = open_authority(ca)?;
+    let list = read(&folder.join("requests.txt"))?;
+    let mut requests = Vec::new();
+    for line in list.lines().filter(|line| !line.trim().is_empty()) {
+        let (path, name) = check_line(folder, line)?;
+        requests.push((issue::read_request_key(&path).map_err(from_issue)?, path, name));
+    }
+
+    for (key, path, name) in requests {
+        let certificate = authority
+            .issue(std::slice::from_ref(&name), &[], &key, from_now(days * DAY))
+            .map_err(from_issue)?;
+        let path = path.with_extension("crt");
+        files::write(&path, &certificate)?;
+        show::line(format!("{}  {name}: {}", path.display(), rights_of(&name)));
+    }
+    // During a change of the authority, the folder's ca.crt has both.
+    let own = read(&ca.join("ca.crt"))?;
+    let trusted = read(&folder.join("ca.crt")).unwrap_or_default();
+    if !trusted.contains(own.trim()) {
+        files::write(&folder.join("ca.crt"), &own)?;
+    }
+    if ca.join("ca.crl").exists() {
+        files::write(&folder.join("ca.crl"), &read(&ca.join("ca.crl"))?)?;
+    }
+    show::line(tr!("fingerprint: {}", &digest(&list)[..32]));
+    show::next_step(tr!(
+        "check the names, compare the fingerprint with the one that the sender tells you, then send the folder back"
+    ));
+    Ok(())
+}
+
+/// The request and the name in a line of the list.
+fn check_line(folder: &Path, line: &str) -> Result<(PathBuf, Name), CliError> {
+    let next = "ansible-playbook request.yml";
+    let malformed = || {
+        CliError::usage(tr!("a line of requests.txt is not FILE.csr NAME SHA256: {line}", line)).next(next)
+    };
+    let [file, name, hash] =
+        line.split_whitespace().collect::<Vec<_>>().try_into().map_err(|_| malformed())?;
+    if file.contains('/') || !file.ends_with(".csr") {
+        return Err(malformed());
+    }
+    let path = folder.join(file);
+    if digest(&read(&path)?) != hash {
+        return Err(CliError::new(
+            Exit::Differs,
+            tr!("{file} is not the request that requests.txt names", file),
+        )
+        .next(next));
+    }
+    Ok((path, name.parse().map_err(|_| malformed())?))
+}
+
+/// Reads a text, also after it has passed through Windows.
+fn read(path: &Path) -> Result<String, CliError> {
+    let text = fs::read_to_string(path).map_err(|error| io_error("read", path, &error))?;
+    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
+}
+
+fn digest(text: &str) -> String {
+    hex::encode(sha256(text.as_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_batch_is_signed_whole_or_not_at_all() {
+        let root = tempfile::tempdir().expect("a folder");
+        let [ca, batch] = ["ca", "batch"].map(|name| root.path().join(name));
+        super::super::ca(&ca, "gongji").expect("an authority");
+        let lines = [("a", "gateway/32"), ("b", "desk/32")].map(|(file, name)| {
+            issue::request(&batch, file, &name.parse().expect("a name")).expect("a request");
+            format!(
+                "{file}.csr {name} {}\r\n",
+                digest(&read(&batch.join(format!("{file}.csr"))).expect("read"))
+            )
+        });
+        let sign_with = |second: &str| {
+            fs::write(batch.join("requests.txt"), lines[0].clone() + second).expect("written");
+            sign(&batch, &ca, 1).map_err(|error| error.exit)
+        };
+        assert_eq!(sign_with(&lines[1].replace("b.csr", "a.csr")), Err(8), "another key");
+        assert_eq!(sign_with(&lines[1].replace("b.csr", "../batch/b.csr")), Err(2));
+        assert!(!batch.join("a.crt").exists());
+
+        assert_eq!(sign_with(&lines[1]), Ok(()));
+        let keys = client::Keyring::open(&batch).expect("certificates").keys();
+        let names =
+            keys.pairs().map(|pair| keys.authorities().own(pair).expect("valid").names[0].to_string());
+        assert_eq!(names.collect::<Vec<_>>(), ["gateway/32", "desk/32"]);
+    }
+}
