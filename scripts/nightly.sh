@@ -91,6 +91,8 @@ part builds 0 .ci/run alone doc sdk
 part upgrade 0 scripts/upgrade.sh
 part mutants 0 tests/mutants/run.py
 part package 0 scripts/package-test.sh
+part deploy 0 tests/deploy/run.sh restore
+part deploy-upgrade 0 tests/deploy/run.sh upgrade
 part package-demo 0 scripts/package-demo.sh
 part oldest-rust 0 scripts/oldest-rust.sh
 part install 0 scripts/install-test.sh

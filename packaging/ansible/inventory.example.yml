@@ -1,0 +1,76 @@
+# The inventory of a province. Copy it into a folder of your own, from which its paths count. docs/deploy.md is the manual.
+# Lines with # show defaults or examples. One host may be in several groups, and only `nodes` and `backups` are required.
+all:
+  vars:
+    gongji_province: 32
+    # A deb or an RPM package. A host can have its own.
+    gongji_package: gongji_0.5.0_amd64.deb
+    # Nodes of the cluster that yours join. Without any, yours found a cluster.
+    # gongji_join: ["10.0.11.1:7701", "10.0.41.1:7701"]
+    # Ansible connects to `ansible_host`. Set `gongji_address` for a host that the programs reach at another address.
+    ansible_user: root
+
+nodes:
+  hosts:
+    host1: { ansible_host: 10.0.32.1, gongji_node: 32000001 }
+    host2: { ansible_host: 10.0.32.2, gongji_node: 32000002 }
+    host3: { ansible_host: 10.0.32.3, gongji_node: 32000003 }
+  # vars:
+  #   gongji_voter: true # false with gongji_join. It counts only when the node is added
+  #   gongji_node_settings: |
+  #     [state]
+  #     memory = "8GiB"
+
+# One host, which should be no node. It holds the operator's certificate.
+backups:
+  hosts:
+    host4: { ansible_host: 10.0.32.4 }
+  # vars:
+  #   gongji_backup_folder: /srv/backup
+  #   gongji_backup_flags: --full-every 7 --keep 35
+  #   gongji_operator: operator # operator/32 with gongji_join
+
+# Settings are those of /etc/gongji/NAME.example.toml, less what the playbooks know: province, office, folders, nodes, listen
+# and [monitor]. Files are copied below /etc/gongji/NAME/. Make the keys for your own TLS on their hosts.
+gateways:
+  hosts: { host1: {}, host2: {} }
+  vars:
+    gongji_gateway_files:
+      secrets/person.key: person.key
+      secrets/H32050000001: H32050000001.secret
+    gongji_gateway_settings: |
+      upstream = "http://10.0.32.9:8080"
+      person_key_file = "/etc/gongji/gateway/secrets/person.key"
+      [institution.H32050000001]
+      signature = "tif"
+      secret_file = "/etc/gongji/gateway/secrets/H32050000001"
+
+bridges:
+  hosts: { host3: {} }
+  vars:
+    gongji_bridge_settings: |
+      [book]
+      url = "http://10.0.32.9:8080/gongji"
+      # In production, use https:// with ca_file, cert_file and key_file instead.
+      plain = true
+
+desks:
+  hosts: { host3: {} }
+  vars:
+    gongji_desk_files:
+      secrets/person.key: person.key
+      tls/staff-ca.crt: staff-ca.crt
+    gongji_desk_settings: |
+      tls_cert_file = "/etc/gongji/desk/tls/server.crt"
+      tls_key_file = "/etc/gongji/desk/tls/server.key"
+      person_key_file = "/etc/gongji/desk/secrets/person.key"
+      [certificates]
+      ca_file = "/etc/gongji/desk/tls/staff-ca.crt"
+      [staff."li.na"]
+      name = "李娜"
+      office = "320500"
+      role = "counter"
+
+# Hosts with Prometheus. They get /etc/prometheus/gongji/prometheus.yml, with the alerts.
+monitors:
+  hosts: { host4: {} }

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Installs Ansible in target/ansible. With --lint, it also lints the playbooks, and tests the check of an inventory.
+set -eu
+cd "$(dirname "$0")/.."
+PATH=$PWD/target/ansible/bin:$PATH
+export LC_ALL=C.UTF-8
+{ [ -x target/ansible/bin/pip ] || python3 -m venv target/ansible; } &&
+  pip install --quiet --disable-pip-version-check ansible-core==2.19.15 ansible-lint==26.11.0 || exit 77
+[ "${1:-}" = --lint ] || exit 0
+
+folder=$(mktemp -d)
+trap 'rm -r "$folder"' EXIT
+cp -r packaging/ansible/. "$folder"
+cd "$folder"
+ansible-lint --offline --strict --profile production --nocolor .
+
+touch gongji_0.5.0_amd64.deb person.key H32050000001.secret staff-ca.crt
+check() { sed "$1" inventory.example.yml >inventory.yml && ansible-playbook -i inventory.yml check.yml >said 2>&1; }
+check '' || { cat said; exit 1; }
+if check 's/32000003/32000002/; s/gongji_province/gongji_provinse/; s/plain = true/plain = yes/; s/^monitors/monitor/; s/: staff-ca/: staff/'; then
+  echo "a wrong inventory has passed"
+  exit 1
+fi
+for mistake in 'several hosts have 32000002' 'no variable gongji_provinse' 'is not TOML' 'the group monitor ' 'staff.crt, which'; do
+  grep -q "$mistake" said || { cat said; echo "not named: $mistake"; exit 1; }
+done
