@@ -236,6 +236,7 @@ export const en = {
     place: 'For a bill of this institution', code: 'Enter the 12 characters of its code',
     identity: 'Do not enter identity numbers here: the ledger has none. gongji query overview finds the id for a number.',
     short: 'This is a short form: enter the whole id', available: 'Available in the account', returning: 'Returns on {day}',
+    retained: 'Refund retained until {day}',
     credited: 'All credits', debited: 'All debits', paid_out: 'All payouts', relation: 'relation',
     direct: 'Direct aid, {used} used so far',
     unused: '{amount} unused', to: 'To a {kin}', from: 'From a {kin}', cash: 'Why {cash} was paid in cash',

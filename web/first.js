@@ -27,7 +27,7 @@
   setTimeout(() => control.abort(), 10_000);
   /** The responses by their paths, for server.js. */
   Object.assign(window, { early: new Map(paths.map(path => {
-    const response = fetch(path, { signal: control.signal, cache: 'no-store', headers });
+    const response = fetch(path, { signal: control.signal, cache: 'no-store', redirect: 'manual', headers });
     response.catch(() => {}); // Whoever takes it sees the error.
     return [path, response];
   })) });

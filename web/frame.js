@@ -17,6 +17,7 @@ import { settings, speak, t, withTexts } from './words.js';
  * @property {(problem: Problem) => Element} trouble
  * @property {() => Element} status Stands beside the search.
  * @property {(main: Element, isNew: boolean) => void} [shown]
+ * @property {() => Promise<any>} [reader] Stands for target.js.
  * @property {boolean} [hasKeys] True if digits choose pages, and letters the language and the theme.
  */
 
@@ -25,7 +26,7 @@ let site;
 /** The pause before a page without an answer is tried again, and the time from which the page says that it waits. */
 const AGAIN_MS = 2000, WAIT_MS = 600;
 /** The module that reads what is searched for. */
-const reader = () => withTexts(import('./target.js'));
+const reader = () => site.reader?.() || withTexts(import('./target.js'));
 /** @param {string} selector */
 const one = selector => /** @type {HTMLElement} */ (document.querySelector(selector));
 

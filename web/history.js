@@ -5,6 +5,7 @@ import { paidOutside, refunded } from './bill.js';
 import { h } from './dom.js';
 import { obstacleWords, whyCash } from './obstacle.js';
 import { deathWords, originWords, quotaWords, relationId, releasedWords, stateWords, waitingWords } from './relation.js';
+import { site } from './parts.js';
 import { get } from './server.js';
 import { isOutside } from './standing.js';
 import { donorOf, fen, minute, money, second, short, t, word, yuan } from './words.js';
@@ -74,25 +75,26 @@ async function relation(one, { person, spendable }, actions) {
   const gives = one.donor === person.person, isActive = one.state === 'RELATION_STATE_ACTIVE';
   const title = gives ? t('overview.to', { kin: word('kin', one.kinship) }) : t('overview.from', { kin: donorOf(one) });
   const lines = isActive ? activeLines(one, spendable) : await inactiveLines(one, person);
-  return row([title, ' ', link(gives ? one.beneficiary : one.donor)], [...lines, originWords(one)],
+  return row([title, ' ', link(gives ? one.beneficiary : one.donor)], [...lines, originWords(one), one.proposed_at_counter && site.senderOf?.(one.relation)],
     isActive && (one.direct ? t('quota.direct') : t('overview.unused', { amount: money(one.unused) })), actions);
 }
 
 /** @param {Message} one */
 const grant = one => row([t('overview.to', { kin: word('kin', one.kinship) }), ' ', link(one.beneficiary)],
-  [[second(one.at), counter(one)].filter(Boolean).join(t('comma'))], money(one.amount));
+  [[second(one.at), counter(one)].filter(Boolean).join(t('comma')), one.agency && site.senderOf?.(one.decision)], money(one.amount));
 
 /** @param {Message} one */
 const application = one => row(word('application', one.state, { reason: word('declined', one.reason) }),
   [one.state === 'APPLICATION_STATE_OPEN' && warning(t('application.lapses', { time: second(one.lapses_at) })),
-    [second(one.made_at), t('application.id', { id: one.application }), relationId(one), counter(one)].filter(Boolean).join(t('comma'))],
+    [second(one.made_at), t('application.id', { id: one.application }), relationId(one), counter(one)].filter(Boolean).join(t('comma')),
+    one.agency && site.senderOf?.(one.application)],
   money(one.amount));
 
 /** @param {Message} one */
 function booking(one) {
   const isDebit = one.kind === 'BOOKING_KIND_DEBIT';
   const why = word('booking', isDebit ? one.debit_reason : one.credit_kind);
-  return row(word('booking', one.kind, { why }), [`${second(one.at)} ${one.reference}`],
+  return row(word('booking', one.kind, { why }), [`${second(one.at)} ${one.reference}`, site.senderOf?.(one.position)],
     `${isDebit ? '−' : '+'}${money(one.amount)}`);
 }
 

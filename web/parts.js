@@ -3,8 +3,9 @@ import { h, mark, put } from './dom.js';
 import { now, own } from './server.js';
 import { clock, count, nodeName, t, textOf } from './words.js';
 
-/** What the desk changes in the console's pages: it shows no commands, and it finds a person by a card. */
-export const site = { hasCommands: true, findCard: /** @type {?(number: string) => void} */ (null) };
+/** What the desk changes in the console's pages: it shows no commands, finds a person by a card, and names clerks. */
+export const site = { hasCommands: true, findCard: /** @type {?(number: string) => void} */ (null),
+  senderOf: /** @type {?(decision: string) => Element} */ (null) };
 
 /** A section with its heading. */
 export const section = (title, ...rest) => h('section', h('h2', title), ...rest);

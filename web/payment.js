@@ -107,13 +107,13 @@ function paymentFacts(payment) {
     ...invoice(payment), day('treated_on'), day('booked_on')]);
 }
 
-async function show(found) {
+async function show(found, actionsOf) {
   const { payment, header } = found;
   const relations = await relationsOf(payment.legs);
   const parts = partsOf(payment, relations);
   return h('div.payment', answer(headline(payment, parts), occasion(payment) + partNote(payment), payment.reversed ? 'down' : 'well'),
     split(parts), h('div.records', reasons(payment), life(payment, parts, found.hold)),
-    h('aside', another(t('payment.another')), paymentFacts(payment),
+    h('aside', another(t('payment.another')), paymentFacts(payment), actionsOf?.(payment),
     !payment.partial && h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment)),
     asOf(header),
     h('details', h('summary', t('raw')), h('pre', JSON.stringify(payment, null, 2)))),
@@ -142,22 +142,22 @@ const choose = (payments, institution, reference) => h('div.payment',
   command(`gongji query payments ${institution} ${reference}${addr()}`));
 
 /** The payments to an institution: all of them, or those with a reference, a bill or an amount. */
-async function paidTo(institution, text) {
+async function paidTo(institution, text, actionsOf) {
   const amount = amountOf(text), filter = `&institution=${institution}${amount && `&amount=${amount}`}`;
   const path = text && `/v1/institutions/${institution}/payments/${encodeURIComponent(text)}`;
   const { header, payments } = text && await find(path) || { payments: [] };
   if (payments.length > 1) return choose(payments, institution, text);
-  if (payments.length) return show({ header, payment: payments[0] });
+  if (payments.length) return show({ header, payment: payments[0] }, actionsOf);
   const found = text && !amount ? { latest: [] } : await latest(filter);
   if (found.latest.length) return results(found, { institution }, filter);
   return lookup('payment', `${institution} ${text}`.trim(), t(text ? 'seek.institution' : 'lookup.again', { institution }));
 }
 
-export async function paymentPage([id, text = '', state]) {
+export async function paymentPage([id, text = '', state], _frame, actionsOf) {
   if (id === 'day' || !id && !seesMonths()) return dailyPage([text, state]);
   if (!id) return lookup('payment');
-  if (isInstitution(id)) return paidTo(id, text);
+  if (isInstitution(id)) return paidTo(id, text, actionsOf);
   const found = /^\d+-\d+$/.test(id) && await findBy(id);
-  if (found) return found.payment ? show(found) : showHold(found);
+  if (found) return found.payment ? show(found, actionsOf) : showHold(found);
   return seek(id === 'any' ? text : id);
 }

@@ -4,7 +4,7 @@ import { h } from './dom.js';
 import { histories, link } from './history.js';
 import { lookup } from './lookup.js';
 import { obstacleWords } from './obstacle.js';
-import { addr, another, asOf, bar, command, copyButton, section } from './parts.js';
+import { addr, another, asOf, bar, command, copyButton, section, site } from './parts.js';
 import { originWords, quotaWords, waitingWords } from './relation.js';
 import { find, get } from './server.js';
 import { headline, isDeceased, isOutside, notices, personFacts } from './standing.js';
@@ -37,7 +37,7 @@ function order({ person, spendable: { sources, refusal } }, actionsOf) {
     // No source is asked for a bill that would be refused, so its zeros are no balances.
     return h('li', number, name, h('strong', refusal ? '–' : money(amount)), strip, obstacle && h('p.why', obstacleWords(obstacle)),
       relation && [waitingWords(relation) !== '' && h('p.why', waitingWords(relation)), h('p.muted', quotaWords(relation)),
-        h('p.muted', originWords(relation)), actionsOf(relation)]);
+        h('p.muted', originWords(relation)), relation.proposed_at_counter && site.senderOf?.(relation.relation), actionsOf(relation)]);
   };
   return section(t('person.order'), h('ol.order', sources.map(row),
     h('li', h('i.order', String(sources.length + 1)),

@@ -108,11 +108,12 @@ export async function notices(person, asked) {
 const unlessZero = (label, amount) => fen(amount) > 0 && [label, money(amount)];
 
 /** @param {Message} person The sums of the account. */
-function sums({ account, returning }) {
+function sums({ account, returning, retained = [] }) {
   /** @type {Message[]} */
   const later = returning;
   const frozen = [unlessZero(t('person.reserved'), account.reserved), unlessZero(t('person.held'), account.held),
-    ...later.map(({ returns_at: at, amount }) => [t('overview.returning', { day: day(at) }), money(amount)])];
+    ...later.map(({ returns_at: at, amount }) => [t('overview.returning', { day: day(at) }), money(amount)]),
+    .../** @type {Message[]} */ (retained).map(one => [t('overview.retained', { day: day(one.returns_at) }), money(one.amount)])];
   if (account.outside) {
     return [[t('own.balance'), t('own.unknown')], account.uncovered && [t('person.quotas'), t('person.uncovered')], ...frozen,
       unlessZero(t('own.returns'), account.available)];

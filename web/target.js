@@ -33,7 +33,9 @@ const DAYS = [/^(20\d\d)[年/.-](\d\d?)[月/.-](\d\d?)日?(?: [\d:]+)?$/, /^()(\
 const IDENTITY = /(?<![a-z\d])\d{6}(?:(?:19|20)\d\d[01]\d[0-3]\d{4}[\dx]|\d\d[01]\d[0-3]\d{4})(?![a-z\d])/;
 /** The same with a digit or two too few or too many. The desk invites such numbers, so it must not seek them as references. */
 const MISTYPED = /^(?!20)\d{5,7}(?:19|20)\d{7,10}[\dx]$/i;
-const isCard = text => [plain(text), plain(text).replace(/ /g, '')].some(form => IDENTITY.test(form.toLowerCase()));
+/** True also for a number in groups, and for one that a reader has read twice. */
+export const isCard = text => [plain(text), plain(text).replace(/ /g, '').replace(/^(\d{6})-(\d{8})-/, '$1$2').replace(/^(\w{18})\1+$/, '$1')]
+  .some(form => IDENTITY.test(form.toLowerCase()));
 
 /** True for a day of the calendar: `2026-10-03`. */
 export const isDay = text => /^\d{4}-\d\d-\d\d$/.test(text) && (new Date(text).toJSON() || '').startsWith(text);

@@ -26,6 +26,10 @@ pub enum Record {
     /// The same, and the part of it that is left.
     UnusedQuota(String),
     Offer(String),
+    /// Where an institution is, and whether it is suspended.
+    Institution(String),
+    /// The parties of a payment, and what was refunded of it.
+    Payment(String),
     Line(Line, LineUse),
 }
 
@@ -54,6 +58,8 @@ impl Record {
             | Record::Relation(id)
             | Record::Quota(id)
             | Record::UnusedQuota(id)
+            | Record::Institution(id)
+            | Record::Payment(id)
             | Record::Offer(id) => id.clone(),
             Record::Line(Line { month, payer, payee }, _) => format!("{month} {payer} {payee}"),
         }
@@ -74,6 +80,9 @@ pub async fn read(client: &Client, office: Office, records: &[Record]) -> Result
             Record::Offer(id) => {
                 found(client.offer(id).await)?.map(|offer| json!([offer.state, offer.amount]))
             }
+            Record::Institution(code) => found(client.institution(code).await)?
+                .map(|found| json!({"area": found.area, "is_suspended": found.suspension.is_some()})),
+            Record::Payment(id) => found(client.payment(id).await)?.as_ref().map(payment_facts),
             Record::Line(line, purpose) => lines.get(line).map(|line| line_facts(line, *purpose, &province)),
         };
         basis.push(facts.unwrap_or_default());
@@ -135,6 +144,11 @@ fn person_facts(person: &pb::Person) -> Value {
         "transfer": person.transfer,
         "is_suspended": person.suspension.is_some(),
     })
+}
+
+fn payment_facts(payment: &pb::Payment) -> Value {
+    let donors: Vec<&String> = payment.legs.iter().map(|leg| &leg.donor).collect();
+    json!({"beneficiary": payment.beneficiary, "donors": donors, "refunded": payment.refunded})
 }
 
 fn relation_facts(relation: &pb::Relation) -> Value {

@@ -156,7 +156,7 @@ fn judge(answer: Result<Outcome, client::Error>, may_have_reached: bool) -> Verd
 }
 
 /// The result of a recorded decision, without its events. None for a refusal that says nothing about other copies.
-fn recorded_result(decision: &pb::DecisionRecord) -> Option<pb::Result> {
+pub fn recorded_result(decision: &pb::DecisionRecord) -> Option<pb::Result> {
     let not_final =
         [Reason::RequestExpired, Reason::RequestTooEarly, Reason::NotBegun, Reason::RequestReused];
     if not_final.contains(&decision.reason()) {
@@ -174,7 +174,7 @@ fn recorded_result(decision: &pb::DecisionRecord) -> Option<pb::Result> {
 }
 
 /// The state of an item that has nothing left to send.
-fn outcome(item: &Item) -> State {
+pub fn outcome(item: &Item) -> State {
     let results = item.steps.iter().filter_map(|step| step.result.as_ref());
     match results.filter(|result| !is_refusal(result)).count() {
         0 => State::Refused,

@@ -1,6 +1,6 @@
 //! The desk: everything that its requests share.
 
-use crate::settings::{Settings, invalid};
+use crate::settings::{Settings, listed_logins};
 use crate::sign_in::{Credentials, SignInFailure};
 use crate::statement::Statements;
 use crate::store::Store;
@@ -9,16 +9,21 @@ use client::trust::{Job, Name, Purpose};
 use client::{Client, Keyring};
 use i18n::tr;
 use identity::PersonKey;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use runtime::monitor::{Counters, Probe, counters};
 use runtime::{CliError, Exit};
-use std::path::PathBuf;
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
 /// The classes of HTTP statuses, from 200 on.
 pub const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
+
+/// The time in which the log gets a warning only once.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The service for the clerks of one province, or of the nation.
 pub struct Desk {
@@ -31,6 +36,10 @@ pub struct Desk {
     pub(crate) console_files: Option<PathBuf>,
     pub(crate) workflow: Arc<Workflow>,
     pub(crate) statements: Statements,
+    /// Held while a risk report is made, because each one keeps a core of a node busy.
+    pub(crate) risk_report: tokio::sync::Mutex<()>,
+    /// The time of the last warning about each subject.
+    warned: Mutex<HashMap<String, Instant>>,
     credentials: RwLock<Arc<Credentials>>,
     pub(crate) has_current_settings: AtomicBool,
     /// A permit for each connection that may still be accepted.
@@ -55,9 +64,11 @@ impl Desk {
         let store = Store::open(&settings.data_dir, settings.office)?;
         Ok(Desk {
             settings: settings.clone(),
-            workflow: Arc::new(Workflow::new(client.clone(), store)),
+            workflow: Arc::new(Workflow::new(client.clone(), store, settings.approve_gifts_above)),
             client,
             statements: Statements::new(&settings.data_dir),
+            risk_report: Default::default(),
+            warned: Mutex::default(),
             person_key,
             console_files,
             credentials: RwLock::new(Arc::new(credentials)),
@@ -102,26 +113,42 @@ impl Desk {
         Ok(warnings)
     }
 
-    /// Replaces the staff and the certificates. If anything is wrong with the new settings, the former ones stay.
-    pub fn reload(&self, read: impl FnOnce() -> Result<Settings, CliError>) {
+    /// Replaces the staff and the certificates by those that `read` finds in a file. If anything is wrong with it, the former
+    /// ones stay, except for the staff whom it does not name any more.
+    pub fn reload(&self, file: &Path, read: impl FnOnce() -> Result<Settings, CliError>) {
         let new = i18n::in_english(|| {
             let settings = read()?;
-            match self.settings.needs_restart(&settings) {
-                Some(name) => Err(invalid(format!("a change of {name} needs a restart"))),
-                None => Credentials::read(&settings),
-            }
+            Ok::<_, CliError>((Credentials::read(&settings)?, self.settings.needs_restart(&settings)))
         });
-        self.has_current_settings.store(new.is_ok(), Ordering::Relaxed);
+        self.has_current_settings.store(matches!(new, Ok((_, None))), Ordering::Relaxed);
         match new {
-            Ok(credentials) => {
+            Ok((mut credentials, pending)) => {
+                credentials.staff.retain(|_, clerk| self.settings.office.contains(clerk.office));
                 let staff = credentials.staff.len();
                 *self.credentials.write() = Arc::new(credentials);
-                tracing::info!(staff, "the settings are reloaded");
+                match pending {
+                    Some(setting) => {
+                        tracing::warn!(staff, setting, "the staff is reloaded, but a setting needs a restart")
+                    }
+                    None => tracing::info!(staff, "the settings are reloaded"),
+                }
             }
             Err(error) => {
+                if let Some(logins) = listed_logins(file) {
+                    Arc::make_mut(&mut self.credentials.write())
+                        .staff
+                        .retain(|login, _| logins.contains(login));
+                }
                 tracing::error!(why = %error.summary(), "the settings are not reloaded; the former ones stay in force")
             }
         }
+    }
+
+    /// True unless the log has just had a warning about this subject.
+    pub(crate) fn may_warn(&self, subject: String) -> bool {
+        let mut warned = self.warned.lock();
+        warned.retain(|_, at| at.elapsed() < WARNING_INTERVAL);
+        !warned.contains_key(&subject) && warned.insert(subject, Instant::now()).is_none()
     }
 
     pub(crate) fn credentials(&self) -> Arc<Credentials> {

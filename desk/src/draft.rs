@@ -8,14 +8,14 @@ use crate::results;
 use crate::staff::Clerk;
 use crate::verbs::Rule;
 use client::trust::Office;
-use client::{Caller, Client, Outcome, Reason, RequestId};
+use client::{Caller, Client, Outcome, Read, Reason, RequestId};
 use futures::{StreamExt, TryStreamExt, stream};
 use i18n::tr;
 use proto::v1::transaction::Call;
 use proto::v1::{self as pb};
 use serde::Deserialize;
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
 use uuid::Uuid;
 use wire::json::JsonCodec;
@@ -32,6 +32,8 @@ const PARALLEL_FORECASTS: usize = 16;
 pub struct Typed {
     transactions: Vec<Value>,
     note: Option<String>,
+    #[serde(default)]
+    references: BTreeMap<String, String>,
 }
 
 /// A transaction that is well-formed, and that its maker may prepare.
@@ -62,7 +64,7 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
         id: Uuid::now_v7(),
         state: State::Draft,
         needs_approval: rule.needs_approval,
-        role: rule.role,
+        role: maker.require_any(rule.roles)?,
         office: maker.office,
         caller: *caller,
         maker: maker.into(),
@@ -76,7 +78,17 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
         subjects,
         basis: Vec::new(),
         steps: checked.iter().map(Checked::to_step).collect(),
+        drafted_at_index: None,
+        masks: BTreeMap::new(),
+        references: typed.references.into_iter().map(check_reference).collect::<Result<_>>()?,
     })
+}
+
+fn check_reference((province, text): (String, String)) -> Result<(String, String)> {
+    wire::province_from_proto("references", &province)
+        .map_err(|error| Error::malformed(&error.field, &error.problem))?;
+    let text = check_note(Some(text)).map_err(|error| error.at(&format!("reference-{province}")))?;
+    Ok((province, text.unwrap_or_default()))
 }
 
 /// Checks the note of a maker or a checker. An empty one is none.
@@ -102,7 +114,7 @@ fn check_transaction(maker: &Clerk, json: &Value) -> Result<Checked> {
         .map_err(|error| Error::malformed(&error.field, &error.problem))?;
 
     let rule = rule_of(&typed)?;
-    maker.require_any(&[rule.role])?;
+    maker.require_any(rule.roles)?;
     let caller = rule.caller(maker.office).ok_or_else(wrong_office)?;
     let message = canonical(typed, caller)?;
     // An id may be typed in capitals, so the subject comes from the canonical form.
@@ -162,8 +174,9 @@ pub async fn complete(client: &Client, item: &mut Item) -> Result<()> {
 
     let sender = client.on_behalf_of(&item.sender());
     let forecasts = stream::iter(0..item.steps.len()).map(|step| forecast(&sender, &item.steps[step]));
-    let forecasts: Vec<Outcome> = forecasts.buffered(PARALLEL_FORECASTS).try_collect().await?;
-    for (place, (step, forecast)) in item.steps.iter_mut().zip(forecasts).enumerate() {
+    let forecasts: Vec<Read<Outcome>> = forecasts.buffered(PARALLEL_FORECASTS).try_collect().await?;
+    item.drafted_at_index = forecasts.iter().map(|forecast| forecast.index).max();
+    for (place, (step, Read { value: forecast, .. })) in item.steps.iter_mut().zip(forecasts).enumerate() {
         // The day of a death is forecast before the death is registered, so this refusal says nothing.
         if place > 0
             && matches!(&forecast, Outcome::Refused(refused) if refused.reason == Reason::NotDeceased)
@@ -177,15 +190,22 @@ pub async fn complete(client: &Client, item: &mut Item) -> Result<()> {
     Ok(())
 }
 
-/// True if the records and the promises of an item are still those of its draft.
-pub async fn is_current(client: &Client, item: &Item) -> Result<bool> {
+/// The steps whose records or promises are not those of the draft any more. Each line of a clearing stands for itself, and
+/// the steps of any other item stand or fall together.
+pub async fn changed_steps(client: &Client, item: &Item) -> Result<Vec<usize>> {
+    let all = 0..item.steps.len();
     let sender = client.on_behalf_of(&item.sender());
     for step in item.steps.iter().filter(|step| step.promise.is_some()) {
-        if basis::promise(&forecast(&sender, step).await?) != step.promise {
-            return Ok(false);
+        if basis::promise(&forecast(&sender, step).await?.value) != step.promise {
+            return Ok(all.collect());
         }
     }
-    Ok(read_basis(client, item).await? == item.basis)
+    let basis = read_basis(client, item).await?;
+    let has_changed = |step: &usize| match item.month {
+        Some(_) => basis.get(*step) != item.basis.get(*step) || item.steps[*step].result.is_some(),
+        None => basis != item.basis,
+    };
+    Ok(all.filter(has_changed).collect())
 }
 
 /// Reads the basis with the maker's rights, also for an approver, who may see more and so would find differences.
@@ -197,6 +217,6 @@ async fn read_basis(client: &Client, item: &Item) -> Result<Vec<Value>> {
     basis::read(&client.on_behalf_of(&item.maker_name()), item.office, &records).await
 }
 
-async fn forecast(sender: &Client, step: &Step) -> Result<Outcome> {
-    Ok(sender.forecast(&step.prepared()).await?.value)
+async fn forecast(sender: &Client, step: &Step) -> Result<Read<Outcome>> {
+    Ok(sender.forecast(&step.prepared()).await?)
 }

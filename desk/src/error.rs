@@ -20,6 +20,10 @@ pub struct Error {
     body: Value,
 }
 
+/// The reason for which the desk has forbidden a request. It travels with the response, for the log.
+#[derive(Clone)]
+pub struct Forbidden(pub String);
+
 impl Error {
     /// Creates an error. `text` is called once for each language.
     pub fn new(status: StatusCode, reason: &str, text: impl Fn() -> String) -> Error {
@@ -125,7 +129,13 @@ impl IntoResponse for Error {
     fn into_response(self) -> Response {
         let code = self.status.as_u16();
         let Error { status, body } = self.with("code", code.into());
-        (status, json_response(&json!({"error": body}))).into_response()
+        let reason = body["reason"].as_str().filter(|_| status == StatusCode::FORBIDDEN);
+        (
+            status,
+            reason.map(|reason| axum::Extension(Forbidden(reason.to_owned()))),
+            json_response(&json!({"error": body})),
+        )
+            .into_response()
     }
 }
 

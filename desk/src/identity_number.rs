@@ -5,8 +5,8 @@ use axum::http::StatusCode;
 use i18n::tr;
 use identity::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
 use runtime::text::is_blank;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// The length of a card's number, and that of the numbers before 1999.
 const CARD_LENGTH: usize = 18;
@@ -26,15 +26,27 @@ pub struct TypedDocument {
     allow_odd: bool,
 }
 
+/// What the desk keeps of a document.
+#[derive(Serialize)]
+pub struct Identified {
+    pub person: String,
+    pub mask: String,
+    is_odd: bool,
+}
+
 /// Returns the id that follows from a document.
-pub fn identify(key: Option<&PersonKey>, typed: &TypedDocument) -> Result<Value> {
+pub fn identify(key: Option<&PersonKey>, typed: &TypedDocument) -> Result<Identified> {
     let Some(key) = key else {
         let text = || tr!("this desk has no key for persons, so it takes no identity numbers");
         return Err(Error::new(StatusCode::CONFLICT, "NO_PERSON_KEY", text).at("number"));
     };
     let odd = if typed.allow_odd { OddNumbers::Admit } else { OddNumbers::Refuse };
     let document = IdentityDocument::parse(&typed.kind, &typed.number, odd).map_err(illegible)?;
-    Ok(json!({"person": key.id(&document).to_string(), "is_odd": document.oddity().is_some()}))
+    Ok(Identified {
+        person: key.id(&document).to_string(),
+        mask: crate::cards::mask(&typed.number),
+        is_odd: document.oddity().is_some(),
+    })
 }
 
 fn illegible(fault: DocumentFault) -> Error {
@@ -66,6 +78,7 @@ pub fn refuse_in_fields(value: &Value, path: &str) -> Result<()> {
         Value::Object(fields) => fields.iter().try_for_each(|(name, value)| {
             refuse_in_fields(value, format!("{path}.{name}").trim_start_matches('.'))
         }),
+        Value::Array(values) => values.iter().try_for_each(|value| refuse_in_fields(value, path)),
         Value::String(text) => refuse_in(text).map_err(|error| error.at(path)),
         _ => Ok(()),
     }

@@ -15,7 +15,7 @@ use client::{Prepared, RequestId};
 use proto::v1 as pb;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 use uuid::Uuid;
 use wire::json::JsonCodec;
@@ -122,6 +122,15 @@ pub struct Item {
     pub subjects: BTreeSet<String>,
     pub basis: Vec<Value>,
     pub steps: Vec<Step>,
+    /// The ledger's log index at the draft. All decisions of this item come after it.
+    #[serde(default)]
+    pub drafted_at_index: Option<u64>,
+    /// The masked numbers of the cards that its maker has typed, by the persons' ids.
+    #[serde(default)]
+    pub masks: BTreeMap<String, String>,
+    /// The bank's reference of each transfer, by the payee's province.
+    #[serde(default)]
+    pub references: BTreeMap<String, String>,
 }
 
 impl State {
@@ -190,6 +199,28 @@ impl Item {
             _ => return false,
         };
         self.made_at.elapsed().is_ok_and(|age| age > lifetime)
+    }
+
+    /// The ids of the persons whom it concerns.
+    pub fn persons(&self) -> BTreeSet<String> {
+        let mut ids = BTreeSet::new();
+        self.basis
+            .iter()
+            .chain(self.steps.iter().map(|step| &step.transaction))
+            .for_each(|value| add_ids(value, &mut ids));
+        ids
+    }
+
+    /// The texts by which a search finds it, in small letters.
+    pub fn search_terms(&self) -> BTreeSet<String> {
+        let fields =
+            self.steps.iter().filter_map(|step| step.transaction.as_object()).flat_map(|verb| verb.values());
+        let case_numbers = fields.filter_map(|fields| fields["file"].as_str().map(str::to_owned));
+        let pays = self.steps.iter().any(|step| step.transaction.get("pay_clearing").is_some());
+        let paid_month = self.month.as_ref().filter(|_| pays).map(|month| format!("paid {month}"));
+        let texts =
+            self.note.iter().chain(self.references.values()).cloned().chain(case_numbers).chain(paid_month);
+        texts.chain(self.persons()).chain([self.id.to_string()]).map(|term| term.to_lowercase()).collect()
     }
 
     /// The name under which the nodes know the maker.
@@ -279,10 +310,21 @@ impl Item {
             "checked_at": check.map(|check| rfc_3339(check.at)),
             "sent_at": self.released_at.map(rfc_3339),
             "note": self.note,
+            "masks": self.masks,
+            "references": self.references,
             "checker_note": check.and_then(|check| check.note.as_ref()),
             "may": self.actions_of(viewer),
             "steps": self.steps.iter().map(step).collect::<Vec<_>>(),
         }))
+    }
+}
+
+fn add_ids(value: &Value, ids: &mut BTreeSet<String>) {
+    match value {
+        Value::String(text) if Uuid::try_parse(text).is_ok() => _ = ids.insert(text.clone()),
+        Value::Array(values) => values.iter().for_each(|value| add_ids(value, ids)),
+        Value::Object(fields) => fields.values().for_each(|value| add_ids(value, ids)),
+        _ => {}
     }
 }
 

@@ -5,24 +5,29 @@
 //! * `identity_number` turns a card's number into an id, and keeps such numbers out of everything else.
 //! * An `item` is one piece of work. `verbs` says who may do what, and `draft` makes an item of what a clerk has typed.
 //! * `workflow` takes an item through its states. `basis` notices when the records behind it have changed.
+//! * `catalogue` describes the verbs of the shared form, and `gifts` finds the gifts that need a second person.
 //! * `store` keeps items on disk, and `delivery` sends each one to the ledger until its outcome is known.
 //! * `monitor` has the metrics and the health checks.
 //!
-//! Identity numbers never reach a node, the store, the log or an error.
+//! Identity numbers never reach a node, the store, the log or an error. Items keep the masks that `cards` makes of them.
 #![deny(missing_docs)]
 
 mod basis;
+mod cards;
+mod catalogue;
 mod delivery;
 mod desk;
 mod draft;
 mod error;
 #[cfg(test)]
 mod examples;
+mod gifts;
 mod identity_number;
 mod item;
 #[cfg(test)]
 mod manual;
 mod monitor;
+mod restored;
 mod results;
 mod routes;
 mod server;

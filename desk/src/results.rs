@@ -43,6 +43,18 @@ pub fn to_json(result: &pb::Result) -> Value {
     json
 }
 
+/// The result of a line that the desk leaves out.
+pub fn skipped() -> Value {
+    let text = || {
+        i18n::tr!("the line has changed since the item was prepared, such as by a dispute, and was left out")
+    };
+    json!({
+        "outcome": pb::Outcome::Refused.as_str_name(),
+        "reason": "LINE_CHANGED",
+        "reason_text": {"zh": i18n::in_chinese(text), "en": i18n::in_english(text)},
+    })
+}
+
 /// True for a result in JSON whose transaction was refused.
 pub fn is_refusal(result: &Value) -> bool {
     result["outcome"] == pb::Outcome::Refused.as_str_name()

@@ -4,6 +4,7 @@ mod guard;
 mod items;
 mod ledger;
 mod statements;
+mod supervision;
 
 pub use guard::Peer;
 
@@ -30,6 +31,9 @@ pub fn router(desk: Arc<Desk>) -> Router {
     Router::new()
         .route("/desk/me", get(me))
         .route("/desk/identify", post(identify))
+        .route("/desk/verbs", get(verbs))
+        .route("/desk/search", post(supervision::search))
+        .route("/desk/risks/{month}", get(supervision::risks))
         .route("/desk/items", get(items::list).post(items::draft))
         .route("/desk/items/{id}", get(items::show))
         .route("/desk/items/{id}/{action}", post(items::act))
@@ -60,7 +64,12 @@ async fn me(State(desk): State<Arc<Desk>>, Extension(clerk): Extension<Clerk>) -
         "desk": desk.settings.office.to_string(),
         "has_person_key": desk.person_key.is_some(),
         "inbox": inbox.count(),
+        "masks": desk.workflow.cards.masks_of(&clerk.login),
     }))
+}
+
+async fn verbs(Extension(clerk): Extension<Clerk>) -> Response {
+    json_response(&json!({"verbs": crate::catalogue::to_json(clerk.office)}))
 }
 
 async fn identify(
@@ -68,7 +77,8 @@ async fn identify(
     Extension(clerk): Extension<Clerk>,
     Json(document): Json<TypedDocument>,
 ) -> Result<Response> {
-    let person = identity_number::identify(desk.person_key.as_ref(), &document)?;
+    let card = identity_number::identify(desk.person_key.as_ref(), &document)?;
     tracing::info!(login = clerk.login, "an identity number is turned into an id");
-    Ok(json_response(&person))
+    desk.workflow.cards.remember(&clerk.login, &card.person, &card.mask);
+    Ok(json_response(&json!(card)))
 }

@@ -21,6 +21,8 @@ use tokio::time::{sleep, timeout};
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest wait for the head of a request. It is longer than the minute for which nginx keeps an idle connection.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(75);
+/// The same once half of all connections are in use. Each browser keeps six, which would lock the next clerks out.
+const BUSY_HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// The limit of the head of a request. A sign-on proxy may pass large cookies on.
 const MAX_HEAD_BYTES: usize = 64 << 10;
 /// The backoff after a connection could not be accepted.
@@ -64,6 +66,11 @@ impl Desk {
                     continue;
                 }
             };
+            if self.connections.available_permits() == 0 && self.may_warn("full".into()) {
+                tracing::warn!(
+                    "all connections are in use, and further browsers wait: raise max_connections"
+                );
+            }
             let permit = self.connections.clone().acquire_owned().await;
             let connection = self.clone().converse(stream, peer.ip(), router.clone(), shutdown.watcher());
             tokio::spawn(async move {
@@ -94,8 +101,10 @@ impl Desk {
             request.extensions_mut().insert(peer.clone());
             router.call(request)
         });
+        let is_busy = self.connections.available_permits() * 2 < self.settings.max_connections as usize;
+        let head_timeout = if is_busy { BUSY_HEAD_TIMEOUT } else { HEAD_TIMEOUT };
         let mut http = http1::Builder::new();
-        http.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(MAX_HEAD_BYTES);
+        http.timer(TokioTimer::new()).header_read_timeout(head_timeout).max_buf_size(MAX_HEAD_BYTES);
         // A connection that breaks is the client's matter.
         _ = watcher.watch(http.serve_connection(TokioIo::new(stream), service)).await;
     }

@@ -2,6 +2,7 @@
 
 use crate::staff::{Clerk, Role};
 use axum::http::HeaderName;
+use client::Yuan;
 use client::trust::{Office, is_login};
 use i18n::tr;
 use runtime::CliError;
@@ -44,6 +45,8 @@ pub struct Settings {
     /// The time for which finished items are kept.
     pub(crate) keep_items: Duration,
     pub(crate) max_connections: u32,
+    /// The sum of recent gifts above which a second person must approve.
+    pub(crate) approve_gifts_above: Option<Yuan>,
     /// The authority of personal certificates.
     pub(crate) certificates: Option<AuthorityFiles>,
     pub(crate) proxy: Option<ProxySettings>,
@@ -81,6 +84,7 @@ struct Written {
     tls_key_file: PathBuf,
     keep_items: Option<Spanned<String>>,
     max_connections: Option<Spanned<u32>>,
+    approve_gifts_above: Option<Spanned<String>>,
     certificates: Option<AuthorityFiles>,
     proxy: Option<WrittenProxy>,
     #[serde(default)]
@@ -136,6 +140,7 @@ impl Settings {
             ("person_key_file", self.person_key_file != new.person_key_file),
             ("keep_items", self.keep_items != new.keep_items),
             ("max_connections", self.max_connections != new.max_connections),
+            ("approve_gifts_above", self.approve_gifts_above != new.approve_gifts_above),
             ("monitor.listen", self.monitor.listen != new.monitor.listen),
             ("[log]", self.log != new.log),
         ];
@@ -171,6 +176,7 @@ impl Checker {
             tls_key_file: written.tls_key_file,
             keep_items: self.keep_items(written.keep_items)?,
             max_connections: self.max_connections(written.max_connections)?,
+            approve_gifts_above: written.approve_gifts_above.map(|text| self.amount(&text)).transpose()?,
             certificates: written.certificates,
             proxy: written.proxy.map(|proxy| self.proxy(proxy)).transpose()?,
             staff: self.staff(office, written.staff)?,
@@ -181,6 +187,11 @@ impl Checker {
         let Some(text) = written else { return Ok(DEFAULT_KEEP_ITEMS) };
         let duration = value::duration(text.get_ref()).ok().filter(|duration| *duration >= MIN_KEEP_ITEMS);
         duration.ok_or_else(|| self.error(&text, tr!("write at least 30 days, like \"1825d\"")))
+    }
+
+    fn amount(&self, text: &Spanned<String>) -> Result<Yuan, CliError> {
+        let advice = || tr!("write the amount in yuan with two decimals, such as 98.60");
+        text.get_ref().parse().map_err(|_| self.error(text, advice()))
     }
 
     fn max_connections(&self, written: Option<Spanned<u32>>) -> Result<u32, CliError> {
@@ -236,7 +247,7 @@ impl Checker {
         let roles = roles(written.role.get_ref()).ok_or_else(|| {
             self.error(
                 &written.role,
-                tr!("the role must be viewer, counter, finance or approver, or a list of them"),
+                tr!("the role must be viewer, counter, finance, approver or auditor, or a list of them"),
             )
         })?;
         let login = login.get_ref();
@@ -252,6 +263,17 @@ impl Checker {
     fn error<T>(&self, value: &Spanned<T>, what: impl Display) -> CliError {
         self.0.error(self.0.line_of(value.span().start), what)
     }
+}
+
+/// The logins in a file that is TOML, whatever else is wrong with it.
+pub fn listed_logins(path: &Path) -> Option<BTreeSet<String>> {
+    #[derive(Deserialize)]
+    struct Logins {
+        #[serde(default)]
+        staff: toml::Table,
+    }
+    let Logins { staff } = SettingsFile::read(path, CHECK_COMMAND).ok()?.parse().ok()?;
+    Some(staff.into_iter().map(|(login, _)| login).collect())
 }
 
 /// Reads one role, or a list of at least one.

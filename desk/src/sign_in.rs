@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use tls::{ClientAuthority, Identity, ServerCertificate};
 
 /// The settings that a reload replaces, with the contents of their files.
+#[derive(Clone)]
 pub struct Credentials {
     /// The certificate that the desk shows.
     pub certificate: ServerCertificate,
@@ -24,6 +25,7 @@ pub struct Credentials {
     pub staff: BTreeMap<String, Clerk>,
 }
 
+#[derive(Clone)]
 struct Proxy {
     authority: ClientAuthority,
     settings: ProxySettings,
@@ -65,20 +67,23 @@ impl Credentials {
     ) -> Result<&Clerk, SignInFailure> {
         let certificate = chain.first().ok_or(SignInFailure::NoCertificate)?;
         let refused = |cause: &str| SignInFailure::Certificate(cause.to_owned());
-        let common_name =
-            common_name(certificate).ok_or_else(|| refused("it needs exactly one common name"))?;
+        let common_name = common_name(certificate).ok_or_else(|| refused("it has no common name"))?;
 
         if let Some(proxy) = self.proxy.as_ref().filter(|proxy| proxy.settings.common_name == common_name) {
             proxy.authority.check(chain).map_err(|error| refused(&error.to_string()))?;
             let login = proxy.user(headers).ok_or(SignInFailure::NoUser)?;
-            return self.staff.get(login).ok_or_else(|| SignInFailure::UnknownLogin(login.to_owned()));
+            let clerk = self.staff.get(login).or_else(|| self.holder_of(login));
+            return clerk.ok_or_else(|| SignInFailure::UnknownLogin(login.to_owned()));
         }
 
         let personal =
             self.personal.as_ref().ok_or_else(|| refused("it lacks the common name of the proxy"))?;
         personal.check(chain).map_err(|error| refused(&error.to_string()))?;
-        let holder = self.staff.values().find(|clerk| clerk.common_name == common_name);
-        holder.ok_or(SignInFailure::UnknownLogin(common_name))
+        self.holder_of(&common_name).ok_or(SignInFailure::UnknownLogin(common_name))
+    }
+
+    fn holder_of(&self, common_name: &str) -> Option<&Clerk> {
+        self.staff.values().find(|clerk| clerk.common_name == common_name)
     }
 }
 
@@ -90,9 +95,15 @@ impl Proxy {
     }
 }
 
+/// The last common name. Those before it are folders of a directory, such as `CN=Users`.
 fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
-    only(parsed.subject().iter_common_name())?.as_str().ok().map(str::to_owned)
+    let name = parsed.subject().iter_common_name().last()?;
+    if name.attr_value().tag() == x509_parser::asn1_rs::Tag::BmpString {
+        let units = name.attr_value().data.as_chunks().0.iter().map(|unit| u16::from_be_bytes(*unit));
+        return char::decode_utf16(units).collect::<Result<_, _>>().ok();
+    }
+    name.as_str().ok().map(str::to_owned)
 }
 
 fn only<T>(mut values: impl Iterator<Item = T>) -> Option<T> {

@@ -18,7 +18,12 @@ pub enum Role {
     Finance,
     /// Approves the items of others.
     Approver,
+    /// Only reads, also the work of the whole office and the risk report.
+    Auditor,
 }
+
+/// The roles that see the work of their whole office, and the risk report.
+pub const SUPERVISORS: &[Role] = &[Role::Approver, Role::Auditor];
 
 /// A member of staff.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,12 +47,10 @@ impl Clerk {
         self.roles.contains(&role)
     }
 
-    /// Refuses a person who has none of these roles.
-    pub fn require_any(&self, roles: &[Role]) -> Result<()> {
-        if roles.iter().any(|role| self.has(*role)) {
-            return Ok(());
-        }
-        Err(Error::forbidden("WRONG_ROLE", || tr!("your role does not allow this")))
+    /// Refuses a person who has none of these roles. Returns the first one that she has.
+    pub fn require_any(&self, roles: &[Role]) -> Result<Role> {
+        let role = roles.iter().copied().find(|role| self.has(*role));
+        role.ok_or_else(|| Error::forbidden("WRONG_ROLE", || tr!("your role does not allow this")))
     }
 }
 

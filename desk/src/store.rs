@@ -2,6 +2,8 @@
 
 mod file;
 
+pub use file::{Page, Search};
+
 use crate::error::{Error, Result};
 use crate::item::{Item, ItemId};
 use axum::http::StatusCode;
@@ -127,6 +129,15 @@ impl Store {
     /// The latest items of a maker, without drafts, the newest first.
     pub async fn made_by(self: &Arc<Self>, login: String) -> Result<Vec<Item>> {
         self.with_file(move |_, file| file.made_by(&login)).await
+    }
+
+    /// The next items of a search that pass a test, without drafts, the newest first.
+    pub async fn search(
+        self: &Arc<Self>,
+        search: Search,
+        is_wanted: impl Fn(&Item) -> bool + Send + 'static,
+    ) -> Result<Page> {
+        self.with_file(move |_, file| file.search(&search, is_wanted)).await
     }
 
     /// Removes the drafts and the finished items from before these times. Requests go on in between.

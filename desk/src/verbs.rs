@@ -1,14 +1,21 @@
 //! The verbs that the desk offers: who prepares each one, whether it needs a second person, and what it is about.
 
 use crate::basis::{Line, LineUse, Record};
+use crate::catalogue;
 use crate::staff::Role;
 use client::trust::Office;
+use proto::v1::party::Who;
 use proto::v1::transaction::Call;
+use proto::v1::{self as pb};
+use wire::json::JsonCodec;
+
+/// A supervisor who finds abuse may prepare its suspension and recovery, too.
+const AGAINST_ABUSE: &[Role] = &[Role::Counter, Role::Finance, Role::Approver];
 
 /// The desk's rule for one transaction.
 pub struct Rule {
-    /// The role of the maker.
-    pub role: Role,
+    /// The maker needs one of these roles.
+    pub roles: &'static [Role],
     /// True if a second person must approve it (four eyes).
     pub needs_approval: bool,
     caller: Caller,
@@ -29,6 +36,8 @@ enum Caller {
     Province,
     /// The province of the maker, who may work for one of its areas.
     ProvinceOfMaker,
+    /// The same, or the nation.
+    Supervisor,
     /// The maker's office, which must be the nation.
     Nation,
 }
@@ -59,6 +68,7 @@ impl Rule {
             Call::DeclineRelation(verb) => at_once("decline_relation", [relation(&verb.relation)]),
             Call::AcceptOffer(verb) => at_once("accept_offer", [Record::Offer(verb.offer.clone())]),
             Call::ActivateWallet(verb) => at_once("activate_wallet", [person(&verb.person)]),
+            Call::DeactivateWallet(verb) => at_once("deactivate_wallet", [person(&verb.person)]),
             Call::SetQuota(verb) => at_once("set_quota", [quota(&verb.relation)]),
             Call::ReleaseRelation(verb) => at_once("release_relation", [unused_quota(&verb.relation)]),
             Call::PayPremium(verb) => {
@@ -79,13 +89,19 @@ impl Rule {
             Call::FreeId(verb) => four_eyes("free_id", ids(&verb.id, verb.new_id.as_ref())),
             Call::UndoJoin(verb) => four_eyes("undo_join", [person(&verb.person)]),
 
+            Call::Suspend(verb) => suspension("suspend", verb.party.as_ref()),
+            Call::LiftSuspension(verb) => suspension("lift_suspension", verb.party.as_ref()),
+            Call::Recover(verb) => {
+                Rule { roles: AGAINST_ABUSE, ..four_eyes("recover", [Record::Payment(verb.payment.clone())]) }
+            }
+
             Call::ConfirmClearing(verb) => clearing("confirm_clearing", line_of!(verb), LineUse::Confirm),
             Call::DisputeClearing(verb) => clearing("dispute_clearing", line_of!(verb), LineUse::Dispute),
             Call::PayClearing(verb) => clearing("pay_clearing", line_of!(verb), LineUse::Pay),
             Call::RecallClearing(verb) => clearing("recall_clearing", line_of!(verb), LineUse::Recall),
             Call::ConfirmRecall(verb) => clearing("confirm_recall", line_of!(verb), LineUse::Recall),
             Call::ClosePeriod(verb) => close_period(&verb.month),
-            _ => return None,
+            _ => return general(call),
         })
     }
 
@@ -94,8 +110,8 @@ impl Rule {
         match (self.caller, maker) {
             (Caller::Maker, _)
             | (Caller::Province, Office::Province(_))
-            | (Caller::Nation, Office::National) => Some(maker),
-            (Caller::ProvinceOfMaker, _) => maker.province().map(Office::Province),
+            | (Caller::Nation | Caller::Supervisor, Office::National) => Some(maker),
+            (Caller::ProvinceOfMaker | Caller::Supervisor, _) => maker.province().map(Office::Province),
             (Caller::Province | Caller::Nation, _) => None,
         }
     }
@@ -111,7 +127,14 @@ fn at_once(action: &str, records: impl Into<Vec<Record>>) -> Rule {
     let rests_on = records.into();
     let subject =
         rests_on.iter().fold(action.to_owned(), |subject, record| format!("{subject} {}", record.id()));
-    Rule { role: Role::Counter, needs_approval: false, caller: Caller::Maker, subject, month: None, rests_on }
+    Rule {
+        roles: &[Role::Counter],
+        needs_approval: false,
+        caller: Caller::Maker,
+        subject,
+        month: None,
+        rests_on,
+    }
 }
 
 /// Work of the counter that a second person approves. Its subject is the first record, which it changes.
@@ -121,16 +144,45 @@ fn four_eyes(action: &str, records: impl Into<Vec<Record>>) -> Rule {
     Rule { needs_approval: true, rests_on, ..changed }
 }
 
+fn suspension(action: &str, party: Option<&pb::Party>) -> Rule {
+    let record = match party.and_then(|party| party.who.clone()) {
+        Some(Who::Institution(code)) => Record::Institution(code),
+        Some(Who::Person(id)) => Record::Person(id),
+        // The check of the fields names what is missing.
+        None => Record::Person(String::new()),
+    };
+    Rule { roles: AGAINST_ABUSE, caller: Caller::Supervisor, ..four_eyes(action, [record]) }
+}
+
+/// A verb of the shared form. Its forecast says whether the maker's office may send it.
+fn general(call: &Call) -> Option<Rule> {
+    let message = pb::Transaction { call: Some(call.clone()), ..Default::default() };
+    let json = JsonCodec::of("Transaction").write_short(&message);
+    let (verb, fields) = json.as_object()?.iter().next()?;
+    let rests_on = [
+        fields["person"].as_str().map(|id| Record::Person(id.into())),
+        fields["relation"].as_str().map(|id| Record::Relation(id.into())),
+    ];
+    catalogue::has(verb).then(|| Rule {
+        roles: &[Role::Counter, Role::Finance],
+        needs_approval: true,
+        caller: Caller::Maker,
+        subject: format!("{verb} {fields}"),
+        month: None,
+        rests_on: rests_on.into_iter().flatten().collect(),
+    })
+}
+
 fn clearing(action: &str, line: Line, purpose: LineUse) -> Rule {
     let month = Some(line.month.clone());
     let rule = four_eyes(action, [Record::Line(line, purpose)]);
-    Rule { role: Role::Finance, caller: Caller::Province, month, ..rule }
+    Rule { roles: &[Role::Finance], caller: Caller::Province, month, ..rule }
 }
 
 /// It rests on no record, because the ledger closes a month only once.
 fn close_period(month: &str) -> Rule {
     Rule {
-        role: Role::Finance,
+        roles: &[Role::Finance],
         needs_approval: true,
         caller: Caller::Nation,
         subject: format!("close_period {month}"),

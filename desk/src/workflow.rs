@@ -1,5 +1,6 @@
 //! Takes items from their draft to their end. Every action may be repeated, and then only returns the item.
 
+use crate::cards::Cards;
 use crate::delivery::Delivery;
 use crate::draft::{self, Typed};
 use crate::error::{Error, Result};
@@ -7,8 +8,9 @@ use crate::item::{Action, Check, Item, ItemId, Outdated, State};
 use crate::staff::{Clerk, Role};
 use crate::store::{Store, Updated};
 use crate::subject_locks::SubjectLocks;
+use crate::{gifts, restored, results};
 use axum::http::StatusCode;
-use client::Client;
+use client::{Client, Yuan};
 use i18n::tr;
 use parking_lot::Mutex;
 use runtime::monitor::{Counters, counters};
@@ -30,7 +32,10 @@ const KEEP_DRAFTS: Duration = Duration::from_secs(86_400);
 pub struct Workflow {
     client: Client,
     pub store: Arc<Store>,
+    pub cards: Cards,
+    approve_gifts_above: Option<Yuan>,
     locks: SubjectLocks,
+    started_at: SystemTime,
     /// The items that a task of this process is sending.
     sending: Mutex<HashSet<ItemId>>,
     /// The items that have ended, by their states.
@@ -46,10 +51,25 @@ pub struct Command {
     pub note: Option<String>,
 }
 
+/// What the last check before a step forward has found.
+enum Review {
+    Outdated(Outdated),
+    Current { changed_steps: Vec<usize>, needs_approval: bool },
+}
+
 impl Workflow {
-    pub fn new(client: Client, store: Arc<Store>) -> Workflow {
+    pub fn new(client: Client, store: Arc<Store>, approve_gifts_above: Option<Yuan>) -> Workflow {
         let outcomes = counters("outcome", State::OUTCOMES.map(|state| (state.name(), 0)));
-        Workflow { client, store, locks: SubjectLocks::default(), sending: Mutex::default(), outcomes }
+        Workflow {
+            client,
+            store,
+            cards: Cards::default(),
+            approve_gifts_above,
+            started_at: SystemTime::now(),
+            locks: SubjectLocks::default(),
+            sending: Mutex::default(),
+            outcomes,
+        }
     }
 
     /// Makes and stores a draft.
@@ -57,7 +77,35 @@ impl Workflow {
         let mut item = draft::parse(maker, typed)?;
         self.refuse_if_in_progress(&item)?;
         draft::complete(&self.client.within(QUERY_DEADLINE), &mut item).await?;
+        item.needs_approval = self.needs_approval(&item).await?;
+        let persons = item.persons();
+        item.masks = self.cards.masks_of(&maker.login);
+        item.masks.retain(|person, _| persons.contains(person));
         self.store.insert(item).await
+    }
+
+    async fn needs_approval(&self, item: &Item) -> Result<bool> {
+        match self.approve_gifts_above {
+            Some(threshold) if !item.needs_approval && !item.is_forecast_refused() => {
+                gifts::needs_approval(&self.client.within(QUERY_DEADLINE), &self.store, item, threshold).await
+            }
+            _ => Ok(item.needs_approval),
+        }
+    }
+
+    /// Finishes an unsent item from before the start if the ledger has done it, as after a restore. Returns true then.
+    async fn catch_up(&self, item: &Item) -> Result<bool> {
+        if item.made_at >= self.started_at {
+            return Ok(false);
+        }
+        let Some(finished) = restored::finished(&self.client.within(QUERY_DEADLINE), item).await? else {
+            return Ok(false);
+        };
+        let state = item.state;
+        let updated =
+            self.store.update(item.id, move |item| item.state == state, |item| *item = finished).await?;
+        self.record(&updated, None);
+        Ok(true)
     }
 
     /// An item that a person may see.
@@ -89,22 +137,31 @@ impl Workflow {
         command: &Command,
         staff: &BTreeMap<String, Clerk>,
     ) -> Result<()> {
+        // The gifts of a person are added up, whatever their subjects are.
+        let subjects = &item.subjects | &item.persons();
         // Whoever holds the lock may be waiting for the ledger, and a queue of repeated clicks should not add up.
-        let Ok(_guard) = timeout(2 * QUERY_DEADLINE, self.locks.lock(&item.subjects)).await else {
+        let Ok(_guard) = timeout(2 * QUERY_DEADLINE, self.locks.lock(&subjects)).await else {
             return Err(client::Error::NoAnswer { cause: "an earlier check has not ended".into() }.into());
         };
         let item = self.store.get(item.id).await?;
-        if item.state != from {
+        if item.state != from || self.catch_up(&item).await? {
             return Ok(());
         }
-        let outdated = self.why_outdated(&item, staff).await?;
+        let review = self.review(&item, staff).await?;
         let check = (from == State::Waiting).then(|| command.to_check());
-        let change = move |item: &mut Item| match outdated {
-            Some(cause) => item.outdate(cause),
-            None if item.needs_approval && check.is_none() => item.state = State::Waiting,
-            None => {
+        let change = move |item: &mut Item| match review {
+            Review::Outdated(cause) => item.outdate(cause),
+            Review::Current { changed_steps, needs_approval } => {
+                for step in changed_steps {
+                    item.steps[step].result = Some(results::skipped());
+                }
+                item.needs_approval = needs_approval;
                 item.check = check;
-                item.release();
+                if needs_approval && item.check.is_none() {
+                    item.state = State::Waiting;
+                } else {
+                    item.release();
+                }
             }
         };
 
@@ -119,17 +176,20 @@ impl Workflow {
         Ok(())
     }
 
-    /// The reason why an item must not go on, if there is one. The caller holds the locks of its subjects.
-    async fn why_outdated(&self, item: &Item, staff: &BTreeMap<String, Clerk>) -> Result<Option<Outdated>> {
+    /// Decides whether an item may go on. The caller holds the locks of its subjects.
+    async fn review(&self, item: &Item, staff: &BTreeMap<String, Clerk>) -> Result<Review> {
         if item.is_too_old() {
-            return Ok(Some(Outdated::Age));
+            return Ok(Review::Outdated(Outdated::Age));
         }
         if !staff.get(&item.maker.login).is_some_and(|maker| item.could_be_made_by(maker)) {
-            return Ok(Some(Outdated::Maker));
+            return Ok(Review::Outdated(Outdated::Maker));
         }
         self.refuse_if_in_progress(item)?;
-        let is_current = draft::is_current(&self.client.within(QUERY_DEADLINE), item).await?;
-        Ok((!is_current).then_some(Outdated::Records))
+        let changed_steps = draft::changed_steps(&self.client.within(QUERY_DEADLINE), item).await?;
+        if changed_steps.len() == item.steps.len() {
+            return Ok(Review::Outdated(Outdated::Records));
+        }
+        Ok(Review::Current { changed_steps, needs_approval: self.needs_approval(item).await? })
     }
 
     /// Refuses an item while another, open one does the same to the same subject.
@@ -186,10 +246,19 @@ impl Workflow {
     /// Does for ever what no request asks for: resumes sending, outdates old items, and removes what need not be kept.
     pub async fn keep_up(self: Arc<Self>, keep_items: Duration) {
         let mut next_purge = Instant::now();
+        let mut unchecked = self.store.open_items();
+        unchecked.retain(|item| item.state == State::Waiting);
         // The store logs its errors, and the next round tries again.
         loop {
             for item in self.store.open_items() {
-                _ = self.look_after(&item).await;
+                if !unchecked.iter().any(|other| other.id == item.id) || item.is_being_sent() {
+                    _ = self.look_after(&item).await;
+                }
+            }
+            while let Some(item) = unchecked.last()
+                && self.catch_up(item).await.is_ok()
+            {
+                unchecked.pop();
             }
             if next_purge <= Instant::now() || !self.store.is_up() {
                 let ago = |age| SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH);
@@ -268,6 +337,6 @@ fn authorize(item: &Item, command: &Command) -> Result<()> {
         }
         (Action::Send | Action::Withdraw, true) => actor.require_any(&[item.role])?,
         (Action::Approve | Action::Reject, false) => actor.require_any(&[Role::Approver])?,
-    }
+    };
     Err(draft::wrong_office())
 }

@@ -51,6 +51,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has refused its new settings"
           next: "See the desk's log. The former staff and roles are in force, and a restart may fail."
+      - alert: GongjiDeskFull
+        expr: gongji_desk_connections > 0.9 * gongji_desk_max_connections
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has almost no connections left for browsers"
+          next: "Raise max_connections, then systemctl restart gongji-desk"
       - alert: GongjiDeskCertificateExpires
         expr: gongji_desk_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 5m

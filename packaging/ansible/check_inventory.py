@@ -68,7 +68,7 @@ def mistakes(hosts: dict[str, Variables]) -> Iterator[str]:
         yield from (f"{name}: {mistake}" for mistake in host_mistakes(host))
     nodes = members("nodes")
     ids = [str(node.get("gongji_node")) for node in nodes]
-    addresses = [host.get("gongji_address", host.get("ansible_host", name)) for name, host in hosts.items()]
+    addresses = [str(host.get("gongji_address", host.get("ansible_host", name))) for name, host in hosts.items()]
     for values in (ids, addresses):
         yield from sorted({f"several hosts have {value}" for value in values if values.count(value) > 1})
     if not nodes:

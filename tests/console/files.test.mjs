@@ -7,6 +7,8 @@ import { areas } from '../../web/areas.js';
 import { en as deskEn } from '../../web/desk/en.js';
 import { en as monthEn } from '../../web/desk/month-en.js';
 import { zh as monthZh } from '../../web/desk/month-zh.js';
+import { en as officeEn } from '../../web/desk/office-en.js';
+import { zh as officeZh } from '../../web/desk/office-zh.js';
 import { zh as deskZh } from '../../web/desk/zh.js';
 import { en } from '../../web/en.js';
 import { zh as firstZh } from '../../web/first-zh.js';
@@ -41,8 +43,8 @@ const flat = texts =>
   );
 const chinese = flat(zh),
   english = flat(en);
-const deskChinese = new Map([...flat(deskZh), ...flat(monthZh)]),
-  deskEnglish = new Map([...flat(deskEn), ...flat(monthEn)]);
+const deskChinese = new Map([...flat(deskZh), ...flat(monthZh), ...flat(officeZh)]),
+  deskEnglish = new Map([...flat(deskEn), ...flat(monthEn), ...flat(officeEn)]);
 
 test('both languages have the same texts with the same values', () => {
   assert.deepEqual([...english.keys()], [...chinese.keys()]);
@@ -67,7 +69,7 @@ test("the desk replaces only those texts of the console that speak of nodes, cer
   assert.deepEqual(replaced, expected.split(/\s+/));
   const twice = [...flat(monthZh).keys()].filter(key => flat(deskZh).has(key));
   assert.deepEqual(twice, []);
-  for (const [group, found] of [...Object.entries(deskZh), ...Object.entries(monthZh)])
+  for (const [group, found] of [...Object.entries(deskZh), ...Object.entries(monthZh), ...Object.entries(officeZh)])
     for (const earlier of [zh, deskZh]) assert.equal(typeof (earlier[group] ?? found), typeof found, group);
 });
 

@@ -12,6 +12,7 @@ export const HIDDEN_PATHS = {
   'They are whole books, which commands write into files and compare.': `/v1/institutions/{institution}/days/{day}
     /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
     /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
+  'Supervisors read it at the desk.': '/v1/months/{month}/risks',
   'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
 };
 
@@ -29,6 +30,7 @@ export const HIDDEN_FIELDS = {
   // Persons and payments.
   'The sources, their frozen sums and their rows say the same.': 'Person.donors,holds Account.offers Relation.sequence Grant.relation,state',
   'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',
+  'The desk names a clerk and writes a slip with them.': 'Grant.decision RetainedMoney.relation',
   'Its reference finds a booking.': 'Booking.area,position',
   'The use, the reasons for cash and the steps of the payment say the same.':
     'Payment.premium,own_skipped,reason_text,reinstated RefundRecord.partial RefundPart.quota',

@@ -29,3 +29,4 @@ node --test demo.test.mjs
 node --test story.test.mjs
 node --test desk/counter.test.mjs
 node --test desk/month.test.mjs
+node --test desk/supervision.test.mjs

@@ -22,7 +22,7 @@ boot() {
   echo "10.0.32.$1 $(cat "$root/etc/ssh/ssh_host_ed25519_key.pub")" >>known-hosts
   # Each systemd needs a control group to itself.
   for tree in /sys/fs/cgroup{,/unified,/systemd}; do
-    [ ! -e $tree/cgroup.procs ] || own+=("$(mktemp -d "$tree/gongji-test-XXXXXX")")
+    [ ! -e "$tree/cgroup.procs" ] || own+=("$(mktemp -d "$tree/gongji-test-XXXXXX")")
   done
   cgroups+=("${own[@]}")
   (

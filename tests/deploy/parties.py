@@ -30,6 +30,8 @@ def beijing(form: str) -> str:
 
 
 def book(action: str, call: dict[str, Any]) -> dict[str, Any]:
+    if call["person"] != Path("donor").read_text().strip():
+        return {"result": "ACCOUNT_UNKNOWN"}
     with lock:
         if call["reference"] not in references:
             if call["expected_version"] != account["version"]:
@@ -47,9 +49,18 @@ def platform(message: dict[str, Any]) -> dict[str, Any]:
     settlement = {
         "setl_id": "S" + message["input"]["data"]["mdtrt_id"],
         "setl_time": beijing("%Y-%m-%d %H:%M:%S"),
-        **{"psn_no": "1002", "psn_cert_type": "01", "certno": "TEST-ID-0002", "insutype": "390"},
-        **{"clr_type": "11", "clr_optins": "320500", "med_type": "11", "medfee_sumamt": 0.2},
-        **{"fund_pay_sumamt": 0.1, "acct_pay": 0, "acct_mulaid_pay": 0, "psn_cash_pay": 0.1},
+        "psn_no": "1002",
+        "psn_cert_type": "01",
+        "certno": "TEST-ID-0002",
+        "insutype": "390",
+        "clr_type": "11",
+        "clr_optins": "320500",
+        "med_type": "11",
+        "medfee_sumamt": 0.2,
+        "fund_pay_sumamt": 0.1,
+        "acct_pay": 0,
+        "acct_mulaid_pay": 0,
+        "psn_cash_pay": 0.1,
     }
     return {"infcode": 0, "output": {"setlinfo": settlement}}
 
@@ -97,5 +108,6 @@ def pay(number: int) -> None:
 
 if sys.argv[1] == "serve":
     ThreadingHTTPServer(("10.0.32.9", 8080), Handler).serve_forever()
+time.sleep(1)  # The last run may have used the message ids of this second.
 for bill in itertools.takewhile(lambda _: not Path("stop").exists(), range(int(sys.argv[2]))):
     pay(bill)

@@ -112,6 +112,7 @@ deploy() {
   step "deploy"
   follow 'gongji cert ca'
   follow 'gongji person new-key'
+  id_of TEST-ID-0001 >donor
   cp ca/ca.crt staff-ca.crt
   echo made-up-token >H32050000001.secret
   certify

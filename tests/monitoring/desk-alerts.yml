@@ -51,3 +51,15 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{instance="soon"}', value: 1 }
+  - name: a desk that is almost full is announced
+    interval: 1m
+    input_series:
+      - { series: 'gongji_desk_connections{instance="full"}', values: '1900x30' }
+      - { series: 'gongji_desk_max_connections{instance="full"}', values: '2000x30' }
+      - { series: 'gongji_desk_connections{instance="busy"}', values: '1500x30' }
+      - { series: 'gongji_desk_max_connections{instance="busy"}', values: '2000x30' }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing", alertname="GongjiDeskFull"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{instance="full"}', value: 1 }

@@ -20,6 +20,8 @@ import { get, request } from '../server.js';
  * @property {string} [checker_note]
  * @property {'age'|'records'|'maker'} [outdated_by]
  * @property {boolean} [is_given_up] True if the desk can no longer learn the outcome.
+ * @property {Record<string, string>} masks
+ * @property {Record<string, string>} references The bank's, by the payees' provinces.
  * @property {Action[]} may
  * @property {Step[]} steps
  */
@@ -32,11 +34,28 @@ export const me = {
 /** @param {...string} roles True if whoever is signed in has one of them. */
 export const worksAs = (...roles) => roles.some(role => me.roles.includes(role));
 
+/** @type {Map<string, string>} The masked numbers that the desk has shown, by the persons' ids. */
+export const masks = new Map();
+
+/**
+ * Learns the masks in an answer of the desk.
+ * @template {{masks?: Record<string, string>}} Answer
+ * @param {Answer} answer
+ */
+function withMasks(answer) {
+  Object.entries(answer.masks || {}).forEach(([person, mask]) => masks.set(person, mask));
+  return answer;
+}
+
+/** @type {Map<string, Message>} The verbs of the shared form, with their fields. */
+export const catalogue = new Map();
+
 /** Asks who is signed in. After a change of shift, nothing of the last person's work stays in the page. */
 export async function askWho() {
   const found = await get('/desk/me');
   if (me.login && found.login !== me.login) location.reload();
-  Object.assign(me, found);
+  if (!catalogue.size) for (const verb of (await get('/desk/verbs')).verbs) catalogue.set(verb.name, verb);
+  Object.assign(me, withMasks(found));
 }
 
 /**
@@ -55,22 +74,36 @@ const FORECAST_MS = 60;
 /**
  * Returns the id of the person who has a document.
  * @param {{type: string, number: string, allow_odd?: boolean}} card
- * @returns {Promise<{person: string, is_odd: boolean}>}
+ * @returns {Promise<{person: string, mask: string, is_odd: boolean}>}
  */
 export const identify = card => post('/desk/identify', card);
 
 /**
  * Has work checked and forecast. Nothing is sent to the ledger.
- * @param {{transactions: Message[], note?: string}} work
+ * @param {{transactions: Message[], note?: string, references?: Record<string, string>}} work
  * @returns {Promise<Item>}
  */
 export const draft = work => post('/desk/items', work, work.transactions.length * FORECAST_MS);
 
 /** @type {(id: string) => Promise<Item>} */
-export const itemOf = id => get(`/desk/items/${encodeURIComponent(id)}`);
+export const itemOf = id => get(`/desk/items/${encodeURIComponent(id)}`).then(withMasks);
 
 /** @type {(query: string) => Promise<Item[]>} Lists items: `list=inbox`, `list=mine` or `list=open&month=2026-10`. */
-export const itemsOf = async query => (await get(`/desk/items?${query}`)).items;
+export const itemsOf = async query => (await get(`/desk/items?${query}`)).items.map(withMasks);
+
+/** @typedef {{term?: string, clerk?: string, from?: number, until?: number, before?: string}} Filter Times are in seconds. */
+
+/** @type {(filter: Filter, wanted?: number) => Promise<{items: Item[], next?: string}>} At least so many items, or all that are left. */
+export async function searchItems(filter, wanted = Infinity) {
+  const items = [];
+  let next = filter.before;
+  do {
+    const page = await post('/desk/search', { ...filter, before: next });
+    items.push(...page.items.map(withMasks));
+    ({ next } = page);
+  } while (next && items.length < wanted);
+  return { items, next };
+}
 
 /** @type {(id: string, action: Action, body: object) => Promise<Item>} May be repeated without a second effect. */
 export const act = (id, action, body) => post(`/desk/items/${encodeURIComponent(id)}/${action}`, body);

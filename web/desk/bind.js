@@ -1,10 +1,11 @@
 // Binds a relative, also one who is new to the ledger.
 import { area, areas } from '../areas.js';
 import { h } from '../dom.js';
+import { plain } from '../typed.js';
 import { inverse, t } from '../words.js';
 import { me } from './api.js';
 import { cardField } from './card.js';
-import { choiceField, Mistake, selectField } from './fields.js';
+import { choiceField, Mistake, selectField, textField } from './fields.js';
 import { reasonOf } from './refusals.js';
 import { isInsured } from './tasks.js';
 
@@ -14,10 +15,15 @@ import { isInsured } from './tasks.js';
 
 const KINSHIPS = ['PARENT', 'SPOUSE', 'CHILD', 'SIBLING', 'PATERNAL_GRANDPARENT', 'MATERNAL_GRANDPARENT', 'SONS_CHILD', 'DAUGHTERS_CHILD'];
 
-/** @type {(name: string, value?: string) => Field} Each name begins with its code, so that typing the code chooses it. */
+/** @type {(name: string, value?: string) => Field} The ledger knows which areas exist. The built-in names only help with typing. */
 function areaField(name, value) {
-  const options = [...areas.keys()].map(code => ({ value: code, label: `${code} ${area(code)}` }));
-  return selectField({ name, label: t('bind.area'), hint: t('bind.area.hint'), value, options });
+  const field = textField({ name, label: t('bind.area'), hint: t('bind.area.hint'), value, attributes: { class: 'short', list: name },
+    parse(text) {
+      if (!/^\d{6}$/.test(plain(text))) throw new Mistake(name, t('bind.area.hint'));
+      return plain(text);
+    } });
+  field.element.append(h('datalist', { id: name }, [...areas.keys()].map(code => h('option', { value: code }, area(code)))));
+  return field;
 }
 
 /**
@@ -27,7 +33,7 @@ function areaField(name, value) {
 function enrolment(party) {
   const insurance = choiceField({ name: `${party}-insurance`, label: t('person.insurance'),
     options: ['RESIDENT', 'EMPLOYEE'].map(kind => ({ value: `INSURANCE_${kind}`, label: t(`insurance.${kind}`) })) });
-  const place = areaField(`${party}-area`, party === 'self' && areas.has(me.office) ? me.office : undefined);
+  const place = areaField(`${party}-area`, party === 'self' && me.office.length === 6 ? me.office : undefined);
   const element = h('fieldset.group', { hidden: true }, h('legend', t(`bind.${party}.insured`)), insurance.element, place.element);
   return { name: party, element, read: () => ({ insurance: insurance.read(), area: place.read() }), arrange() {
     if (element.querySelector('input:checked')) element.hidden = false;
@@ -54,8 +60,7 @@ function work({ id, person }) {
   const self = enrolment('self'), relative = enrolment('relative');
   // What was said about one relative's insurance is not true of the next one.
   card.element.addEventListener('input', () => {
-    for (const input of relative.element.querySelectorAll('input')) input.checked = false;
-    for (const select of relative.element.querySelectorAll('select')) select.value = '';
+    for (const input of relative.element.querySelectorAll('input')) Object.assign(input, input.type === 'radio' ? { checked: false } : { value: '' });
     relative.element.hidden = true;
   });
 

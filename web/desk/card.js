@@ -3,8 +3,8 @@ import { h } from '../dom.js';
 import { Problem } from '../server.js';
 import { isPerson } from '../target.js';
 import { plain } from '../typed.js';
-import { t } from '../words.js';
-import { identify, me } from './api.js';
+import { short, t } from '../words.js';
+import { identify, masks, me } from './api.js';
 import { checkField, Mistake, selectField, textField } from './fields.js';
 import { troubleWords } from './refusals.js';
 
@@ -13,24 +13,20 @@ const TYPES = ['01', '990201'];
 /** What may be wrong with the number of a real person. */
 const ODD = ['CHECK_DIGIT', 'BIRTH_DATE', 'FORM'];
 
-/** @type {Map<string, {mask: string, birthYear: number}>} What the latest cards said, by persons' ids. It is only in memory. */
-const cards = new Map();
-const CARDS_KEPT = 50;
+/** @type {Map<string, number>} What the identity cards on this page have said, by the persons' ids. It is only in memory. */
+const birthYears = new Map();
 
-/** @type {(person: string, card: {type: string, number: string}) => void} */
-function remember(person, { type, number }) {
-  const text = plain(number).replace(/ /g, '').toUpperCase(), [head, tail] = text.length < 15 ? [1, 2] : [3, 4];
-  const mask = text.slice(0, head) + '*'.repeat(Math.max(0, text.length - head - tail)) + text.slice(-tail);
-  cards.delete(person);
-  cards.set(person, { mask, birthYear: type === TYPES[0] && text.length === 18 ? Number(text.slice(6, 10)) : 0 });
-  if (cards.size > CARDS_KEPT) cards.delete([...cards.keys()][0]);
-}
-
-/** @param {string} person The number by which a person was found on this page, masked. Empty if there was none. */
-export const maskOf = person => cards.get(person)?.mask || '';
+/** @param {string} person The masked number of a card that was shown for a person. Empty if there was none. */
+export const maskOf = person => masks.get(person) || '';
 
 /** @param {string} person The year of birth in the identity card's number by which a person was found. Zero if there was none. */
-export const birthYearOf = person => cards.get(person)?.birthYear || 0;
+export const birthYearOf = person => birthYears.get(person) || 0;
+
+/** @type {(page: Element, person?: string) => Element} Puts the masked number, or else the id, into the headline. */
+export function withOwner(page, person) {
+  if (person) page.querySelector('h1')?.append(' ', h('span.whose', maskOf(person) || short(person)));
+  return page;
+}
 
 /** @type {(field: string, text: string) => string} */
 function typeCode(field, text) {
@@ -69,12 +65,14 @@ export function cardField({ name, label, value, isOptional }) {
     if (!me.has_person_key) throw new Mistake(name, t('card.keyless'));
     const card = { type: type.read() === 'other' ? code.read() : type.read(), number: text, allow_odd: odd.read() };
     try {
-      const { person } = await identify(card);
-      remember(person, card);
+      const { person, mask } = await identify(card), digits = plain(text).replace(/\W/g, '');
+      masks.set(person, mask);
+      if (card.type === TYPES[0] && digits.length === 18) birthYears.set(person, Number(digits.slice(6, 10)));
       return person;
     } catch (problem) {
       if (!(problem instanceof Problem) || problem.error.field !== 'number') throw problem;
-      odd.element.hidden = !ODD.includes(problem.reason);
+      // A number that begins with a letter is another document, and a long one was read twice.
+      odd.element.hidden = !ODD.includes(problem.reason) || !/^\d.{0,24}$/.test(plain(text));
       throw new Mistake(name, troubleWords(problem));
     }
   }

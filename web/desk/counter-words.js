@@ -17,7 +17,7 @@ import { isOurs, served } from './tasks.js';
 const PATIENCE_MS = 3000;
 
 /** @type {(path: string) => Promise<Message>} Empty if the ledger does not answer. */
-const lookUp = path => Promise.race([get(path).catch(() => ({})), new Promise(done => setTimeout(done, PATIENCE_MS, {}))]);
+export const lookUp = path => Promise.race([get(path).catch(() => ({})), new Promise(done => setTimeout(done, PATIENCE_MS, {}))]);
 
 /** @type {Map<string, Message>} Only the parties and the kinship are read from these, which hardly ever change. */
 const relations = new Map();
@@ -30,11 +30,11 @@ async function relationOf(id) {
 }
 
 /** @type {(term: string, id?: string) => any[]|false} */
-const personRow = (term, id) => !!id && [t(term), maskOf(id) && h('b.mask', maskOf(id)), ' ', h('code', id)];
+export const personRow = (term, id) => !!id && [t(term), maskOf(id) && h('b.mask', maskOf(id)), ' ', h('code', id)];
 /** @type {(term: string, amount: string) => any[]} */
-const amountRow = (term, amount) => [term, h('b', t('fact.yuan', { amount: money(amount) }))];
+export const amountRow = (term, amount) => [term, h('b', t('fact.yuan', { amount: money(amount) }))];
 /** @param {Message} fields */
-const fileRow = ({ file }) => !!file && [t('form.file'), file];
+export const fileRow = ({ file }) => !!file && [t('form.file'), file];
 /** @param {string} id */
 const pageOf = id => ({ href: `#/person/${id}`, label: t('next.person') });
 
@@ -141,8 +141,12 @@ function returns(step) {
 /** @type {Explainer} */
 async function release(fields, step) {
   const relation = await relationOf(fields.relation), { facts, persons } = about(relation), back = returns(step);
-  return { persons, back: partyPage(relation), facts: [...facts, ...back.facts], headline: t('did.release'),
-    will: [t('will.release'), ...back.will.some(Boolean) ? back.will : [t('will.return.none')]] };
+  /** @type {Message[]} */
+  const retained = relation.donor && (await lookUp(`/v1/persons/${relation.donor}`)).person?.retained || [];
+  const notes = retained.filter(one => one.relation === fields.relation)
+    .map(one => t('will.retained', { amount: money(one.amount), time: second(one.returns_at) }));
+  return { persons, back: partyPage(relation), facts: [...facts, ...back.facts], headline: t('did.release'), notes,
+    will: [t('will.release'), ...back.will.some(Boolean) ? back.will : [t('will.return.none')], ...notes] };
 }
 
 /** @type {Explainer} */
@@ -213,10 +217,11 @@ function parting(fields, step) {
 }
 
 /** @param {import('./api.js').Item} item */
-function subject({ steps }) {
+function subject({ steps, masks }) {
   const { person, donor, beneficiary, id, relation, offer, amount } = fieldsOf(steps[0]), who = person || donor || beneficiary || id;
   const { file } = fieldsOf(steps[steps.length - 1]);
   return [who ? `${t('fact.person')} ${maskOf(who) || short(who)}` : relation ? `${t('overview.relation')} ${relation}` : offer,
+    ...Object.keys(masks).filter(other => other !== who).map(maskOf),
     amount && t('fact.yuan', { amount: money(amount) }), file && `${t('form.file')} ${file}`].filter(Boolean).join(t('comma'));
 }
 
@@ -226,7 +231,7 @@ const explainers = {
   accept_offer: offer, set_quota: quota, release_relation: release, recall_import: recall, pay_premium: premium,
   activate_wallet: ({ person }) => ofPerson(person, 'wallet'), register_death: death, revoke_death: revoking,
   date_death: fields => ofPerson(fields.person, 'date', [[t('field.died'), fields.day], fileRow(fields)]),
-  replace_id: replacing, free_id: freeing, undo_join: parting,
+  deactivate_wallet: ({ person }) => ofPerson(person, 'close'), replace_id: replacing, free_id: freeing, undo_join: parting,
 };
 
 /** @type {Record<string, import('./explain.js').Verb>} */

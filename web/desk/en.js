@@ -3,7 +3,7 @@ export const en = {
   // The frame of the page.
   brand: 'Gongji desk', home: 'Gongji desk, home',
   page: { counter: 'Counter', month: "Month's end", inbox: 'Inbox', mine: 'My items', item: 'Item', person: 'Person' },
-  search: { '': 'Card, payment', examples: "For example: a card's number, 47311206-2, a reference, 486.20 yuan" },
+  search: { '': 'Card, item', examples: "Type a card's number, or the id of an item or a payment. Payments have a search for references and amounts" },
   waiting: 'One moment, please',
   silent: { first: 'The desk does not answer' },
   denied: { '401': 'You are not signed in', '403': 'Your role does not allow this page' },
@@ -16,7 +16,7 @@ export const en = {
     nation: 'The nation', province: '{name} (province)', clerk: '{name} ({login})',
     failed: 'That has failed. Try again, and tell your administrator if it fails again',
   },
-  job: { viewer: 'viewer', counter: 'counter', finance: 'finance', approver: 'approver' },
+  job: { viewer: 'viewer', counter: 'counter', finance: 'finance', approver: 'approver', auditor: 'auditor' },
   trouble: {
     signin: "Sign in through your agency's portal, or insert your personal certificate and open the browser again.", reload: 'Load again',
     unknown: 'The desk does not know your login', 'unknown.more': 'Ask your administrator to enter your office and your role.',
@@ -54,7 +54,7 @@ export const en = {
   // 窗口
   counter: {
     title: 'Who is at the counter?', more: "Type or scan the card's number, and press Enter.", find: 'Find',
-    private: "The desk turns the number into the person's id. The number is not kept, and does not reach the ledger.",
+    private: "The desk turns the number into the person's id. It does not reach the ledger, and items keep only its first and last digits.",
   },
   card: {
     number: "Card's number", type: 'Document', code: "Code of the document's type", 'code.hint': "As in the insurance platform's register.",
@@ -70,6 +70,7 @@ export const en = {
     new: 'The person may also be new to the ledger.',
   },
   task: {
+    close: 'Close the wallet',
     '': 'Tasks', bind: 'Bind a relative', accept: 'Accept a proposal', decline: 'Decline or withdraw a proposal', offer: 'Accept an offer', quota: 'Set a quota',
     release: 'End a relation', wallet: 'Open the wallet', premium: 'Pay a premium', recall: 'Take back a quota', death: 'Register a death',
     date: 'Correct the day of death', revoke: 'Revoke the death', correct: 'Correct the id',
@@ -87,7 +88,7 @@ export const en = {
   bind: {
     direction: 'Who gives?', gives: 'This person gives to the relative', gets: 'The relative gives to this person',
     card: "Number of the relative's card", kinship: "The relative is this person's",
-    area: 'Insured in', 'area.hint': "You can type the area's six digits.", 'self.insured': "This person's insurance",
+    area: 'Insured in', 'area.hint': "Type the area's six digits, or its name and choose.", 'self.insured': "This person's insurance",
     'relative.insured': "The relative's insurance",
     'self.unknown': 'This person is new to the ledger. Give the insurance and the area as the national register shows them.',
     'relative.unknown': 'The relative is new to the ledger. Check the number, then give the insurance and the area as the national register shows them.',
@@ -108,6 +109,7 @@ export const en = {
 
   // An item in words.
   verb: {
+    deactivate_wallet: 'Close the wallet',
     propose_relation: 'Bind a relative', enrol_and_propose: 'Bind a relative', accept_relation: 'Accept a proposal',
     decline_relation: 'Decline or withdraw a proposal', accept_offer: 'Accept an offer', activate_wallet: 'Open the wallet', set_quota: 'Set a quota',
     release_relation: 'End a relation', pay_premium: 'Pay a premium', recall_import: 'Take back a quota', register_death: 'Register a death',
@@ -122,6 +124,8 @@ export const en = {
     wrong: 'Wrong number', right: 'Right number', keeps: 'Keeps the money', returns: 'Returns',
   },
   will: {
+    retained: 'Of that, a refund of {amount} yuan may still be reversed, and stays frozen until {time}.',
+    close: 'The wallet is closed. It pays nothing until it is opened again.',
     bind: 'The relation begins at once.', 'bind.quota': 'The beneficiary can pay with it once the donor has set a quota.',
     wallets: 'A wallet that is not open yet opens with it.', 'bind.consent': 'Your office acts for the donor, too. Make sure that the donor agrees.',
     'bind.reversed': 'Take care: the years of birth on the cards do not fit this kinship. You may have chosen it the wrong way round.',
@@ -150,6 +154,7 @@ export const en = {
     'part.money': 'The record that returns has an empty account. All money, and all that was done since the join, stay with the other one.',
   },
   did: {
+    close: 'The wallet is closed',
     bind: 'The relative is bound', propose: 'The proposal waits for the donor',
     'propose.note': 'The beneficiary can pay with it once the donor has accepted it and set a quota.',
     enrol: 'The {party} was enrolled in {area} ({insurance} insurance). That agency confirms it later.', decline: 'The proposal has ended',
@@ -187,7 +192,8 @@ export const en = {
     'outdated.maker.more': 'Its maker no longer has that role, so nothing was done. Somebody who has it can make it anew.',
     lost: '{what}: the desk cannot find out the outcome',
     'lost.more': 'The desk was cut off from the ledger for too long. See in the records whether it was done, and tell your administrator.',
-    missing: 'There is no such item', 'missing.more': 'It does not exist, is no longer kept, or belongs to another office.', record: 'Record',
+    missing: 'There is no such item', 'missing.more': 'It does not exist, is no longer kept, or belongs to another office. If the store was lost or restored, the work may have been done: look at its records first.',
+    record: 'Record',
     asked: 'What was asked for', exactly: 'Exactly what will be sent ({count} {count:transaction|transactions})',
     sent: 'As written for the ledger ({count} {count:transaction|transactions})', approve: 'Approve', reject: 'Reject', why: 'Reason for rejecting',
     withdraw: 'Withdraw', compare: 'Compare', 'compare.title': 'Compare the number on the papers', 'compare.yes': '✓ It is {id}…',
@@ -204,6 +210,6 @@ export const en = {
     what: 'Item', own: 'Waits for somebody else', others: 'Waits for the province', inbox: '{count} {count:item waits|items wait} for your approval',
     'inbox.none': 'Nothing waits for your approval', 'inbox.more': 'Clearing, deaths and corrections need a second person. The oldest comes first.',
     mine: '{count} of your items {count:is|are} still open', 'mine.closed': 'None of your items is open', 'mine.none': 'You have sent nothing yet',
-    'mine.more': 'These are your latest items. If your work was interrupted and is not listed, it was not sent.',
+    'mine.more': 'These are your latest items. If your work was interrupted and is not listed, it was not sent, unless the store was lost or restored.',
   },
 };

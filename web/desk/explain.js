@@ -3,6 +3,8 @@ import { h } from '../dom.js';
 import { facts } from '../parts.js';
 import { t } from '../words.js';
 import { counterVerbs } from './counter-words.js';
+import { generalVerb } from './general-words.js';
+import { measureVerbs } from './measure-words.js';
 import { clearingVerbs } from './month-item.js';
 import { verbOf } from './steps.js';
 
@@ -29,10 +31,10 @@ import { verbOf } from './steps.js';
  */
 
 /** @type {Record<string, Verb>} */
-const verbs = { ...counterVerbs, ...clearingVerbs };
+const verbs = { ...counterVerbs, ...clearingVerbs, ...measureVerbs };
 
 /** @param {Item} item */
-const wordsOf = item => verbs[verbOf(item.steps[0])];
+const wordsOf = item => verbs[verbOf(item.steps[0])] || generalVerb;
 
 /** @param {Item} item */
 export const titleOf = item => wordsOf(item).title?.(item) || t(`verb.${verbOf(item.steps[0])}`);

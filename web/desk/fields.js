@@ -10,7 +10,10 @@ import { fen, t } from '../words.js';
  * @property {() => any} read Returns its value. It may wait, and fails with a `Mistake`.
  * @property {() => void} [arrange] Shows or hides its parts, at first and after each change.
  */
-/** @typedef {{name: string, label: string, hint?: string, value?: string, isOptional?: boolean}} Naming */
+/**
+ * `mayBeEmpty` is like `isOptional`, but the label does not say so.
+ * @typedef {{name: string, label: string, hint?: string, value?: string, isOptional?: boolean, mayBeEmpty?: boolean}} Naming
+ */
 /** @typedef {{value: string, label: any, hint?: any}} Option */
 
 /** What is wrong with a field, or with the whole form if the field is empty. */
@@ -57,7 +60,7 @@ export function textField(naming) {
     h('input', { ...ties, value, autocomplete: 'off', spellcheck: 'false', 'aria-required': String(!isOptional), ...naming.attributes }));
   return { name, element, read() {
     const text = /** @type {HTMLInputElement} */ (element.querySelector('input')).value.trim();
-    if (!text && !isOptional) throw new Mistake(name, t('form.empty', { label }));
+    if (!text && !isOptional && !naming.mayBeEmpty) throw new Mistake(name, t('form.empty', { label }));
     return text ? parse(text) : undefined;
   } };
 }
@@ -71,14 +74,18 @@ export const amountField = naming => textField({ ...naming, attributes: { inputm
   return amount;
 } });
 
-/** @param {Naming} naming A day: `2026-10-03`, `20261003` or `2026年10月3日`. */
-export const dayField = naming => textField({ hint: t('form.day.hint'), ...naming, attributes: { class: 'short' }, parse(text) {
+/** @type {(field: string, text: string) => string} Reads a day: `2026-10-03`, `20261003` or `2026年10月3日`. */
+export function dayOf(field, text) {
   const given = plain(text).replace(/ /g, '');
   const [, year, month = '', date = ''] = /^(\d{4})(\d\d)(\d\d)$/.exec(given) || /^(\d{4})[年/.-](\d\d?)[月/.-](\d\d?)日?$/.exec(given) || [];
   const day = `${year}-${month.padStart(2, '0')}-${date.padStart(2, '0')}`;
-  if (!(new Date(day).toJSON() || '').startsWith(day)) throw new Mistake(naming.name, t('form.day'));
+  if (!(new Date(day).toJSON() || '').startsWith(day)) throw new Mistake(field, t('form.day'));
   return day;
-} });
+}
+
+/** @param {Naming} naming */
+export const dayField = naming =>
+  textField({ hint: t('form.day.hint'), ...naming, attributes: { class: 'short' }, parse: text => dayOf(naming.name, text) });
 
 /** The case number of a correction or a dispute, under the name `file`. The desk checks its form. */
 export const fileField = () =>
@@ -99,7 +106,7 @@ export function selectField(naming) {
     options.map(option => h('option', { value: option.value, selected: option.value === value }, option.label))));
   return { name, element, read() {
     const chosen = /** @type {HTMLSelectElement} */ (element.querySelector('select')).value;
-    if (!chosen) throw new Mistake(name, t('form.unchosen', { label }));
+    if (!chosen && !naming.mayBeEmpty) throw new Mistake(name, t('form.unchosen', { label }));
     return chosen;
   } };
 }

@@ -4,7 +4,7 @@ import { answer, facts, section } from '../parts.js';
 import { Problem } from '../server.js';
 import { t } from '../words.js';
 import { itemOf, me, worksAs } from './api.js';
-import { cardField } from './card.js';
+import { cardField, withOwner } from './card.js';
 import { explain, preview, titleOf } from './explain.js';
 import { Mistake, noteField } from './fields.js';
 import { mistakeOf, plainForm } from './form.js';
@@ -151,6 +151,6 @@ export async function itemPage([id = ''], frame) {
   const refusal = refusedOrders.has(id) && mistakeOf(refusedOrders.get(id));
   refusedOrders.delete(id);
   if (isUnsent(item) || item.state === 'unknown' || item.state === 'done' && words.isPending) watch(item, words, frame);
-  return h('div.item', { 'data-stage': item.state }, headline(item, words),
+  return h('div.item', { 'data-stage': item.state }, withOwner(headline(item, words), words.persons?.[0]),
     refusal && h('p.error.foot', { role: 'alert' }, refusal.message, ' ', refusal.link), body(item, words));
 }

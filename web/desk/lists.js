@@ -2,7 +2,7 @@
 import { h } from '../dom.js';
 import { answer, badge } from '../parts.js';
 import { minute, t } from '../words.js';
-import { itemsOf, me } from './api.js';
+import { itemsOf, me, worksAs } from './api.js';
 import { subjectOf, titleOf } from './explain.js';
 import { clerkName, officeName } from './names.js';
 
@@ -15,7 +15,7 @@ const SIGNS = { done: 'paid', waiting: 'due', unknown: 'trouble', refused: 'faul
 
 /** @param {Item} item */
 function stateOf({ state, maker, may }) {
-  const isBarred = state === 'waiting' && !may.includes('approve') && !may.includes('withdraw');
+  const isBarred = state === 'waiting' && worksAs('approver') && !may.includes('approve') && !may.includes('withdraw');
   const key = isBarred ? 'list.others' : state === 'waiting' && maker.login === me.login ? 'list.own' : `stage.${state}`;
   return badge(SIGNS[state] || 'none', t(key));
 }
@@ -24,7 +24,8 @@ function stateOf({ state, maker, may }) {
 export function itemTable(items, hasMaker) {
   /** @param {Item} item */
   const row = item => h('tr', h('td', h('a', { href: `#/item/${item.id}` }, titleOf(item)), h('p.muted', subjectOf(item))),
-    hasMaker && h('td', clerkName(item.maker), h('p.muted', officeName(item.office))),
+    hasMaker && h('td', clerkName(item.maker), h('p.muted', officeName(item.office)),
+      item.checker && h('p.muted', `${t('slip.checker')} ${clerkName(item.checker)}`)),
     h('td', minute(item.made_at)), h('td', stateOf(item)));
   const heads = ['list.what', hasMaker && 'slip.maker', 'slip.made', 'state'];
   return items.length > 0 && h('table.items', h('thead', h('tr', heads.map(key => key && h('th', t(key))))), h('tbody', items.map(row)));

@@ -6,8 +6,9 @@ import { meet } from '../server.js';
 import { catalogues, t } from '../words.js';
 import { askWho, me, worksAs } from './api.js';
 import { counterPage, findCard } from './counter.js';
-import { officeName } from './names.js';
+import { officeName, senderOf } from './names.js';
 import { troubleWords } from './refusals.js';
+import * as search from './search.js';
 
 /** @typedef {import('../frame.js').Page} Page */
 
@@ -26,26 +27,32 @@ const pages = {
   month: () => import('./month.js').then(found => withLedger(found.monthPage)),
   inbox: () => import('./lists.js').then(found => found.inboxPage),
   mine: () => import('./lists.js').then(found => found.minePage),
+  office: () => import('./office.js').then(found => found.officePage),
+  risks: () => import('./risks.js').then(found => withLedger(found.risksPage)),
+  other: () => import('./other.js').then(found => withLedger(found.otherPage)),
   item: () => import('./item.js').then(found => found.itemPage),
   person: () => import('./person.js').then(found => withLedger(found.deskPersonPage)),
-  payment: () => import('../payment.js').then(found => withLedger(found.paymentPage)),
+  payment: () => import('./measures.js').then(found => withLedger(found.deskPaymentPage)),
   months: () => import('../months.js').then(found => withLedger(found.monthsPage)),
   flow: () => import('../flow.js').then(found => withLedger(found.flowPage)),
 };
-const tabs = ['counter', 'month', 'inbox', 'mine', 'payment', 'months', 'flow'];
+const tabs = ['counter', 'month', 'inbox', 'mine', 'other', 'office', 'risks', 'payment', 'months', 'flow'];
 
 /** A city sees no sums between provinces. */
 const isWide = () => !/^\d{6}$/.test(me.office);
 /** @type {Record<string, () => boolean>} */
 const rights = {
-  month: () => worksAs('finance', 'approver', 'viewer'), inbox: () => worksAs('approver'), mine: () => worksAs('counter', 'finance'),
-  months: () => isWide() || worksAs('finance', 'approver', 'viewer'), flow: isWide,
+  month: () => worksAs('finance', 'approver', 'viewer', 'auditor'), inbox: () => worksAs('approver'), mine: () => worksAs('counter', 'finance'),
+  months: () => isWide() || worksAs('finance', 'approver', 'viewer', 'auditor'), flow: isWide,
+  other: () => worksAs('counter', 'finance', 'approver'), office: () => worksAs('finance', 'approver', 'auditor'),
+  risks: () => worksAs('approver', 'auditor'),
 };
 /** @param {string} name */
 const isOpen = name => !!me.login && (rights[name]?.() ?? true);
 
 /** Each role begins at its own work. */
-const home = () => worksAs('counter') ? 'counter' : worksAs('finance') ? 'month' : worksAs('approver') ? 'inbox' : 'counter';
+const home = () => worksAs('counter') ? 'counter' : worksAs('finance') ? 'month' : worksAs('approver') ? 'inbox'
+  : worksAs('auditor') ? 'office' : 'counter';
 
 const name = h('b'), post = h('span'), count = h('span.count');
 
@@ -79,6 +86,8 @@ function shown(main, isNew) {
   refreshWho();
   const headline = main.querySelector('h1');
   headline?.setAttribute('tabindex', '-1');
+  const whose = headline?.querySelector('.whose');
+  if (whose) document.title = `${whose.textContent} · ${document.title}`;
   if (!isNew && document.activeElement !== document.body) return;
   if (isNew) scrollTo(0, 0);
   /** @type {?HTMLElement} */ (main.querySelector('[data-focus]') || headline)?.focus({ preventScroll: !isNew });
@@ -95,8 +104,8 @@ addEventListener('click', event => {
   const tab = /** @type {Element} */ (event.target).closest('.tabs a');
   if (tab?.getAttribute('href') === location.hash) dispatchEvent(new HashChangeEvent('hashchange'));
 });
-catalogues.push('./desk/', './desk/month-');
-Object.assign(site, { hasCommands: false, findCard });
+catalogues.push('./desk/', './desk/month-', './desk/office-');
+Object.assign(site, { hasCommands: false, findCard, senderOf });
 setInterval(() => me.login && !document.hidden && refreshWho(), COUNT_MS);
 start({ pages, tabs, isOpen, home, trouble, shown, status: () => h('span.who', name, post),
-  meet: () => (me.login ? Promise.resolve() : askWho()).then(showWho) });
+  reader: async () => search, meet: () => (me.login ? Promise.resolve() : askWho()).then(showWho) });

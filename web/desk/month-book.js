@@ -1,10 +1,10 @@
 // The lines of an office in a closed month, and what can be done with each.
 import { isConfirmed, linesOf } from '../lines.js';
-import { itemsOf, me, worksAs } from './api.js';
-import { fieldsOf } from './steps.js';
+import { itemsOf, me, searchItems, worksAs } from './api.js';
+import { fieldsOf, verbOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
-/** @typedef {import('../lines.js').AreaLine & {item?: Item}} Line `item` is the open item that has this line. */
+/** @typedef {import('../lines.js').AreaLine & {item?: Item, paidBy?: Item[]}} Line `item` is the open item that has this line. */
 /** @typedef {{month: string, lines: Line[], items: Item[]}} Book */
 /** @typedef {'confirm'|'dispute'|'pay'|'recall'|'withdraw'|'accept'} Action */
 
@@ -20,11 +20,22 @@ export const mayPrepare = () => worksAs('finance') && (isProvince() || me.office
 /** @type {(month: string) => Promise<Item[]>} The items about a month that wait, or whose outcome is unknown. */
 export const openItems = month => itemsOf(`list=open&month=${month}`);
 
+/** @type {(line: import('./api.js').Message) => string} */
+const keyOf = ({ payer, payee }) => `${payer} ${payee}`;
+
+/** @type {(book: Book) => Promise<Book>} Adds the items that have paid each line. */
+export async function withPayments(book) {
+  const lines = new Map(book.lines.map(line => [keyOf(line), { ...line, paidBy: /** @type {Item[]} */ ([]) }]));
+  for (const item of (await searchItems({ term: `paid ${book.month}` })).items) {
+    const paid = item.steps.filter(step => verbOf(step) === 'pay_clearing' && step.result?.outcome === 'OUTCOME_DONE');
+    paid.forEach(step => lines.get(keyOf(fieldsOf(step)))?.paidBy.push(item));
+  }
+  return { ...book, lines: [...lines.values()] };
+}
+
 /** @type {(month: string) => Promise<Book>} */
 export async function bookOf(month) {
   const [lines, items] = await Promise.all([linesOf(month, me.office), isProvince() ? openItems(month) : []]);
-  /** @type {(line: import('./api.js').Message) => string} */
-  const keyOf = ({ payer, payee }) => `${payer} ${payee}`;
   const itemByLine = new Map();
   for (const item of items) item.steps.forEach(step => itemByLine.set(keyOf(fieldsOf(step)), item));
   return { month, items, lines: lines.map(line => ({ ...line, item: itemByLine.get(keyOf(line)) })) };

@@ -79,6 +79,7 @@ export const en = {
     failed: 'Nothing was downloaded. {cause}',
   },
   ask: {
+    transfers: "Give the bank's reference of each transfer. A province without one is left out.",
     paid: 'Amount paid, in yuan', 'paid.hint': 'For a part payment, enter what was paid. It goes to the prepayment fund first.',
     'paid.most': 'At most the outstanding {amount} yuan can be paid.',
     recalled: 'Amount to recall, in yuan', 'recalled.hint': 'All that was paid, or a part of it.',

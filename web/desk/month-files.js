@@ -16,12 +16,19 @@ const SAVING_MS = 60_000;
  */
 async function fetchFile(path) {
   const silent = () => Promise.reject(new Problem(0));
-  const response = await fetch(path, { cache: 'no-store' }).catch(silent);
-  if (!response.ok) throw new Problem(response.status, (await response.json().catch(() => ({}))).error);
+  const response = await fetch(path, { cache: 'no-store', redirect: 'manual' }).catch(silent);
+  if (!response.ok) throw new Problem(response.status || 401, (await response.json().catch(() => ({}))).error);
   const [, name] = /filename="(.+?)"/.exec(response.headers.get('content-disposition') || '') || [];
   // A sign-on proxy answers with its own page when the session has ended.
   if (!name) throw new Problem(401);
   return { name, content: await response.blob().catch(silent) };
+}
+
+/** @type {(name: string, content: Blob) => void} */
+export function saveFile(name, content) {
+  const href = URL.createObjectURL(content);
+  h('a', { href, download: name }).dispatchEvent(new MouseEvent('click'));
+  setTimeout(() => URL.revokeObjectURL(href), SAVING_MS);
 }
 
 /** @param {string} month The buttons for the files of a closed month. */
@@ -38,9 +45,7 @@ export function downloads(month) {
     say('busy', t('download.busy'));
     try {
       const { name, content } = await fetchFile(`/desk/statements/${month}/${file}`);
-      const href = URL.createObjectURL(content);
-      h('a', { href, download: name }).dispatchEvent(new MouseEvent('click'));
-      setTimeout(() => URL.revokeObjectURL(href), SAVING_MS);
+      saveFile(name, content);
       say('saved', t('download.saved', { name }));
     } catch (problem) {
       if (!(problem instanceof Problem)) throw problem;

@@ -86,6 +86,26 @@ function omissions(action, all, covered, batch) {
     .map(([cause, number]) => t(`omitted.${cause}`, { count: count(number) }));
 }
 
+/**
+ * Each province is paid by a transfer of its own. Those without a reference are left out.
+ * @type {(lines: Line[], pay: (lines: Line[], typed: Values) => object[]) => Partial<import('./work.js').Work>}
+ */
+function transfers(lines, pay) {
+  const groups = byProvince(lines, me.office).map(group => ({ ...group, name: `reference-${group.province}` }));
+  /** @param {Values} typed */
+  function paid(typed) {
+    const found = groups.filter(({ name }) => typed[name]);
+    if (!found.length) throw new Mistake(groups[0].name, t('form.empty', { label: t('ask.reference') }));
+    return found;
+  }
+  return {
+    fields: [h('p.muted', t('ask.transfers')), ...groups.map(group => noteField({ name: group.name, hint: '', isOptional: false, mayBeEmpty: true,
+      label: `${groupName(group)} ${t('entry.amount', { amount: yuan(totalOf(group.lines).outstanding) })}` }))],
+    transactions: typed => pay(paid(typed).flatMap(group => group.lines), typed),
+    references: typed => Object.fromEntries(paid(typed).map(({ province, name }) => [province, typed[name]])),
+  };
+}
+
 /** @type {(line: Line) => string} */
 const lineWords = ({ amount, paid, outstanding }) =>
   t('month.line', { amount: yuan(amount), paid: yuan(paid), outstanding: yuan(outstanding) });
@@ -113,7 +133,7 @@ export function actionPage({ month, lines }, action, payer, payee) {
   const all = between(lines, payer, payee);
   const single = payer.length === 6 && payee.length === 6 ? all[0] : undefined;
   const [group] = byProvince(all, me.office);
-  const subject = single ? lineName(single) : payer === ALL || !group ? t('group.all') : groupName(group);
+  const subject = single ? lineName(single) : payee === ALL || !group ? t('group.all') : groupName(group);
   const back = single ? monthLink(month, 'lines', payer.slice(0, 2), payee.slice(0, 2)) : monthLink(month);
   const takesMany = action === 'confirm' || action === 'pay';
   const covered = single ? all.filter(line => allows(action, line)) : takesMany ? coveredBy(action, all) : [];
@@ -121,14 +141,16 @@ export function actionPage({ month, lines }, action, payer, payee) {
 
   const batch = firstBatch(covered);
   const { verb, fields, values } = PLANS[action](single);
+  /** @type {(some: Line[], typed: Values) => object[]} */
+  const transactions = (some, typed) => some.map(line => ({ [verb]: { month, payer: line.payer, payee: line.payee, ...values(line, typed) } }));
   const intro = single ? [lineWords(single)] : omissions(action, all, covered, batch);
   if (!single && action === 'pay') intro.unshift(t('ask.whole', { count: count(batch.length), amount: yuan(totalOf(batch).outstanding) }));
   const disputed = batch.filter(line => line.disputes.length > 0).length;
   if (!single && disputed) intro.push(t('ask.disputed', { count: count(disputed) }));
   return formPage(month, subject, back, focusedForm({
     key: action, title: t(`act.${action}`), intro: intro.join(t('reader.gap')) || undefined, fields, fieldOf: FIELD_OF,
-    close: () => go(back),
-    transactions: typed => batch.map(line => ({ [verb]: { month, payer: line.payer, payee: line.payee, ...values(line, typed) } })),
+    close: () => go(back), transactions: typed => transactions(batch, typed),
+    ...action === 'pay' && payee === ALL && transfers(batch, transactions),
   }));
 }
 

@@ -132,7 +132,7 @@ async function explainClearing(item) {
   });
   const back = { href: monthLink(month), label: t('month.onward') };
   return {
-    will: parts.flatMap(({ action, entries }) => sentencesOf(action, entries)),
+    will: parts.flatMap(({ action, entries }) => sentencesOf(action, entries.filter(entry => !entry.refusal))),
     facts: [[t('entry.month'), monthWords(month)], ...await lineFacts(item)],
     details: h('div.entries', tables),
     headline: parts.every(({ action }) => action === 'recall') ? t('entry.asked') : undefined,

@@ -39,9 +39,8 @@ const KINDS = {
 function nextStep(month, kind, lines) {
   const groups = byProvince(lines, me.office);
   if (mayPrepare() && kind === 'confirm') return { href: monthLink(month, kind, ALL, ALL), label: t('go.confirm') };
-  // Each province is paid by a transfer of its own, with a reference of its own.
   if (mayPrepare() && kind === 'pay') {
-    const href = groups.length === 1 ? monthLink(month, kind, ...partiesOf(groups[0])) : monthLink(month, 'due');
+    const href = groups.length === 1 ? monthLink(month, kind, ...partiesOf(groups[0])) : monthLink(month, kind, me.office, ALL);
     return { href, label: t('act.pay') };
   }
   const isOurs = mayPrepare() && (kind === 'accept' || kind === 'disputed');
@@ -61,7 +60,7 @@ export function officeTasks({ month, lines, items }) {
 
 /** @param {Book} book Its files, and its figures by province. */
 export const officeMonth = book => [
-  worksAs('finance', 'approver') && downloads(book.month),
+  worksAs('finance', 'approver', 'auditor') && downloads(book.month),
   book.lines.length ? provinceTables(book) : h('p', t('pair.none')),
   book.lines.length > 0 && h('p.muted', t(isProvince() ? 'month.legend' : 'month.legend.city')),
 ];

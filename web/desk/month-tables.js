@@ -129,6 +129,8 @@ function lineState(line) {
   return [
     stageBadge(stageOf(line)),
     line.payerConfirmed !== line.payeeConfirmed && stageOf(line) !== 'theirs' && h('p.muted', t(`month.confirmed.${side}`)),
+    line.paidBy?.map(({ id, references, note }) =>
+      h('p.links', h('a', { href: `#/item/${id}`, title: t('ask.reference') }, references[line.payee.slice(0, 2)] || note || t('form.other')))),
     line.item && h('p.links', h('a', { href: `#/item/${line.item.id}` }, t(`month.item.${line.item.state}`))),
   ];
 }

@@ -65,6 +65,7 @@ export const zh = {
     saved: '已下载 {name}', failed: '下载未成功。{cause}',
   },
   ask: {
+    transfers: '请填写每笔转账的银行流水号。未填写的省份本次不办理。',
     paid: '本次付款金额（元）', 'paid.hint': '部分付款请改为实付金额。款项先归还预付金，其余付给收方。', 'paid.most': '不得超过未付金额 {amount} 元。',
     recalled: '撤回金额（元）', 'recalled.hint': '可撤回全部或部分已付金额。', 'recalled.most': '不得超过已付金额 {amount} 元。',
     reference: '银行流水号', 'reference.hint': '作为业务单的备注保存在经办台，不写入账本。', reason: '异议原因',

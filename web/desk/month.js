@@ -5,7 +5,7 @@ import { answer } from '../parts.js';
 import { Problem } from '../server.js';
 import { t } from '../words.js';
 import { me } from './api.js';
-import { ACTIONS, ALL, bookOf, isProvince, mayPrepare } from './month-book.js';
+import { ACTIONS, ALL, bookOf, isProvince, mayPrepare, withPayments } from './month-book.js';
 import { calendarOf, monthChoice, monthLink, monthWords } from './month-calendar.js';
 import { actionPage, closePage } from './month-forms.js';
 import { closingTasks, nationMonth, nationTasks, standingsOf } from './month-nation.js';
@@ -65,7 +65,7 @@ async function overview(calendar, month, frame) {
 
 /** @type {(month: string, address: string[]) => Promise<?Element>} A page below a closed month of a province or a city. */
 async function pageBelow(month, [name, first = ALL, second = ALL]) {
-  if (name === 'lines') return linesPage(await bookOf(month), first, second);
+  if (name === 'lines') return linesPage(await withPayments(await bookOf(month)), first, second);
   if (name === 'task') return taskPage(await bookOf(month), first);
   const action = ACTIONS.find(known => known === name);
   if (!action) return null;

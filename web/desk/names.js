@@ -1,6 +1,8 @@
 // The names of offices and of clerks.
 import { area } from '../areas.js';
+import { h, put } from '../dom.js';
 import { placeOf } from '../provinces.js';
+import { get } from '../server.js';
 import { nameOf, t } from '../words.js';
 
 /** @param {string} office An area, a province or `national`. */
@@ -11,3 +13,17 @@ export function officeName(office) {
 
 /** @param {import('./api.js').Clerk} clerk */
 export const clerkName = ({ login, name }) => name ? t('desk.clerk', { name, login }) : login;
+
+/** @param {string} name A name of the ledger, such as `staff/320500/li.na`. */
+export function staffName(name) {
+  const [kind, office, login] = name.split('/');
+  return kind === 'staff' ? `${officeName(office)} ${login}` : name;
+}
+
+/** @param {string} id A line that names the clerk and the approver of a decision, as soon as the ledger has said who they are. */
+export function senderOf(id) {
+  const line = h('p.muted');
+  get(`/v1/decisions/${id}`).then(({ decision: { sender: { name, staff, approver } } }) => put(line,
+    [`${t('slip.maker')} ${staff || staffName(name)}`, approver && `${t('slip.checker')} ${approver}`].filter(Boolean).join(t('comma'))), () => {});
+  return line;
+}

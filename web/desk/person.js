@@ -1,21 +1,23 @@
 // The console's page of a person, with the forms of the counter.
 import { h } from '../dom.js';
-import { answer } from '../parts.js';
+import { answer, section } from '../parts.js';
 import { personPage } from '../person.js';
 import { isPerson } from '../target.js';
 import { t } from '../words.js';
 import { itemsOf, me, worksAs } from './api.js';
 import { bindTask } from './bind.js';
-import { maskOf } from './card.js';
+import { maskOf, withOwner } from './card.js';
 import { counterPage } from './counter.js';
 import { correctionTasks } from './corrections.js';
 import { titleOf } from './explain.js';
 import { mistakeOf } from './form.js';
+import { measureLink } from './measures.js';
 import { clerkName, officeName } from './names.js';
+import { itemList } from './office.js';
 import { premiumTask } from './premium.js';
 import { relationTasks } from './relations.js';
 import { fieldsOf } from './steps.js';
-import { served } from './tasks.js';
+import { isOurs, served } from './tasks.js';
 import { focusForm, workForm } from './work.js';
 
 /** @typedef {import('./api.js').Item} Item */
@@ -108,12 +110,17 @@ export async function deskPersonPage([id, name, chosen], frame) {
     Object.assign(subject, { id: person.person, person });
     return work.element;
   };
-  const [page, waiting] = await Promise.all([personPage([id, name], frame, { ofPerson, ofRelation }),
-    worksAs('counter') ? itemsOf('list=inbox').catch(() => []) : []]);
+  const [page, waiting, items] = await Promise.all([personPage([id, name], frame, { ofPerson, ofRelation }),
+    worksAs('counter') ? itemsOf('list=inbox').catch(() => []) : [], itemList({ term: id }).catch(() => false)]);
   work.element.prepend(...waiting.filter(item => concerns(item, subject)).map(waitingNotice));
   served.person = subject.id;
   await work.offer(subject, name, chosen);
   if (!subject.person) return unknownPage(id, work.element);
-  if (maskOf(id)) page.querySelector('.whole')?.after(h('p.muted', t('stranger.card', { number: maskOf(id) })));
-  return page;
+  if (items) page.querySelector('.records')?.append(section(t('item.record'), items));
+  // Father and mother are told apart by the cards with which they were bound.
+  for (const link of page.querySelectorAll('a[href^="#/person/"][title]')) link.append(` ${maskOf(String(link.getAttribute('title')))}`);
+  if (me.office === 'national' || isOurs(subject.person.area)) {
+    page.querySelector('aside .facts')?.after(h('p', measureLink(subject.person.suspension ? 'lift_suspension' : 'suspend', subject.id)));
+  }
+  return withOwner(page, id);
 }

@@ -6,13 +6,13 @@ import { chosenIn, isInsured } from './tasks.js';
 
 /** @typedef {{premium: string, year: number, exactly?: string}} Offer */
 
-/** @param {import('./api.js').Message} person Returns the premiums of the next year and of this one. */
+/** @param {import('./api.js').Message} person Returns this year's premiums, and those of the next that have a tariff. */
 async function offersFor({ area, insurance }) {
   const present = Number(day(now()).slice(0, 4));
   const premiums = insurance === 'INSURANCE_RESIDENT' ? ['PREMIUM_RESIDENT', 'PREMIUM_CARE'] : ['PREMIUM_CARE'];
   const found = await Promise.all(premiums.flatMap(premium => [present + 1, present].map(async year => {
     const { current } = await get(`/v1/areas/${area}/tariffs/${premium}/${year}`);
-    const isOffered = current ? !current.not_offered : premium === 'PREMIUM_RESIDENT';
+    const isOffered = current ? !current.not_offered : premium === 'PREMIUM_RESIDENT' && year === present;
     return isOffered ? [/** @type {Offer} */ ({ premium, year, exactly: current?.exactly })] : [];
   })));
   return found.flat();

@@ -67,6 +67,10 @@ export const relationTasks = {
     applies: subject => isInsured(subject) && !subject.person?.wallet_active,
     work: ({ id }) => ({ fields: [], transactions: () => [{ activate_wallet: { person: id } }] }),
   },
+  close: {
+    applies: subject => isInsured(subject) && !!subject.person?.wallet_active, isRare: true,
+    work: ({ id }) => ({ fields: [], transactions: () => [{ deactivate_wallet: { person: id } }] }),
+  },
   recall: {
     applies: ({ person }) => isOurs(person?.account?.area), isRare: true, work: recall,
     fits: (one, subject) => givesQuota(one, subject) && fen(one.unused) > 0,

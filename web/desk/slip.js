@@ -1,7 +1,8 @@
 // The record of an item: who made and approved it, what is sent, and the slip to print.
 import { h } from '../dom.js';
 import { facts } from '../parts.js';
-import { second, t } from '../words.js';
+import { placeOf } from '../provinces.js';
+import { nameOf, second, t } from '../words.js';
 import { titleOf } from './explain.js';
 import { clerkName, officeName } from './names.js';
 import { verbOf } from './steps.js';
@@ -10,7 +11,7 @@ import { verbOf } from './steps.js';
 /** @typedef {import('./explain.js').Explanation} Explanation */
 
 /** @param {Item} item The ids of its decisions. Of many, only the first and the last are named. */
-function decisions({ steps }) {
+export function decisions({ steps }) {
   const ids = steps.flatMap(({ result }) => result && Number(result.index) ? [`${result.index}-${result.place || 0}`] : []);
   return ids.length > 3 ? t('slip.many', { first: ids[0], last: ids[ids.length - 1], count: ids.length }) : ids.join(t('list.comma'));
 }
@@ -23,6 +24,7 @@ export const record = item => facts([
   [t('slip.office'), officeName(item.office)], [t('slip.maker'), clerkName(item.maker)], [t('slip.made'), second(item.made_at)],
   item.note && [noteName(item), item.note], item.checker && [t('slip.checker'), clerkName(item.checker)],
   item.checked_at && [t('slip.checked'), second(item.checked_at)], item.checker_note && [t('item.why'), item.checker_note],
+  ...Object.entries(item.references).map(([province, text]) => [t('ask.reference'), `${nameOf(placeOf(province))} ${text}`]),
   decisions(item) && [t('slip.decision'), decisions(item)], [t('slip.item'), h('code', item.id)],
 ]);
 

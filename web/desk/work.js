@@ -17,6 +17,7 @@ import { reasonOf, refusalWords } from './refusals.js';
  * @property {string} [intro]
  * @property {import('./form.js').Form['fields']} fields
  * @property {(values: Values) => Message[] | Promise<Message[]>} transactions The value `note` becomes the item's note.
+ * @property {(values: Values) => Record<string, string>} [references] The bank's, by the payees' provinces.
  * @property {Record<string, string>} [fieldOf] The field that a refusal concerns, by its reason.
  * @property {(forecast: Message, values: Values) => Mistake|undefined} [refused] For refusals that need more than that.
  * @property {import('./form.js').Form['changed']} [changed]
@@ -25,7 +26,7 @@ import { reasonOf, refusalWords } from './refusals.js';
 
 /** @type {(work: Work, values: Values) => Promise<import('./api.js').Item>} Fails if the ledger would refuse. */
 async function check(work, values) {
-  const item = await draft({ transactions: await work.transactions(values), note: values.note });
+  const item = await draft({ transactions: await work.transactions(values), note: values.note, references: work.references?.(values) });
   if (item.may.includes('send')) return item;
   const forecast = item.steps.map(step => step.forecast).find(one => one && one.outcome !== 'OUTCOME_DONE') || {};
   throw work.refused?.(forecast, values) || new Mistake(work.fieldOf?.[reasonOf(forecast)] || '', refusalWords(forecast));

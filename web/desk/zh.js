@@ -3,7 +3,7 @@ export const zh = {
   // The frame of the page.
   brand: '共济经办台', home: '共济经办台，首页',
   page: { counter: '窗口', month: '月结', inbox: '待复核', mine: '我的业务', item: '业务单', person: '参保人' },
-  search: { '': '身份证号、结算号', examples: '例如：身份证号码、47311206-2、单据号、486.20 元' },
+  search: { '': '证件号、业务单号', examples: '请输入证件号码、业务单号或结算号。按单据号或金额查找，请用“结算查询”' },
   waiting: '正在办理，请稍候',
   silent: { first: '无法连接经办台' },
   denied: { '401': '尚未登录，或登录已过期', '403': '当前岗位无权查看此页面' },
@@ -13,7 +13,7 @@ export const zh = {
   },
   overview: { identity: '也可输入身份证号码，按回车键查询参保人。' },
   desk: { nation: '国家', province: '{name}省级', clerk: '{name}（{login}）', failed: '系统未能处理，请稍后重试；如仍不成功，请联系系统管理员' },
-  job: { viewer: '查询', counter: '窗口经办', finance: '财务', approver: '复核' },
+  job: { viewer: '查询', counter: '窗口经办', finance: '财务', approver: '复核', auditor: '审计' },
   trouble: {
     signin: '请通过本单位的统一登录入口登录，或插入个人数字证书后重新打开浏览器。', reload: '重新加载',
     unknown: '该账号尚未开通经办台', 'unknown.more': '请联系本单位系统管理员，登记所属统筹区和岗位。', ledger: '账本暂时无法应答',
@@ -46,7 +46,7 @@ export const zh = {
   // 窗口
   counter: {
     title: '查询参保人', more: '请输入或读取证件号码，按回车键。', find: '查询',
-    private: '证件号码仅用于在经办台换算参保人编号，不写入账本，也不保存。',
+    private: '证件号码仅用于在经办台换算参保人编号，不写入账本。业务单只保存其首尾几位。',
   },
   card: {
     number: '证件号码', type: '证件类型', code: '证件类型代码', 'code.hint': '与医保信息平台登记的代码一致。',
@@ -62,7 +62,7 @@ export const zh = {
   },
   task: {
     '': '办理业务', bind: '绑定亲属', accept: '接受申请', decline: '拒绝或撤回申请', offer: '确认额度', quota: '设置额度',
-    release: '解除共济', wallet: '开通钱包', premium: '缴纳保费', recall: '收回误设额度', death: '登记死亡', date: '更正死亡日期',
+    release: '解除共济', wallet: '开通钱包', close: '注销钱包', premium: '缴纳保费', recall: '收回误设额度', death: '登记死亡', date: '更正死亡日期',
     revoke: '撤销死亡登记', correct: '更正证件号码',
     waiting: '{maker}已提交“{what}”，待复核，尚未生效。',
     'recall.intro': '仅用于更正录入错误。未使用的额度退回共济人，共济关系保留。', 'revoke.intro': '仅用于参保人被误登记死亡的情形。',
@@ -74,7 +74,7 @@ export const zh = {
   },
   bind: {
     direction: '共济方向', gives: '本人共济给亲属', gets: '亲属共济给本人', card: '亲属的证件号码', kinship: '该亲属是本人的',
-    area: '参保地', 'area.hint': '可直接键入六位医保区划代码。', 'self.insured': '本人的参保信息', 'relative.insured': '亲属的参保信息',
+    area: '参保地', 'area.hint': '请填写六位医保区划代码，也可输入地名后选择。', 'self.insured': '本人的参保信息', 'relative.insured': '亲属的参保信息',
     'self.unknown': '账本尚未登记本人。请按全国医保信息平台的记录填写险种和参保地。',
     'relative.unknown': '账本尚未登记该亲属。请核对证件号码，再按全国医保信息平台的记录填写险种和参保地。',
   },
@@ -96,7 +96,7 @@ export const zh = {
     propose_relation: '绑定亲属', enrol_and_propose: '绑定亲属', accept_relation: '接受共济申请', decline_relation: '拒绝或撤回共济申请',
     accept_offer: '确认额度', activate_wallet: '开通医保钱包', set_quota: '设置额度', release_relation: '解除共济关系',
     pay_premium: '缴纳保费', recall_import: '收回误设额度', register_death: '登记死亡', date_death: '更正死亡日期',
-    revoke_death: '撤销死亡登记', replace_id: '变更证件号码', free_id: '更正错误号码', undo_join: '撤销参保人合并',
+    deactivate_wallet: '注销医保钱包', revoke_death: '撤销死亡登记', replace_id: '变更证件号码', free_id: '更正错误号码', undo_join: '撤销参保人合并',
   },
   fact: {
     person: '参保人', donor: '共济人', beneficiary: '被共济人', kinship: '亲属关系', 'kinship.is': '被共济人是共济人的{kin}',
@@ -117,6 +117,7 @@ export const zh = {
     release: '共济关系立即解除，被共济人不能再使用该关系支付。', return: '未使用的额度 {amount} 元退回共济人。',
     'return.later': '未使用的额度 {amount} 元于 {day} 退回共济人。', 'return.none': '没有需要退回的额度。',
     recall: '收回未使用的额度 {amount} 元，退回共济人。共济关系保留。', wallet: '开通医保钱包。此后本人可用个人账户和亲属的额度支付。',
+    retained: '其中退费 {amount} 元仍可能被冲正，冻结至 {time} 后方可使用。', close: '注销医保钱包。重新开通前，不能用钱包支付。',
     premium: '缴纳 {name} {amount} 元。', cash: '须向参保人收取现金 {amount} 元。', 'cash.none': '无需收取现金。',
     death: '登记该参保人死亡。其个人账户（如有）同时冻结。', 'death.relations': '同时解除 {count} 个共济关系；即使撤销死亡登记，也不会恢复。',
     'death.many': '其全部共济关系将分批解除；即使撤销死亡登记，也不会恢复。', date: '更正已登记的死亡日期。',
@@ -131,7 +132,7 @@ export const zh = {
     enrol: '{party}已登记为{area}的{insurance}参保人，待参保地确认。', decline: '共济申请已结束', quota: '额度已增加 {amount} 元',
     offer: '已冻结 {amount} 元，待被共济人确认', release: '共济关系已解除', recall: '已收回额度 {amount} 元', wallet: '医保钱包已开通',
     premium: '保费已缴纳，无需现金', 'premium.cash': '缴费已办理，应收现金 {amount} 元', death: '死亡已登记', date: '死亡日期已更正',
-    revoke: '死亡登记已撤销', replace: '证件号码已更正', part: '合并已撤销',
+    close: '医保钱包已注销', revoke: '死亡登记已撤销', replace: '证件号码已更正', part: '合并已撤销',
   },
   applied: {
     OPEN: '已申请额度 {amount} 元，待本省账簿落实', 'OPEN.note': '落实前不能使用。{time} 前仍未落实的，申请失效。',
@@ -158,7 +159,8 @@ export const zh = {
     'outdated.age.more': '等待时间过长，本业务未办理。如仍需要，请重新办理。',
     'outdated.maker.more': '经办人已调离该岗位，本业务未办理。如仍需要，请由在岗人员重新办理。', lost: '{what}：结果无法自动核实',
     'lost.more': '经办台与账本的连接中断过久。请先查看有关记录，确认是否已经办理，并告知系统管理员。',
-    missing: '未找到该业务单', 'missing.more': '该业务单不存在、已过保存期限，或不属于本单位。', record: '经办记录', asked: '申请内容',
+    missing: '未找到该业务单', 'missing.more': '该业务单不存在、已过保存期限，或不属于本单位。如经办台的存储曾丢失或恢复，业务仍可能已经办理，请先查看有关记录。',
+    record: '经办记录', asked: '申请内容',
     exactly: '将发送至账本的原文（{count} 条）', sent: '业务原文（{count} 条）', approve: '复核通过', reject: '退回', why: '退回原因',
     withdraw: '撤回', compare: '比对', 'compare.title': '比对申请材料上的证件号码', 'compare.yes': '✓ 与 {id}… 一致',
     'compare.no': '该号码与本业务的参保人不一致。',
@@ -171,7 +173,7 @@ export const zh = {
   next: { counter: '下一位', inbox: '返回待复核', person: '查看参保人' },
   list: {
     what: '业务', own: '待他人复核', others: '待省级复核', inbox: '{count} 项业务待复核', 'inbox.none': '没有待您复核的业务',
-    'inbox.more': '清算、死亡登记和各项更正须双人复核，按提交先后排列。', mine: '{count} 项业务尚未办结', 'mine.closed': '没有在办的业务',
-    'mine.none': '尚无业务记录', 'mine.more': '本人最近提交的业务，可查看结果或补打回执。刚才中断的业务如未列出，即未提交。',
+    'inbox.more': '清算、大额共济、死亡登记和各项更正须双人复核，按提交先后排列。', mine: '{count} 项业务尚未办结', 'mine.closed': '没有在办的业务',
+    'mine.none': '尚无业务记录', 'mine.more': '本人最近提交的业务，可查看结果或补打回执。刚才中断的业务如未列出，即未提交；但存储曾丢失或恢复的，应先查看参保人的记录。',
   },
 };

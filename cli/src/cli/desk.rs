@@ -76,7 +76,7 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
         report_person_key(&key.fingerprint(), settings.person_key_file.as_deref(), settings.log.format);
     }
     let reloaded = desk.clone();
-    tokio::spawn(reload_at_signals(hang_up, move || reloaded.reload(|| source.read())));
+    tokio::spawn(reload_at_signals(hang_up, move || reloaded.reload(&source.config, || source.read())));
     ports.announce("desk", "")?;
 
     unless_interrupted(async {

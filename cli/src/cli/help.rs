@@ -25,7 +25,7 @@ fn groups() -> [(String, &'static str); 6] {
             tr!("For operators:"),
             "start config cert cluster status console upgrade backup restore reenter recover debug completion",
         ),
-        (tr!("For auditors:"), "audit ledger trail receipt head verify witnesses"),
+        (tr!("For auditors:"), "audit risks ledger trail receipt head verify witnesses"),
     ]
 }
 

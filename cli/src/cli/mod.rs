@@ -27,6 +27,7 @@ pub mod query;
 pub mod reconcile;
 pub mod reenter;
 pub mod restore;
+pub mod risks;
 pub mod send;
 mod service;
 pub mod start;
@@ -152,6 +153,8 @@ enum Command {
     Reconcile(reconcile::ReconcileArgs),
     /// Enters the payments and cancellations of hospitals again that a restore has lost
     Reenter(reenter::ReenterArgs),
+    /// Lists the families and payments of a month that look like abuse
+    Risks(risks::RisksArgs),
     /// Prints the official statistical report, from January to a month
     Statistics(statistics::StatisticsArgs),
     /// Prints the areas, openings, rules and terms of the scheme as transactions for `submit`
@@ -207,6 +210,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Statement(command) => block_on(statement::run(command)),
         Command::Reconcile(args) => block_on(reconcile::run(args)),
         Command::Reenter(args) => block_on(reenter::run(args)),
+        Command::Risks(args) => block_on(risks::run(args)),
         Command::Statistics(args) => block_on(statistics::run(args)),
         Command::Scheme(command) => scheme::run(command),
         Command::Bench(args) => block_on(bench::run(args)),

@@ -6,7 +6,6 @@
 mod answer;
 mod caller;
 mod flags;
-mod verbs;
 
 use super::{interrupted, submit};
 use crate::cli_error::{CliError, Exit};
@@ -19,6 +18,7 @@ use client::trust::Purpose;
 use client::{Caller, Error, Keyring, Outcome, Prepared, RequestId, v1};
 use flags::Call;
 use i18n::relayed::FIELD;
+use node::wire::verbs;
 use serde_json::Value;
 use std::time::Duration;
 use v1::Reason;

@@ -12,3 +12,4 @@ mod outages;
 mod process;
 mod releases;
 mod sign_in;
+mod supervision;

@@ -24,6 +24,7 @@ mod overview;
 mod person;
 mod program;
 mod restore;
+mod risks;
 mod send;
 #[path = "../../../node/tests/in_process/single_node.rs"]
 mod single_node;

@@ -1,7 +1,7 @@
 //! What a request must pass before it is answered: it comes from the desk's own page, from a member of staff, and in time.
 
 use crate::desk::{Desk, STATUS_CLASSES};
-use crate::error::{Error, Result};
+use crate::error::{Error, Forbidden, Result};
 use axum::Extension;
 use axum::body::to_bytes;
 use axum::extract::{FromRequest, Request, State};
@@ -66,8 +66,15 @@ pub async fn require_sign_in(
     let signed_in = desk.credentials().sign_in(&peer.chain, request.headers()).cloned();
     let mut response = match signed_in {
         Ok(clerk) => {
+            let login = clerk.login.clone();
             request.extensions_mut().insert(clerk);
-            next.run(request).await
+            let response = next.run(request).await;
+            if let Some(Forbidden(reason)) = response.extensions().get()
+                && desk.may_warn(format!("{login} {reason}"))
+            {
+                tracing::warn!(login, reason, "a forbidden request is refused");
+            }
+            response
         }
         Err(failure) => {
             let reason = failure.name();

@@ -14,8 +14,11 @@ use std::time::Duration;
 
 /// The deadline of a query with all its attempts.
 const DEADLINE: Duration = Duration::from_secs(10);
-/// The answers that never end.
-const STREAMS: [&str; 2] = ["/v1/watch", "/v1/feed"];
+/// The beginnings of the paths that pages ask for.
+const RECORDS: &str = "activity applications areas cases cluster decisions holds institutions months offers payments persons \
+    policy proofs provinces refunds relations server";
+/// The lists of a whole office below these, which no page needs.
+const BULK: [&str; 3] = ["accounts", "book-accounts", "risks"];
 
 /// No header of the browser goes to the node, so nobody can choose another name.
 pub async fn pass_on(
@@ -24,7 +27,9 @@ pub async fn pass_on(
     address: Uri,
 ) -> Result<Response> {
     let path = decode(address.path());
-    if STREAMS.contains(&path.trim_end_matches('/')) {
+    let parts: Vec<&str> = path.split('/').skip(2).collect();
+    let is_record = RECORDS.split_whitespace().any(|record| parts.first() == Some(&record));
+    if !is_record || parts.iter().any(|part| BULK.contains(part)) {
         return Err(Error::not_found());
     }
     identity_number::refuse_in(&path)?;

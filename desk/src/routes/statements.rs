@@ -16,7 +16,7 @@ pub async fn download(
     Extension(clerk): Extension<Clerk>,
     Path((month, file)): Path<(String, String)>,
 ) -> Result<Response> {
-    clerk.require_any(&[Role::Finance, Role::Approver])?;
+    clerk.require_any(&[Role::Finance, Role::Approver, Role::Auditor])?;
     let kind = Kind::of(&file).ok_or_else(Error::not_found)?;
     let month = wire::month_from_proto("month", &month).map_err(|_| Error::not_found())?;
     // The nation owes nothing, and has no statement.

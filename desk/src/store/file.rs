@@ -2,7 +2,7 @@
 
 use crate::item::{Item, ItemId, State};
 use client::trust::Office;
-use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
+use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
@@ -14,10 +14,12 @@ pub const FILE_NAME: &str = "items.redb";
 /// The format of the tables and their values.
 const FORMAT: u32 = 1;
 const CACHE_BYTES: usize = 32 << 20;
-/// The most items in the list of a maker.
+/// The most items in a list.
 const MAX_LISTED_ITEMS: usize = 50;
-/// The number of transactions after which that list ends early.
+/// The number of transactions after which a list ends early.
 const MAX_LISTED_STEPS: usize = 5_000;
+/// The number of transactions after which a search pauses, because nobody else can use the file meanwhile.
+const MAX_SEARCHED_STEPS: usize = 5_000;
 /// The most drafts, and the most other items, that one commit removes.
 const PURGE_BATCH: usize = 200;
 
@@ -29,6 +31,24 @@ const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
 const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");
 /// The items that are no drafts, by the login of their maker.
 const BY_MAKER: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_maker");
+/// The same, by their search terms. It is built at the first start with a file of 0.4.0.
+const BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_term");
+
+/// The items that were made in some time, and have a term if one is given.
+#[derive(Clone, Default)]
+pub struct Search {
+    pub term: Option<String>,
+    pub from: Option<SystemTime>,
+    pub until: Option<SystemTime>,
+    /// The `next` of the last page.
+    pub before: Option<ItemId>,
+}
+
+/// Some items, the newest first. More may follow even if it is empty.
+pub struct Page {
+    pub items: Vec<Item>,
+    pub next: Option<ItemId>,
+}
 
 pub type FileResult<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
@@ -62,6 +82,11 @@ impl ItemFile {
         transaction.open_table(DRAFTS)?;
         transaction.open_table(OPEN)?;
         transaction.open_table(BY_MAKER)?;
+        if transaction.open_table(BY_TERM)?.first()?.is_none() {
+            for entry in transaction.open_table(ITEMS)?.iter()? {
+                add_to_lists(&transaction, &serde_json::from_slice(entry?.1.value())?)?;
+            }
+        }
         Ok(transaction.commit()?)
     }
 
@@ -83,9 +108,7 @@ impl ItemFile {
                 index.remove(id)?;
             }
         }
-        if item.state != State::Draft {
-            transaction.open_table(BY_MAKER)?.insert((item.maker.login.as_str(), id), ())?;
-        }
+        add_to_lists(&transaction, item)?;
         Ok(transaction.commit()?)
     }
 
@@ -111,6 +134,32 @@ impl ItemFile {
         Ok(items)
     }
 
+    pub fn search(&self, search: &Search, is_wanted: impl Fn(&Item) -> bool) -> FileResult<Page> {
+        let end = search.before.map(|id| id.as_u128()).or(search.until.map(first_id_at)).unwrap_or(u128::MAX);
+        let start = search.from.map_or(0, first_id_at).min(end);
+        let snapshot = self.0.begin_read()?;
+        let by_term = snapshot.open_table(BY_TERM)?;
+        let all = snapshot.open_table(ITEMS)?;
+        let ids: Box<dyn Iterator<Item = FileResult<u128>>> = match search.term.as_deref() {
+            Some(term) => {
+                Box::new(by_term.range((term, start)..(term, end))?.rev().map(|entry| Ok(entry?.0.value().1)))
+            }
+            None => Box::new(all.range(start..end)?.rev().map(|entry| Ok(entry?.0.value()))),
+        };
+        let mut items = Vec::new();
+        let mut searched = 0;
+        for id in ids {
+            let id = Uuid::from_u128(id?);
+            let Some(item) = self.get(id)? else { continue };
+            searched += item.steps.len();
+            items.extend(Some(item).filter(|item| item.state != State::Draft && is_wanted(item)));
+            if items.len() == MAX_LISTED_ITEMS || searched >= MAX_SEARCHED_STEPS {
+                return Ok(Page { items, next: Some(id) });
+            }
+        }
+        Ok(Page { items, next: None })
+    }
+
     /// Removes some drafts and some finished items from before these times. Returns their number.
     pub fn purge(&self, drafts_before: SystemTime, finished_before: SystemTime) -> FileResult<usize> {
         let transaction = self.0.begin_write()?;
@@ -119,6 +168,7 @@ impl ItemFile {
             let mut items = transaction.open_table(ITEMS)?;
             let mut drafts = transaction.open_table(DRAFTS)?;
             let mut by_maker = transaction.open_table(BY_MAKER)?;
+            let mut by_term = transaction.open_table(BY_TERM)?;
             let open = transaction.open_table(OPEN)?;
             for entry in drafts.range(..first_id_at(drafts_before))?.take(PURGE_BATCH) {
                 old.push(entry?.0.value());
@@ -134,11 +184,26 @@ impl ItemFile {
                 let Some(json) = items.remove(id)? else { continue };
                 let item: Item = serde_json::from_slice(json.value())?;
                 by_maker.remove((item.maker.login.as_str(), *id))?;
+                for term in item.search_terms() {
+                    by_term.remove((term.as_str(), *id))?;
+                }
             }
         }
         transaction.commit()?;
         Ok(old.len())
     }
+}
+
+fn add_to_lists(transaction: &WriteTransaction, item: &Item) -> FileResult<()> {
+    if item.state != State::Draft {
+        let id = item.id.as_u128();
+        transaction.open_table(BY_MAKER)?.insert((item.maker.login.as_str(), id), ())?;
+        let mut by_term = transaction.open_table(BY_TERM)?;
+        for term in item.search_terms() {
+            by_term.insert((term.as_str(), id), ())?;
+        }
+    }
+    Ok(())
 }
 
 /// The lowest id of a moment. A UUIDv7 begins with 48 bits of milliseconds.

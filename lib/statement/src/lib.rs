@@ -33,6 +33,7 @@ pub mod details;
 pub mod diff;
 pub mod marks;
 pub mod read;
+pub mod risks;
 pub mod summary;
 
 mod forms;

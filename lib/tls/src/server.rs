@@ -56,6 +56,7 @@ impl ServerCertificate {
 }
 
 /// The authorities that issue one kind of client certificates, with their revocation lists.
+#[derive(Clone)]
 pub struct ClientAuthority {
     certificates: Vec<CertificateDer<'static>>,
     verifier: Arc<dyn ClientCertVerifier>,

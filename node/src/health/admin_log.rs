@@ -112,6 +112,15 @@ impl AdminLog {
         }
     }
 
+    /// Records a forbidden method or transaction type, once in ten minutes for each certificate.
+    pub fn record_forbidden(&self, who: &str, attempt: &str) {
+        let line =
+            self.looks.lock().count(clock::now().0 / looks::PERIOD_MS, who, LookKind::Forbidden, attempt);
+        if let Some(what) = line {
+            self.write_or_log_error(who, &what, "forbidden");
+        }
+    }
+
     /// Writes the accesses that were noted. The lines are synced with the next signature.
     pub fn write_accesses(&self) {
         let unwritten = std::mem::take(&mut *self.unwritten.lock());

@@ -155,6 +155,19 @@ impl LimitedRoutes {
         }
     }
 
+    /// A client may write anything into its path, so only the methods of the API are named. Commands and pages ask for the
+    /// status without knowing whether they may.
+    fn record_forbidden(&self, identity: Option<&Identity>, path: &str) {
+        let Some((log, identity)) = self.admin_log.as_ref().zip(identity) else { return };
+        let is_known = path.trim_start_matches('/').split_once('/').is_some_and(|(service, name)| {
+            let service = wire::json::POOL.get_service_by_name(service);
+            service.is_some_and(|service| service.methods().any(|method| method.name() == name))
+        });
+        if !path.ends_with("/Status") {
+            log.record_forbidden(&identity.with_serial(), if is_known { path } else { "an unknown method" });
+        }
+    }
+
     /// Begins the record of a call for the administration log, if it needs one.
     fn begin_admin_call(&self, identity: Option<&Identity>, origin: Origin, path: &str) -> Option<AdminCall> {
         let admin_log = self.admin_log.as_ref()?;
@@ -187,7 +200,13 @@ impl Service<http::Request<Body>> for LimitedRoutes {
         let identity = connection.map(|connection| connection.identity.clone().on_behalf_of(represented));
         let identity = match identity.transpose() {
             Ok(identity) => identity,
-            Err(refused) => return Box::pin(std::future::ready(Ok(refused.into_http()))),
+            Err(refused) => {
+                self.record_forbidden(
+                    connection.map(|connection| &connection.identity),
+                    request.uri().path(),
+                );
+                return Box::pin(std::future::ready(Ok(refused.into_http())));
+            }
         };
 
         let path = request.uri().path();
@@ -198,6 +217,8 @@ impl Service<http::Request<Body>> for LimitedRoutes {
             if let Some(admin_call) = &mut admin_call {
                 admin_call.outcome =
                     self.refusal_throttle.lock().record().map(|count| format!("refused {count} times"));
+            } else if refused.code() == tonic::Code::PermissionDenied {
+                self.record_forbidden(identity.as_ref(), path);
             }
             return Box::pin(std::future::ready(Ok(refused.into_http())));
         }

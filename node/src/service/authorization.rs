@@ -12,6 +12,7 @@ use ::ledger::state::{
     RefundNo, RelationNo, State,
 };
 use ::ledger::{Area, Caller, Institution, Person, Position, Province, Transaction};
+use heck::ToSnakeCase;
 use proto::status;
 use proto::v1::Reason;
 use tonic::{Request, Status};
@@ -218,7 +219,11 @@ pub(super) async fn authorize_transactions(
     refresh_register(shared, identity, transactions.iter().map(|transaction| &transaction.caller)).await?;
     // The state is only read if the register is needed.
     let may_send = |transaction: &Transaction| {
-        identity.may_send(transaction, || registered_area(shared, &transaction.caller))
+        let is_allowed = identity.may_send(transaction, || registered_area(shared, &transaction.caller));
+        if !is_allowed && let Some(log) = shared.admin_log.get() {
+            log.record_forbidden(&identity.with_serial(), &transaction.call.name().to_snake_case());
+        }
+        is_allowed
     };
     Ok(transactions.iter().map(may_send).collect())
 }

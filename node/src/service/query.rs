@@ -20,6 +20,7 @@ mod payments;
 mod reconcile;
 mod registers;
 mod relations;
+mod risks;
 mod spendable;
 
 use super::authorization::{Viewer, Visible};

@@ -11,6 +11,7 @@ mod donors;
 mod family;
 mod feed;
 mod fitness;
+mod forbidden;
 mod fuzz;
 mod http;
 mod http_fuzz;

@@ -51,6 +51,7 @@ mod movements;
 mod policy;
 mod records;
 mod text;
+pub mod verbs;
 
 #[cfg(test)]
 mod tests;
@@ -62,7 +63,9 @@ pub use feed::*;
 pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
-pub use text::{format_day, format_digest, format_fen, format_month, format_person, stamp_to_proto};
+pub use text::{
+    format_day, format_digest, format_fen, format_institution, format_month, format_person, stamp_to_proto,
+};
 
 use calls::call_from_proto;
 pub use calls::call_to_proto;
@@ -73,7 +76,7 @@ use ledger::{
 };
 use prost_types::Timestamp;
 use proto::v1::{self as pb, caller::Who};
-use text::{Problem, format_area, format_institution, format_province, format_request_id, format_uuid};
+use text::{Problem, format_area, format_province, format_request_id, format_uuid};
 
 /// The longest signature, in bytes.
 pub const MAX_SIGNATURE_BYTES: usize = 512;

@@ -54,7 +54,7 @@ programs:
     certs: /etc/gongji/desk
     holder: "desk/{{ gongji_province }}"
     stem: "desk-{{ gongji_province }}"
-    check: gongji desk --check --config %s
+    check: gongji desk --check --certs /etc/gongji/desk --config %s
     monitor_port: 7708
     health: readyz
 own_programs: "{{ programs | dict2items | selectattr('key', 'in', group_names) | map(attribute='value') | list }}"

@@ -21,6 +21,7 @@ li = { name = '李娜', office = '320500', role = 'counter' }
 wang = { name = '王芳', office = '320500', role = 'approver' }
 both = { office = '320500', role = ['counter', 'approver'] }
 viewer = { office = '320500', role = 'viewer', common_name = '查询员 007' }
+auditor = { office = '32', role = 'auditor' }
 city-finance = { office = '320500', role = 'finance' }
 nanjing = { office = '320100', role = ['counter', 'approver'] }
 province = { office = '32', role = 'counter' }

@@ -41,6 +41,8 @@ async fn the_store_of_every_release_can_be_used() {
         assert_eq!(li.list("mine").await, Vec::from_iter(items.iter().rev().map(|item| item["id"].clone())));
         for recorded in &items {
             let item = li.get(&path_of(recorded)).await.ok();
+            let found = li.post("/desk/search", json!({"term": item["id"]})).await.ok();
+            assert_eq!(found["items"][0]["id"], item["id"]);
             // An item waits for a week only.
             let has_lapsed = recorded["state"] == "waiting" && item["outdated_by"] == "age";
             for (field, value) in recorded.as_object().expect("an item") {

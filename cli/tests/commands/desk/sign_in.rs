@@ -16,7 +16,7 @@ async fn staff_sign_in_with_their_own_certificate_or_through_the_proxy() {
     let proxy = desk.browser_with(Some(&desk.proxy_authority.issue(PROXY)));
     let li = json!({
         "login": "li", "name": "李娜", "office": "320500", "roles": ["counter"],
-        "desk": "32", "has_person_key": true, "inbox": 0,
+        "desk": "32", "has_person_key": true, "inbox": 0, "masks": {},
     });
     let claims_more =
         desk.browser("li").with("x-remote-user: chief").with("gongji-on-behalf-of: staff/32/chief");
@@ -73,13 +73,15 @@ async fn access_ends_on_an_open_connection() {
         connection.request("GET /desk/me", "", "").await.expect("an answer").ok();
     }
 
-    // Settings with a mistake change nothing.
+    // Settings with a mistake change nothing, but that a removed clerk is out.
     desk.edit("\nli =", "\n'li na' =");
     desk.reload().await;
     desk.wait_for_page("/metrics", "last_reload_successful 0").await;
-    li.request("GET /desk/me", "", "").await.expect("an answer").ok();
+    li.request("GET /desk/me", "", "").await.expect("an answer").refused(403, "UNKNOWN_LOGIN");
+    wang.request("GET /desk/me", "", "").await.expect("an answer").ok();
 
     desk.edit("\n'li na' =", "\n# li =");
+    desk.edit("info,desk=debug", "info");
     desk.staff_authority.revoke(&["wang"]);
     desk.reload().await;
     li.request("GET /desk/me", "", "").await.expect("an answer").refused(403, "UNKNOWN_LOGIN");
@@ -113,7 +115,9 @@ async fn other_sites_can_only_link_to_the_page() {
 
     // The way to the nodes takes neither transactions nor streams.
     assert_eq!(li.post("/v1/transactions", json!({})).await.status, 405);
-    li.get("/v1/feed").await.refused(404, "NOT_FOUND");
+    for path in ["feed", "events?from_index=1", "areas/320500/accounts", "months/2026-10/%72isks"] {
+        li.get(&format!("/v1/{path}")).await.refused(404, "NOT_FOUND");
+    }
     assert_eq!(ledger.unused().await, "400.00");
     li.with("sec-fetch-site: same-origin").finish("send", &draft).await.in_state("done");
 }

@@ -22,6 +22,8 @@ pub enum LookKind {
     Forecast,
     /// A request that has one line, whomever it shows: a list, a stream, a result or a receipt.
     Request,
+    /// An attempt that the certificate does not allow. A stolen key often shows first in this way.
+    Forbidden,
 }
 
 impl LookKind {
@@ -31,6 +33,7 @@ impl LookKind {
             LookKind::Payment => "payments",
             LookKind::Forecast => "forecasts",
             LookKind::Request => "lists, results and receipts",
+            LookKind::Forbidden => "forbidden calls",
         }
     }
 }
@@ -52,13 +55,14 @@ impl Looks {
         if seen.len() > MAX_NAMED_LOOKS || !seen.insert(subject.to_owned()) {
             return None;
         }
+        let action = if kind == LookKind::Forbidden { "try" } else { "look at" };
         if seen.len() > MAX_NAMED_LOOKS {
             let plural = kind.plural();
             return Some(format!(
-                "look at more than {MAX_NAMED_LOOKS} {plural}; the others of these ten minutes are not named"
+                "{action} more than {MAX_NAMED_LOOKS} {plural}; the others of these ten minutes are not named"
             ));
         }
-        Some(format!("look at {subject}"))
+        Some(format!("{action} {subject}"))
     }
 }
 

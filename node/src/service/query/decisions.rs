@@ -13,14 +13,18 @@ use ::ledger::{
     ApplicationId, Caller, CaseId, HoldId, OfferId, PaymentId, Position, Reference, RefundId, RelationId,
     SenderKey, State,
 };
+use client::trust::{Job, Name, Office};
 use heck::ToSnakeCase;
 use proto::status;
 use proto::v1::{self as pb, Reason};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of submissions that one call scans. The state is locked meanwhile.
 const MAX_SCANNED_SUBMISSIONS: usize = 1_000;
 const NOT_SHOWN: &str = "no sender of this decision is recorded, or you may not see it";
+
+/// The positions at which two lists go on. None for one that has ended.
+type Cursors = [Option<Position>; 2];
 
 /// A decision whose sender the state has.
 struct Found {
@@ -78,15 +82,25 @@ impl QueryCall<'_> {
     ) -> Answered<pb::ListDecisionsResponse> {
         let key = sender_key(&request)?;
         let filter = format!("decisions {key:?}");
-        let from = read_token(&filter, &request.page_token)?;
+        let token = &request.page_token;
+        let limit = page_rows(request.page_size);
         self.authorize_senders()?;
-        let (found, next, header) = {
+        let (found, next_page_token, header) = {
             let (state, header) = self.read_state(request.consistency).await?;
-            let (found, next) = self.scan_decisions(&state, key, from, page_rows(request.page_size))?;
-            (found, next, header)
+            let (found, next) = if let Ok(Name::Job(Job::Staff { office, person })) = request.name.parse() {
+                let filter = format!("{filter} with approvals");
+                let login = wire::reference_from_proto("name", &person).map_err(invalid_field)?;
+                let keys = [key, SenderKey::Staff(login)];
+                let (found, next) =
+                    self.scan_clerk(&state, office, keys, read_token(&filter, token)?, limit)?;
+                (found, (next != [None, None]).then(|| make_token(&filter, &next)))
+            } else {
+                let (found, next) = self.scan_decisions(&state, key, read_token(&filter, token)?, limit)?;
+                (found, next.map(|next| make_token(&filter, &next)))
+            };
+            (found, next.unwrap_or_default(), header)
         };
         self.note_access(&format!("the decisions of {}", key.value().as_str()));
-        let next_page_token = next.map(|next| make_token(&filter, &next)).unwrap_or_default();
         Ok(pb::ListDecisionsResponse { header, decisions: self.complete(found).await?, next_page_token })
     }
 
@@ -95,6 +109,37 @@ impl QueryCall<'_> {
             return Ok(());
         }
         Err(status::status(Reason::CallerNotYours, "senders are shown to agencies and auditors"))
+    }
+
+    /// Merges the decisions under a clerk's name with those of her office that name her login.
+    fn scan_clerk(
+        &self,
+        state: &State,
+        office: Office,
+        keys: [SenderKey; 2],
+        from: Option<Cursors>,
+        limit: usize,
+    ) -> Answered<(BTreeMap<Position, Found>, Cursors)> {
+        let scan = |list: usize| match from.map(|from| from[list]) {
+            Some(None) => Ok(Default::default()),
+            from => self.scan_decisions(state, keys[list], from.flatten(), limit),
+        };
+        let lists = [scan(0)?, scan(1)?];
+        // The page ends where it is full, or where one of the lists has more.
+        let positions: BTreeSet<Position> =
+            lists.iter().flat_map(|(found, _)| found.keys().copied()).collect();
+        let end = positions.into_iter().nth_back(limit).max(lists[0].1).max(lists[1].1);
+        let mut page = BTreeMap::new();
+        let next = lists.map(|(found, next)| {
+            let (shown, later): (BTreeMap<_, _>, _) =
+                found.into_iter().partition(|(position, _)| Some(*position) > end);
+            page.extend(shown);
+            later.into_keys().next_back().or(next)
+        });
+        // Another office may have the same login.
+        let office_of = |found: &Found| found.record.sender.as_ref()?.name.parse::<Name>().ok()?.office();
+        page.retain(|_, found| office_of(found).is_some_and(|sender| office.contains(sender)));
+        Ok((page, next))
     }
 
     /// Finds a page of decisions from a position backwards, and the position at which the next page begins.

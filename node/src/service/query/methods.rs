@@ -313,4 +313,12 @@ impl pb::query_server::Query for QueryService {
         let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
         call.check_donors(asked.into_inner()).await.map(Response::new)
     }
+
+    async fn list_risks(
+        &self,
+        asked: Request<pb::ListRisksRequest>,
+    ) -> Answered<Response<pb::ListRisksResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.list_risks(asked.into_inner()).await.map(Response::new)
+    }
 }

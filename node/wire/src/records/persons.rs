@@ -39,6 +39,20 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         died_on: record.life().death.map(|death| death.day).write(),
         former_ids: state.former_ids(person).into_iter().map(format_person).collect(),
         provisional: record.is_provisional(),
+        retained: record.retentions(state.now).map(|retention| retained_to_proto(state, retention)).collect(),
+    }
+}
+
+fn retained_to_proto(state: &State, retention: &ledger::state::Retention) -> pb::RetainedMoney {
+    pb::RetainedMoney {
+        relation: retention
+            .relation
+            .map(|relation| format_relation(state.relations.key(relation)))
+            .unwrap_or_default(),
+        amount: crate::format_fen(
+            i128::from(retention.in_quota.get()) + i128::from(retention.in_account.get()),
+        ),
+        returns_at: Some(stamp_to_proto(retention.until)),
     }
 }
 
@@ -195,6 +209,7 @@ pub fn grant_to_proto(state: &State, grant: GrantNo) -> pb::Grant {
         at: Some(stamp_to_proto(record.at)),
         state: relation.state,
         agency: record.agency.map(caller_to_proto),
+        decision: state.grants.key(grant).to_string(),
     }
 }
 

@@ -94,6 +94,16 @@ impl Client {
         };
         Pages { client: self.clone(), question, ended: false }
     }
+
+    /// The persons whose relations and payments of a month look like abuse, in no order. Only records that the caller may read count. Each page examines some persons, and may be empty.
+    pub fn risks(&self, month: impl Into<String>) -> Pages<pb::ListRisksRequest> {
+        let question = pb::ListRisksRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
 }
 
 impl PagedQuestion for pb::ListBookingsRequest {
@@ -291,5 +301,27 @@ impl PagedQuestion for pb::ListDecisionsRequest {
     ) -> Result<Page<Self::Row>, tonic::Status> {
         let answer = querying(channel).list_decisions(client.request(self, limit)).await?.into_inner();
         Ok((answer.header, answer.decisions, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListRisksRequest {
+    type Row = pb::Risk;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_risks(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.risks, answer.next_page_token))
     }
 }

@@ -1,6 +1,6 @@
 //! The verbs of the API and their fields, as the descriptors have them.
 
-use node::wire::json::POOL;
+use crate::json::POOL;
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind, MessageDescriptor};
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -24,7 +24,9 @@ pub struct Verb {
     pub summary: String,
     /// The comment of its message.
     pub description: String,
+    /// True if new programs should not use it.
     pub is_deprecated: bool,
+    /// Its fields, each message before those inside it.
     pub fields: Vec<Field>,
 }
 
@@ -35,8 +37,11 @@ pub struct Field {
     pub path: Vec<String>,
     /// Its name as a flag, without the leading hyphens: `direct-month-max`.
     pub flag: String,
+    /// Its comment in the API.
     pub comment: String,
+    /// The values that it takes.
     pub form: Form,
+    /// True if it takes several.
     pub is_list: bool,
     /// The path of its oneof, whose fields exclude one another: `party.who`.
     pub oneof: Option<String>,
@@ -45,11 +50,17 @@ pub struct Field {
 /// The values that a field takes.
 #[derive(Debug)]
 pub enum Form {
+    /// An id, a code or a day.
     Text,
+    /// Yuan with two decimals.
     Amount,
+    /// A whole number.
     Number,
+    /// A moment.
     Time,
+    /// Yes or no.
     Bool,
+    /// One of these.
     Enum(Vec<Choice>),
     /// A message that means something even if it is empty, such as `never`. Its own fields follow it.
     Presence,

@@ -1,0 +1,104 @@
+//! Decides which gifts at a counter need a second person, where the settings have `approve_gifts_above`.
+//!
+//! The desk's items of 30 days are added up for the donor and for the beneficiary. So neither several days, nor several clerks,
+//! relatives or donors get round the threshold.
+
+use crate::error::Result;
+use crate::item::{Item, State};
+use crate::store::{Search, Store};
+use client::{Client, Yuan};
+use proto::v1::transaction::Call;
+use proto::v1::{Kinship, Side};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+const WINDOW: Duration = Duration::from_secs(30 * 86_400);
+
+/// What an item gives away.
+#[derive(PartialEq)]
+enum Gift {
+    /// So many fen of quota.
+    Quota(u64),
+    /// Direct aid, which opens the whole account without a quota.
+    Account,
+    /// The binding of a spouse.
+    Marriage,
+}
+
+fn gift_of(item: &Item) -> Option<Gift> {
+    let (is_direct, kinship) = match item.steps[0].message().call? {
+        Call::SetQuota(verb) => return Some(Gift::Quota(verb.amount.parse::<Yuan>().ok()?.fen())),
+        Call::ProposeRelation(verb) => (verb.direct.is_some(), verb.kinship()),
+        Call::EnrolAndPropose(verb) => (verb.direct.is_some(), verb.kinship()),
+        _ => return None,
+    };
+    if is_direct { Some(Gift::Account) } else { (kinship == Kinship::Spouse).then_some(Gift::Marriage) }
+}
+
+/// True for a large gift, and for a second spouse. Before a release, the caller holds the locks of the item's persons.
+pub async fn needs_approval(
+    client: &Client,
+    store: &Arc<Store>,
+    item: &Item,
+    threshold: Yuan,
+) -> Result<bool> {
+    let client = client.on_behalf_of(&item.maker_name());
+    if let Some(Call::AcceptRelation(verb)) = item.steps[0].message().call {
+        return Ok(client.relation(verb.relation).await?.value.direct.is_some());
+    }
+    let Some(gift) = gift_of(item) else { return Ok(false) };
+    let parties = item.persons();
+    for person in &parties {
+        let earlier = recent_items(store, person).await?;
+        let is_suspect = match gift {
+            Gift::Account => true,
+            Gift::Quota(fen) => {
+                let given = |item| if let Some(Gift::Quota(fen)) = gift_of(item) { fen } else { 0 };
+                earlier.iter().map(given).fold(fen, u64::saturating_add) > threshold.fen()
+            }
+            // The ledger hides the relations of another office's person, but the desk knows whom it has bound.
+            Gift::Marriage => {
+                let married = earlier.iter().filter(|other| gift_of(other) == Some(Gift::Marriage));
+                let known: Vec<String> = married.flat_map(Item::persons).collect();
+                known
+                    .iter()
+                    .chain(&married_couples(&client, person).await?)
+                    .any(|spouse| !parties.contains(spouse))
+            }
+        };
+        if is_suspect {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The items about a person that were done, or may still be.
+async fn recent_items(store: &Arc<Store>, person: &str) -> Result<Vec<Item>> {
+    let mut search =
+        Search { term: Some(person.into()), from: Some(SystemTime::now() - WINDOW), ..Search::default() };
+    let mut items = Vec::new();
+    loop {
+        let counts = |item: &Item| matches!(item.state, State::Waiting | State::Unknown | State::Done);
+        let page = store.search(search.clone(), counts).await?;
+        items.extend(page.items);
+        search.before = page.next;
+        if page.next.is_none() {
+            return Ok(items);
+        }
+    }
+}
+
+/// Both parties of each relation that a person has with a spouse.
+async fn married_couples(client: &Client, person: &str) -> Result<Vec<String>> {
+    let mut parties = Vec::new();
+    for side in [Side::Donor, Side::Beneficiary] {
+        let relations = match client.relations(person, side).all().await {
+            Err(client::Error::Absent { .. }) => Vec::new(),
+            relations => relations?,
+        };
+        let marriages = relations.into_iter().filter(|relation| relation.kinship() == Kinship::Spouse);
+        parties.extend(marriages.flat_map(|relation| [relation.donor, relation.beneficiary]));
+    }
+    Ok(parties)
+}

@@ -1,0 +1,78 @@
+//! The addresses that show an office's work, and the risk report.
+
+use super::guard::{Json, malformed_request};
+use crate::desk::Desk;
+use crate::error::{Result, json_response};
+use crate::item::{Item, Signer};
+use crate::staff::{Clerk, SUPERVISORS};
+use crate::store::Search;
+use axum::Extension;
+use axum::extract::{Path, State};
+use axum::response::Response;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use statement::risks::RiskReport;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+const RISK_ROWS: usize = 200;
+
+/// A search for items. It is posted, so that nothing typed reaches the log of a proxy.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Filter {
+    /// The id of an item or a person, a bank's reference, or a case number.
+    term: Option<String>,
+    /// The login or the name of the maker or the checker.
+    clerk: Option<String>,
+    /// Seconds since 1970.
+    from: Option<u32>,
+    until: Option<u32>,
+    before: Option<String>,
+}
+
+/// Everybody may look for one piece of work. Only supervisors list it all.
+pub async fn search(
+    State(desk): State<Arc<Desk>>,
+    Extension(viewer): Extension<Clerk>,
+    Json(filter): Json<Filter>,
+) -> Result<Response> {
+    if filter.term.is_none() {
+        viewer.require_any(SUPERVISORS)?;
+    }
+    let time = |seconds: u32| UNIX_EPOCH + Duration::from_secs(seconds.into());
+    let search = Search {
+        term: filter.term.map(|term| term.trim().to_lowercase()),
+        from: filter.from.map(time),
+        until: filter.until.map(time),
+        before: filter
+            .before
+            .map(|id| id.parse())
+            .transpose()
+            .map_err(|_| malformed_request().at("before"))?,
+    };
+    let reader = viewer.clone();
+    let is_wanted = move |item: &Item| {
+        let is_named = |signer: &Signer| {
+            filter.clerk.as_ref().is_none_or(|clerk| [&signer.login, &signer.name].contains(&clerk))
+        };
+        item.is_visible_to(&reader)
+            && (is_named(&item.maker) || item.check.as_ref().is_some_and(|check| is_named(&check.checker)))
+    };
+    let page = desk.workflow.store.search(search, is_wanted).await?;
+    let items: Value = page.items.iter().map(|item| item.to_json(&viewer)).collect();
+    Ok(json_response(&json!({"items": items, "next": page.next.map(|id| id.to_string())})))
+}
+
+pub async fn risks(
+    State(desk): State<Arc<Desk>>,
+    Extension(viewer): Extension<Clerk>,
+    Path(month): Path<String>,
+) -> Result<Response> {
+    viewer.require_any(SUPERVISORS)?;
+    wire::month_from_proto("month", &month).map_err(|_| malformed_request().at("month"))?;
+    let _turn = desk.risk_report.lock().await;
+    let report =
+        RiskReport::read(&desk.client.on_behalf_of(&viewer.ledger_name()), &month, RISK_ROWS).await?;
+    Ok(json_response(&report.to_json()))
+}

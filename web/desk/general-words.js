@@ -1,0 +1,46 @@
+// The words for an item of the shared form: the name of its verb, and every field that it has.
+import { area } from '../areas.js';
+import { money, second, settings, t } from '../words.js';
+import { catalogue } from './api.js';
+import { maskOf } from './card.js';
+import { fieldsOf, verbOf } from './steps.js';
+
+/** @typedef {import('./api.js').Message} Message */
+
+/** @type {(described: Message) => string} The name of a verb, a field or a choice. */
+export const labelOf = ({ label }) => label[settings.lang];
+
+/** @type {(message: Message, field: Message) => any} */
+export const valueOf = (message, { path }) => path.reduce((/** @type {any} */ inner, /** @type {string} */ name) => inner?.[name], message);
+
+/** @param {Message} field */
+export const namesPerson = ({ path }) => ['person', 'donor', 'beneficiary'].includes(path[path.length - 1]);
+
+/** @type {(field: Message, value: any) => string} */
+function inWords(field, value) {
+  if (Array.isArray(value)) return value.map(one => inWords(field, one)).join(t('list.comma'));
+  if (field.form === 'amount') return t('fact.yuan', { amount: money(value) });
+  if (field.form === 'time') return second(value);
+  if (field.form === 'choice') return labelOf(field.choices.find((/** @type {Message} */ choice) => choice.value === value));
+  if (field.form === 'bool' || field.form === 'presence') return t(value ? 'general.yes' : 'general.no');
+  if (namesPerson(field)) return `${maskOf(value)} ${value}`.trim();
+  return /six digits/.test(field.comment) && !area(value).includes(value) ? `${value} ${area(value)}` : String(value);
+}
+
+/** @param {import('./api.js').Item} item */
+const describe = ({ steps }) => /** @type {Message} */ (catalogue.get(verbOf(steps[0])));
+
+/** @type {(item: import('./api.js').Item) => Array<{field: Message, value: any}>} A message with fields is shown by those. */
+const given = item => /** @type {Message[]} */ (describe(item).fields).map(field => ({ field, value: valueOf(fieldsOf(item.steps[0]), field) }))
+  .filter(({ field, value }) => field.form === 'presence' ? value && !Object.keys(value).length : value !== undefined);
+
+/** @type {import('./explain.js').Verb} */
+export const generalVerb = {
+  title: item => labelOf(describe(item)),
+  subject: item => given(item).filter(({ field }) => !field.is_list).slice(0, 4).map(({ field, value }) => inWords(field, value)).join(t('comma')),
+  explain(item) {
+    const persons = given(item).filter(({ field }) => namesPerson(field)).map(({ value }) => value);
+    return { will: [t('general.will', { what: labelOf(describe(item)) })], persons: persons.length ? persons : undefined,
+      facts: given(item).map(({ field, value }) => [labelOf(field), inWords(field, value)]), back: { href: '#/other', label: t('page.other') } };
+  },
+};

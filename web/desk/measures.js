@@ -1,0 +1,60 @@
+// The forms against abuse and mistakes: suspend a party, lift that, and recover a payment or a premium.
+import { h } from '../dom.js';
+import { paymentPage } from '../payment.js';
+import { find } from '../server.js';
+import { isInstitution } from '../target.js';
+import { plain } from '../typed.js';
+import { fen, t, yuan } from '../words.js';
+import { me, worksAs } from './api.js';
+import { cardField } from './card.js';
+import { amountField, choiceField, fileField, noteField, textField } from './fields.js';
+import { chosenIn, isOurs } from './tasks.js';
+
+/** @typedef {(subject?: string) => import('./tasks.js').Work | Promise<import('./tasks.js').Work>} Measure */
+
+const REASONS = ['FALSE_SETTLEMENT', 'IMPERSONATION', 'OTHER'];
+
+/** @type {(verb: string) => Measure} Its subject is a person's id or an institution's code. */
+const aboutParty = verb => (subject = '') => {
+  const isCode = isInstitution(subject);
+  const kind = choiceField({ name: 'kind', label: t('measure.party'), value: isCode ? 'institution' : 'person',
+    options: [{ value: 'person', label: t('fact.person') }, { value: 'institution', label: t('column.institution') }] });
+  const person = cardField({ name: 'person', label: t('measure.person'), value: isCode ? '' : subject });
+  const institution = textField({ name: 'institution', label: t('measure.institution'), value: isCode ? subject : '',
+    parse: text => plain(text).toUpperCase() });
+  const reason = verb === 'suspend' && choiceField({ name: 'reason', label: t('measure.reason'),
+    options: REASONS.map(name => ({ value: `SUSPENSION_REASON_${name}`, label: t(`measure.${name}`) })) });
+  return {
+    intro: t('measure.suspend.intro'), fields: [kind, person, institution, reason, fileField(), noteField()],
+    changed: form => [person, institution].forEach(field => { field.element.hidden = chosenIn(form, 'kind') !== field.name; }),
+    transactions: values => [{ [verb]: { party: { [values.kind]: values[values.kind] }, reason: values.reason, file: values.file } }],
+  };
+};
+
+/** @type {Measure} */
+async function recover(id) {
+  const found = id && (await find(`/v1/payments/${id}`))?.payment;
+  return {
+    intro: t('measure.recover.intro'),
+    fields: [textField({ name: 'payment', label: t('payment.payment'), value: id, parse: plain, attributes: { class: 'short' } }),
+      amountField({ name: 'amount', label: t('measure.amount'), value: found && yuan(fen(found.amount) - fen(found.refunded)) }),
+      fileField(), noteField()],
+    transactions: ({ payment, amount, file }) => [{ recover: { payment, amount, file } }],
+  };
+}
+
+/** @type {Record<string, Measure>} */
+export const measures = { suspend: aboutParty('suspend'), lift_suspension: aboutParty('lift_suspension'), recover };
+
+/** @param {string} verb The nation is paid nothing, so it recovers nothing. */
+export const mayTake = verb => worksAs('counter', 'finance', 'approver') && (verb !== 'recover' || me.office !== 'national');
+
+/** @type {(verb: string, subject: string, label?: string) => Element|false} Leads to a form that is filled in. */
+export const measureLink = (verb, subject, label) =>
+  mayTake(verb) && h('a.link', { href: `#/other/${verb}/${subject}` }, label || t(`verb.${verb}`));
+
+/** @type {import('../frame.js').Page} The console's page of a payment, which the office that was paid can recover. */
+export async function deskPaymentPage(address) {
+  return paymentPage(/** @type {any} */ (address), null, (/** @type {import('./api.js').Message} */ { payment, area, amount, refunded }) =>
+    isOurs(area) && fen(amount) > fen(refunded) && h('p', measureLink('recover', payment)));
+}
