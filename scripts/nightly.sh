@@ -68,7 +68,7 @@ part chaos 25 env "$program" scripts/chaos.sh @seed --minutes @left @strict
 part power 10 env "$program" scripts/power.sh @seed 30
 # With a disk that only pretends to sync, the test must find lost data.
 part power-lie 0 env "$program" scripts/power.sh @seed 5 --lie
-part tests 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_SEEDS=4 GONGJI_TEST_CLERK_BILLS=150 GONGJI_TEST_SLED_ROUNDS=12 \
+part tests 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_SEEDS=4 GONGJI_TEST_CLERK_BILLS=150 GONGJI_TEST_SLED_ROUNDS=12 GONGJI_TEST_PAYMENTS=1000000 \
   cargo nextest run --workspace --run-ignored all
 part storage 10 env GONGJI_TEST_SEED=@seed GONGJI_TEST_IMAGES=20000 GONGJI_TEST_FLIPS=20000 \
   cargo test --workspace --test system storage:: --no-fail-fast -- --include-ignored --nocapture

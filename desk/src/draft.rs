@@ -20,8 +20,8 @@ use std::time::SystemTime;
 use uuid::Uuid;
 use wire::json::JsonCodec;
 
-/// The most transactions of an item.
-const MAX_STEPS: usize = 2_000;
+/// The most transactions of an item. A province with 22 areas then confirms and pays a whole month in six.
+const MAX_STEPS: usize = 5_000;
 const MAX_NOTE_CHARS: usize = 200;
 /// The number of forecasts that one draft asks for at a time.
 const PARALLEL_FORECASTS: usize = 16;

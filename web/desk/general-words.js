@@ -30,9 +30,12 @@ function inWords(field, value) {
 /** @param {import('./api.js').Item} item */
 const describe = ({ steps }) => /** @type {Message} */ (catalogue.get(verbOf(steps[0])));
 
+/** @param {Message} field A transaction leaves it out if it is false, but the approver must read that. */
+const isSwitch = ({ form, path }) => form === 'bool' && path.length === 1;
+
 /** @type {(item: import('./api.js').Item) => Array<{field: Message, value: any}>} A message with fields is shown by those. */
 const given = item => /** @type {Message[]} */ (describe(item).fields).map(field => ({ field, value: valueOf(fieldsOf(item.steps[0]), field) }))
-  .filter(({ field, value }) => field.form === 'presence' ? value && !Object.keys(value).length : value !== undefined);
+  .filter(({ field, value }) => field.form === 'presence' ? value && !Object.keys(value).length : value !== undefined || isSwitch(field));
 
 /** @type {import('./explain.js').Verb} */
 export const generalVerb = {

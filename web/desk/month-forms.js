@@ -22,7 +22,7 @@ import { workForm } from './work.js';
  */
 
 /** The most transactions of an item. */
-const MAX_STEPS = 2000;
+const MAX_STEPS = 5000;
 const REASONS = ['SUM_DIFFERS', 'SETTLEMENT_UNKNOWN', 'COUNTED_TWICE', 'OTHER'].map(name => `DISPUTE_REASON_${name}`);
 /** The field that a refusal concerns. */
 const FIELD_OF = { LINE_EXCEEDED: 'amount', CORRECTION_TOO_LARGE: 'amount' };

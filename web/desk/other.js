@@ -19,7 +19,7 @@ export async function otherPage([name, subject]) {
   if (chosen) {
     const panel = workForm({ key: name, title: chosen.title, close: () => go('#/other'), ...await chosen.work() });
     focusForm(panel);
-    return h('div.counter', answer(t('page.other')), panel);
+    return h('div.counter', answer(t('page.other')), h('div', panel));
   }
   /** @type {(title: string, tasks: typeof special) => Element|false} */
   const group = (title, tasks) => tasks.length > 0 && section(title, h('p.buttons',

@@ -17,7 +17,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// The limit of a body. The largest item needs half of it.
-const MAX_BODY_BYTES: usize = 1 << 20;
+const MAX_BODY_BYTES: usize = 3 << 20;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The header of every POST. A form cannot send it, and a browser lets no script of another site send it.
 const OWN_PAGE_HEADER: &str = "gongji-desk";

@@ -186,7 +186,7 @@ test('a relative who is new to the ledger is enrolled, and what was typed is kep
   assert.match(await suzhou.check(), /账本尚未登记该亲属/);
   await suzhou.choose('居民医保', '居民医保');
   await suzhou.tabTo('参保地');
-  await suzhou.page.keyboard.type('4101');
+  await suzhou.page.keyboard.type('410100');
   await recheck(suzhou)();
   await suzhou.inspectBoth('bind', recheck(suzhou));
 

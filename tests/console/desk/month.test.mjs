@@ -201,7 +201,7 @@ test('a month with more lines than an item takes is confirmed in parts, each wit
   const { finance } = jiangsu, { page } = finance;
   const [sample] = query('clearing', MONTH).lines;
   const others = places.filter(({ code }) => code !== '32');
-  const lines = others.flatMap(({ code }) => Array.from({ length: 90 }, (_, at) => ({ ...sample, payee: `${code}${10 + at}00` })));
+  const lines = others.flatMap(({ code }) => Array.from({ length: 180 }, (_, at) => ({ ...sample, payee: `${code}${100 + at}0` })));
   await page.route('**/clearing?*', (/** @type {any} */ route) => route.fulfill({ json: { lines, next_page_token: '' } }));
   // The ledger does not have these lines, so the desk is not asked about them.
   await page.route('**/desk/items', (/** @type {any} */ route) => route.abort());
@@ -209,13 +209,13 @@ test('a month with more lines than an item takes is confirmed in parts, each wit
   await look(finance);
   assert.equal(await page.locator('table.payable tbody tr').count(), 31);
   const [request] = await Promise.all([page.waitForRequest('**/desk/items'), finance.press('全部确认')]);
-  assert.equal(request.postDataJSON().transactions.length, 22 * 90);
-  assert.match(await finance.text('.intro'), /其余 810 项/);
-  assert.match(await look(finance, `month/${MONTH}/task/confirm`), /共 2,790 项/);
+  assert.equal(request.postDataJSON().transactions.length, 27 * 180);
+  assert.match(await finance.text('.intro'), /其余 720 项/);
+  assert.match(await look(finance, `month/${MONTH}/task/confirm`), /共 5,580 项/);
   assert.equal(await page.locator('tbody tr').count(), 31, 'a long list has a row for each province');
 });
 
-test('a dispute makes the waiting confirmation outdated', async () => {
+test('a disputed line is left out of the waiting confirmation', async () => {
   const { finance, approver } = jiangsu;
   await look(finance);
   await follow(finance, '全部确认', '全部清算项');
@@ -237,20 +237,21 @@ test('a dispute makes the waiting confirmation outdated', async () => {
   await fourEyes(henan, '提出异议');
 
   await review(approver, '确认清算项');
-  await follow(approver, '复核通过', '已失效');
-  assert.ok(query('clearing', MONTH).lines.every((/** @type {any} */ line) => !line.payer_confirmed));
+  await follow(approver, '复核通过', /4.项中已办理 3.项/);
+  assert.match(await approver.text('.slip'), /江苏南京 → 河南郑州 300\.00\s+该清算项在经办之后有变化/);
+  await approver.inspect('month-skipped');
+  const open = query('clearing', MONTH).lines.filter((/** @type {any} */ line) => !line.payer_confirmed && !line.payee_confirmed);
+  assert.deepEqual(open.map((/** @type {any} */ line) => line.amount), ['300.00']);
 });
 
-test('both sides confirm all but the disputed line at once, and then that one', async () => {
+test('the other side confirms all but the disputed line at once, and then both confirm that one', async () => {
   await look(jiangsu.finance);
   await jiangsu.finance.inspectBoth('month');
-  for (const office of [jiangsu, henan]) {
-    await look(office.finance);
-    await follow(office.finance, '全部确认', '全部清算项');
-    assert.doesNotMatch(await office.finance.answer(), /江苏南京 → 河南郑州/);
-    assert.match(await office.finance.text('.intro'), /不含有异议的 1 项/);
-    await fourEyes(office, '确认清算项');
-  }
+  await look(henan.finance);
+  await follow(henan.finance, '全部确认', '全部清算项');
+  assert.doesNotMatch(await henan.finance.answer(), /江苏南京 → 河南郑州/);
+  assert.match(await henan.finance.text('.intro'), /不含有异议的 1 项/);
+  await fourEyes(henan, '确认清算项');
   await bothRead({ paid: 0, unconfirmed: 300, toPayee: 250, toFund: 400, received: 0 });
   for (const office of [jiangsu, henan]) {
     await look(office.finance);
@@ -345,13 +346,12 @@ test('a city sees and downloads only its own lines, and nobody gets buttons that
   await Promise.all([city.close(), viewer.close()]);
 });
 
-test('each province is paid with one action, and the nation sees that all is done', async () => {
+test('all provinces are paid with one approval, and the nation sees that all is done', async () => {
   const { finance, approver } = jiangsu;
   await look(finance);
-  await follow(finance, '标记付款', '月结');
-  assert.equal(await finance.page.locator(':focus').getAttribute('aria-label'), '标记付款：应付河南');
-  await follow(finance, '标记付款', '应付河南');
-  await finance.fill('银行流水号', 'GH-0002');
+  await follow(finance, '标记付款', '全部清算项');
+  await finance.fill('应付河南', 'GH-0002');
+  await finance.fill('江苏省内', 'GH-0003');
   assert.match(await finance.check(), /应付河南\s+2\s+800\.00\s+250\.00\s+550\.00/);
   await finance.inspectBoth('month-pay', () => finance.check());
   await handIn(finance);
@@ -362,13 +362,18 @@ test('each province is paid with one action, and the nation sees that all is don
   await look(nation.finance);
   await nation.finance.inspectBoth('month-nation');
 
-  for (const [office, subject] of /** @type {Array<[Office, string]>} */ ([[jiangsu, '江苏省内'], [henan, '应付江苏']])) {
-    await look(office.finance);
-    await follow(office.finance, '标记付款', subject);
-    await office.finance.fill('银行流水号', 'GH-0003');
-    await office.finance.check();
-    await fourEyes(office, '标记付款');
-  }
+  assert.match(await look(finance, `month/${MONTH}/lines/32/32`), /GH-0003/);
+  await finance.inspect('month-paid');
+  await finance.visit('office');
+  await finance.fill('业务单号', 'gh-0002');
+  await finance.page.keyboard.press('Enter');
+  assert.match(await finance.text('.items'), /标记付款.*陈静.*赵磊/s);
+
+  await look(henan.finance);
+  await follow(henan.finance, '标记付款', '应付江苏');
+  await henan.finance.fill('银行流水号', 'GH-0004');
+  await henan.finance.check();
+  await fourEyes(henan, '标记付款');
   await bothRead({ paid: 950, received: 250 });
   for (const { finance: clerk } of [jiangsu, henan, nation]) {
     assert.match(await look(clerk), /含所有月份/);

@@ -79,7 +79,7 @@ async fn each_step_of_a_long_item_gets_its_own_forecast() {
         line
     };
     let finance = desk.browser("finance");
-    finance.try_draft((0..2_001).map(line).collect()).await.refused(400, "ITEM_SIZE");
+    finance.try_draft((0..5_001).map(line).collect()).await.refused(400, "ITEM_SIZE");
     let draft = finance.draft((0..40).map(line).collect()).await;
     let outcome = |step: usize| draft["steps"][step]["forecast"]["outcome"].clone();
     assert_eq!([0, 1, 39].map(outcome), ["OUTCOME_DONE", "OUTCOME_REFUSED", "OUTCOME_REFUSED"]);

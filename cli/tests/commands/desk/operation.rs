@@ -27,7 +27,7 @@ async fn a_desk_does_not_start_with_settings_that_cannot_work() {
     for (old, new, error) in [
         ("office = '32'", "office = '320500'", "line 2: the desk's office must be"),
         ("data_dir", "datadir", "did you mean data_dir?"),
-        ("office = '320100'", "office = '410100'", "line 18: the office must be the desk's own (32)"),
+        ("office = '320100'", "office = '410100'", "line 19: the office must be the desk's own (32)"),
         ("role = 'counter'", "role = 'boss'", "line 13: the role must be"),
         ("'查询员 007'", "'li'", "line 16: li has the same common name"),
         ("\nli =", "\n110105491231002 =", "line 13: a login has at most"),
