@@ -18,7 +18,11 @@ use rustls::crypto::CryptoProvider;
 use std::sync::Arc;
 
 /// The cryptography of `ring`, with all its curves, because the other ends are not ours.
+///
+/// P-384 comes last. Its handshakes take so long that a burst of new connections delays requests, which then open further ones.
 #[expect(deprecated, reason = "it has no key exchange that withstands quantum computers")]
 pub fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    use rustls::crypto::ring::{default_provider, kx_group};
+    let kx_groups = vec![kx_group::X25519, kx_group::SECP256R1, kx_group::SECP384R1];
+    Arc::new(CryptoProvider { kx_groups, ..default_provider() })
 }
