@@ -14,6 +14,6 @@ GONGJI_TEST_BIN=$(realpath -e "${GONGJI_TEST_BIN:-$root/target/dist/gongji}")
 GONGJI_TEST_BRIDGE_BIN=$(realpath -e "${GONGJI_TEST_BRIDGE_BIN:-$root/target/dist/gongji-bridge}")
 export GONGJI_TEST_BIN GONGJI_TEST_BRIDGE_BIN
 cd "$root"
-# The parties share the processors with the programs, so they are optimised, too. Below level 3, .cargo/rustc.sh undoes that.
-exec cargo test --quiet --config profile.test.package.whole_country.opt-level=3 --workspace --test whole_country \
+# The load generator shares the CPU with the programs, so it is optimised, too, with its TLS.
+exec cargo test --quiet --release --package whole_country \
   benchmark::the_whole_way -- --ignored --nocapture

@@ -11,11 +11,15 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::Semaphore;
 use tokio_rustls::TlsConnector;
 use tonic::codegen::Service;
 
 /// The timeout of a connection attempt.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The most TLS connections that are being opened at once. Each waiting request opens one, but also takes the next that is
+/// free. Without a limit, the handshakes after a short delay leave no CPU for the requests, and the delay never ends.
+const MAX_HANDSHAKES: usize = 16;
 
 /// A connection with or without TLS.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -30,16 +34,22 @@ impl Connection for Box<dyn Stream> {
 
 /// Connects to a server: with TLS if it has authorities.
 #[derive(Clone)]
-pub struct Connector(Arc<RwLock<Option<TlsConnector>>>);
+pub struct Connector {
+    authorities: Arc<RwLock<Option<TlsConnector>>>,
+    handshakes: Arc<Semaphore>,
+}
 
 impl Connector {
     pub fn new(authorities: Option<TlsConnector>) -> Connector {
-        Connector(Arc::new(RwLock::new(authorities)))
+        Connector {
+            authorities: Arc::new(RwLock::new(authorities)),
+            handshakes: Arc::new(Semaphore::new(MAX_HANDSHAKES)),
+        }
     }
 
     /// Replaces the authorities for later connections.
     pub fn trust(&self, authorities: TlsConnector) {
-        *self.0.write() = Some(authorities);
+        *self.authorities.write() = Some(authorities);
     }
 }
 
@@ -66,7 +76,12 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, address: Uri) -> Self::Future {
-        let connected = tokio::time::timeout(CONNECT_TIMEOUT, connect(address, self.0.read().clone()));
+        let tls = self.authorities.read().clone();
+        let handshakes = self.handshakes.clone();
+        let connected = tokio::time::timeout(CONNECT_TIMEOUT, async move {
+            let _turn = if tls.is_some() { handshakes.acquire().await.ok() } else { None };
+            connect(address, tls).await
+        });
         Box::pin(async move { connected.await?.map(TokioIo::new) })
     }
 }

@@ -28,7 +28,12 @@ impl KeyPair {
 
     /// Makes a certificate for this machine, which the other end of its connections pins.
     pub fn self_signed(stem: &Path) -> KeyPair {
-        let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
+        let signing_key = new_key();
+        let params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("an address");
+        let made = rcgen::CertifiedKey {
+            cert: params.self_signed(&signing_key).expect("a certificate"),
+            signing_key,
+        };
         let files = KeyPair::at(stem);
         fs::write(&files.cert_file, made.cert.pem()).expect("written");
         write_secret(&files.key_file, &made.signing_key.serialize_pem());
@@ -46,7 +51,7 @@ impl StaffAuthority {
     pub fn create(folder: &Path) -> StaffAuthority {
         let mut params = named("staff authority");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let issuer = CertifiedIssuer::self_signed(params, rcgen::KeyPair::generate().expect("a key"));
+        let issuer = CertifiedIssuer::self_signed(params, new_key());
         let authority = StaffAuthority { folder: folder.to_owned(), issuer: issuer.expect("an authority") };
         fs::write(authority.ca_file(), authority.issuer.pem()).expect("written");
         authority
@@ -60,7 +65,7 @@ impl StaffAuthority {
     pub fn issue(&self, login: &str) -> KeyPair {
         let mut params = named(login);
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-        let key = rcgen::KeyPair::generate().expect("a key");
+        let key = new_key();
         let files = KeyPair::at(&self.folder.join(login.replace('.', "-")));
         fs::write(&files.cert_file, params.signed_by(&key, &self.issuer).expect("issued").pem())
             .expect("written");
@@ -126,4 +131,9 @@ impl Certificates {
         fs::write(folder.join(file).with_extension("crt"), certificate.expect("issued")).expect("written");
         fs::copy(self.root.join("authority/ca.crt"), folder.join("ca.crt")).expect("copied");
     }
+}
+
+/// P-256, like the keys of `gongji cert`. The library's default, P-384, would dominate the benchmark's handshakes.
+fn new_key() -> rcgen::KeyPair {
+    rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key")
 }
