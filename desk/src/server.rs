@@ -84,7 +84,8 @@ impl Desk {
     async fn converse(self: Arc<Self>, stream: TcpStream, address: IpAddr, router: Router, watcher: Watcher) {
         // Without this, answers are only slower.
         stream.set_nodelay(true).ok();
-        let handshake = self.credentials().certificate.acceptor.accept(stream);
+        let certificate = self.credentials().certificate.clone();
+        let handshake = certificate.accept(stream);
         let stream = match timeout(HANDSHAKE_TIMEOUT, handshake).await {
             Ok(Ok(stream)) => stream,
             // Browsers and load balancers open connections that they never use.

@@ -203,7 +203,7 @@ impl Server {
         };
         // Load balancers connect and hang up without a byte, which is no failed handshake.
         stream.peek(&mut [0]).await.ok().filter(|count| *count > 0)?;
-        match certificate.acceptor.accept(stream).await {
+        match certificate.accept(stream).await {
             Ok(stream) => Some(Box::new(stream)),
             Err(why) => {
                 self.gateway.monitor.refused(Refusal::Tls, Some(peer), None, Some(&why.to_string()));

@@ -26,3 +26,10 @@ pub fn provider() -> Arc<CryptoProvider> {
     let kx_groups = vec![kx_group::X25519, kx_group::SECP256R1, kx_group::SECP384R1];
     Arc::new(CryptoProvider { kx_groups, ..default_provider() })
 }
+
+/// The same without P-384, for servers. They ignore the order of their curves.
+pub fn fast_provider() -> Arc<CryptoProvider> {
+    let mut provider = provider();
+    Arc::make_mut(&mut provider).kx_groups.retain(|group| group.name() != rustls::NamedGroup::secp384r1);
+    provider
+}

@@ -1,7 +1,7 @@
 //! The server's end of TLS, towards hospitals and browsers, and the authorities of their client certificates.
 
 use crate::config::{Identity, certificates, no_certificate, private_key, read};
-use crate::provider;
+use crate::{fast_provider, provider};
 use i18n::{Message, message};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
@@ -10,16 +10,22 @@ use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme};
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
-use tokio_rustls::TlsAcceptor;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio_rustls::LazyConfigAcceptor;
+use tokio_rustls::server::TlsStream;
 use x509_parser::parse_x509_certificate;
 use x509_parser::public_key::PublicKey;
 
 /// The certificate that a service shows.
 #[derive(Clone)]
 pub struct ServerCertificate {
-    pub acceptor: TlsAcceptor,
+    /// It lacks P-384, which rustls would choose whenever a client has it.
+    usual: Arc<ServerConfig>,
+    /// For clients that have no faster curve.
+    fallback: Arc<ServerConfig>,
     /// The end of its validity, in seconds since 1970.
     pub expires: i64,
     /// True for an RSA key. With it, Windows up to Server 2012 R2 offers none of the cipher suites that rustls has.
@@ -41,17 +47,34 @@ impl ServerCertificate {
         let is_rsa = matches!(own.public_key().parsed(), Ok(PublicKey::RSA(_)));
 
         let subjects = clients.iter().flat_map(|authority| authority.verifier.root_hint_subjects());
-        let verifier = ProofOfKey {
+        let verifier = Arc::new(ProofOfKey {
             subjects: subjects.cloned().collect(),
             algorithms: provider().signature_verification_algorithms,
+        });
+        let key = private_key(key_file)?;
+        let config = |provider| {
+            let config = ServerConfig::builder_with_provider(provider);
+            let config = config.with_safe_default_protocol_versions().expect("ring supports TLS 1.2 and 1.3");
+            let config = config.with_client_cert_verifier(verifier.clone());
+            config.with_single_cert(chain.clone(), key.clone_key()).map(Arc::new).map_err(|_| {
+                message!("{} is not the RSA, ECDSA or Ed25519 key of tls_cert_file", key_file.display())
+            })
         };
-        let config = ServerConfig::builder_with_provider(provider());
-        let config = config.with_safe_default_protocol_versions().expect("ring supports TLS 1.2 and 1.3");
-        let config = config.with_client_cert_verifier(Arc::new(verifier));
-        let config = config.with_single_cert(chain.clone(), private_key(key_file)?).map_err(|_| {
-            message!("{} is not the RSA, ECDSA or Ed25519 key of tls_cert_file", key_file.display())
-        })?;
-        Ok(ServerCertificate { acceptor: Arc::new(config).into(), expires, is_rsa })
+        Ok(ServerCertificate {
+            usual: config(fast_provider())?,
+            fallback: config(provider())?,
+            expires,
+            is_rsa,
+        })
+    }
+
+    /// Makes the handshake of a new connection.
+    pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(&self, stream: S) -> io::Result<TlsStream<S>> {
+        let start = LazyConfigAcceptor::new(Default::default(), stream).await?;
+        let hello = start.client_hello();
+        let offered = hello.named_groups().unwrap_or_default();
+        let fits = self.usual.crypto_provider().kx_groups.iter().any(|group| offered.contains(&group.name()));
+        start.into_stream(if fits { &self.usual } else { &self.fallback }.clone()).await
     }
 }
 

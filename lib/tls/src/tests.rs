@@ -284,3 +284,31 @@ async fn servers_with_other_protocols_are_named() {
     }
     assert_eq!(explain(&io::Error::from(io::ErrorKind::ConnectionRefused)), None);
 }
+
+#[tokio::test]
+async fn a_server_takes_the_slow_curve_only_from_a_client_without_another() {
+    use base64::prelude::{BASE64_STANDARD, Engine};
+    let key = KeyPair::generate().expect("a key");
+    let params = CertificateParams::new([HOST.to_owned()]).expect("a name");
+    let certificate = params.self_signed(&key).expect("a certificate").der().clone();
+    let pem = |kind, der: &[u8]| {
+        file(&format!("-----BEGIN {kind}-----\n{}\n-----END {kind}-----\n", BASE64_STANDARD.encode(der)))
+    };
+    let files = [pem("CERTIFICATE", &certificate), pem("PRIVATE KEY", &key.serialize_der())];
+    let identity = crate::Identity { cert_file: files[0].path(), key_file: files[1].path() };
+    let server = crate::ServerCertificate::read(identity, &[]).expect("a certificate");
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add(certificate).expect("a root");
+    let slow = rustls::NamedGroup::secp384r1;
+    for has_only_slow in [false, true] {
+        let mut provider = provider();
+        Arc::make_mut(&mut provider).kx_groups.retain(|group| !has_only_slow || group.name() == slow);
+        let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let config = config.expect("versions").with_root_certificates(roots.clone()).with_no_client_auth();
+        let (near, far) = duplex(1 << 16);
+        let connected = TlsConnector::from(Arc::new(config)).connect(HOST.try_into().expect("a name"), near);
+        let (_client, served) = tokio::join!(connected, server.accept(far));
+        let group = served.expect("a handshake").get_ref().1.negotiated_key_exchange_group();
+        assert_eq!(group.expect("a curve").name() == slow, has_only_slow);
+    }
+}
