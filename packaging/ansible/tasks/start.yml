@@ -23,7 +23,7 @@
   vars:
     report: "{{ status.stdout | default('{}', true) | from_json }}"
     learners: "{{ report.nodes | default([]) | selectattr('role', 'eq', 'ROLE_LEARNER') | map(attribute='node') }}"
-    is_spare: "{{ report.margin.spare | default(0) >= 1 or gongji_node | string in learners }}"
+    is_spare: "{{ report.margin.spare | default(0) >= 1 or learners | select('eq', gongji_node | string) | length > 0 }}"
   register: status
   until: is_spare
   retries: 30
