@@ -1,4 +1,4 @@
-//! The file with the national key for persons.
+//! The file with the pseudonymisation key.
 
 use crate::cli_error::CliError;
 use gateway::{OddNumbers, PersonKey};
@@ -17,7 +17,7 @@ const OTHERS_PERMISSIONS: u32 = 0o007;
 /// The key from which the ids of persons follow.
 #[derive(Debug, clap::Args)]
 pub struct KeyArgs {
-    /// The file with the national key for persons, as the gateway has it; needed for identity numbers
+    /// The file with the pseudonymisation key, as the gateway has it; needed for identity numbers
     #[arg(long, value_name = "FILE")]
     person_key: Option<PathBuf>,
 }

@@ -33,7 +33,7 @@ pub struct Settings {
     pub listen: SocketAddr,
     /// The province whose desk this is, or the nation.
     pub office: Office,
-    /// The file with the national key for persons. Without it, the desk takes no card numbers.
+    /// The file with the pseudonymisation key. Without it, the desk takes no card numbers.
     pub person_key_file: Option<PathBuf>,
     /// The section `[monitor]`.
     pub monitor: MonitorSettings,

@@ -138,7 +138,7 @@ enum Command {
     /// Loads the persons, balances and bindings of a province's book, from csv or a workbook
     #[command(subcommand)]
     Load(load::LoadCommand),
-    /// Makes the key for persons, and turns identity numbers into ids
+    /// Makes the pseudonymisation key, and turns identity numbers into ids
     #[command(subcommand)]
     Person(person::PersonCommand),
     /// Lists and sums the accounts of a province or an area, and compares them with its book

@@ -15,7 +15,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum PersonCommand {
-    /// Makes a new key for persons, and prints its fingerprint
+    /// Makes a new pseudonymisation key, and prints its fingerprint
     NewKey {
         /// The file for the key, which must not exist
         #[arg(long, value_name = "FILE")]
@@ -40,7 +40,7 @@ pub enum PersonCommand {
         /// The file with the new key
         #[arg(long, value_name = "FILE")]
         new_key: PathBuf,
-        /// The province that insures these persons. Without it, the nation sends the transactions
+        /// The province that insures these persons. Without it, the national agency sends the transactions
         #[arg(long, value_name = "CODE")]
         province: Option<String>,
         /// The case number of the decision
@@ -51,7 +51,7 @@ pub enum PersonCommand {
 
 #[derive(Debug, clap::Args)]
 pub struct PersonKeyArgs {
-    /// The file with the national key for persons
+    /// The file with the pseudonymisation key
     #[arg(long, value_name = "FILE")]
     person_key: PathBuf,
 }

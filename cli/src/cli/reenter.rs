@@ -33,7 +33,7 @@ const COLUMNS: &[&str] = &[
 pub struct ReenterArgs {
     /// The rows of the tills, as csv or a workbook; docs/backup.md lists the columns
     file: PathBuf,
-    /// The file with the national key for persons
+    /// The file with the pseudonymisation key
     #[arg(long, value_name = "FILE")]
     person_key: PathBuf,
     /// Only list the bills that differ

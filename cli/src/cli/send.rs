@@ -52,7 +52,7 @@ pub struct SendArgs {
 const AFTER_HELP: &str = "\
 Each run is a new transaction. If its outcome is unknown, the command prints the line that asks again without doing it twice.
 
-Amounts are in yuan: 20 means 20.00. `gongji send VERB --help` lists the fields of a verb.";
+Amounts are in yuan: 20 means 20.00. `gongji send VERB --help` lists the fields of a transaction type.";
 
 fn request_id(text: &str) -> Result<RequestId, String> {
     text.parse().map_err(|_| FIELD.translate("is not a UUIDv7"))

@@ -47,7 +47,7 @@ pub struct SubmitArgs {
     /// Change nothing, and show the outcome that each line would have now, without the lines above it
     #[arg(long)]
     forecast: bool,
-    /// Print an example line for a verb, such as settle, and send nothing; all prints one for each verb
+    /// Print an example line for a transaction type, such as settle, and send nothing; all prints one for each
     #[arg(long, value_name = "VERB")]
     example: Option<String>,
     /// The longest time for each batch. After that, its outcome is unknown

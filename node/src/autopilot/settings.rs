@@ -24,7 +24,7 @@ pub struct AutopilotSettings {
     pub may_vote: BTreeMap<NodeId, u32>,
     /// The time after which an absent voter is replaced.
     pub replace_after: Duration,
-    /// The time for which a node must have been sound before it gets a vote or the lead.
+    /// The time for which a node must have been healthy before it gets a vote or the lead.
     pub steady_for: Duration,
 }
 

@@ -152,7 +152,8 @@ impl Certificate {
     /// Nodes ignore the end of a trusted authority's own certificate, but other programs do not.
     fn authority_warning(&self) -> Option<String> {
         let keys = self.keyring.keys();
-        let own_end = self.expires_at().and_then(|end| end.duration_since(host::clock::time_of_day()).ok())?;
+        let own_end =
+            self.expires_at().and_then(|end| end.duration_since(host::clock::time_of_day()).ok())?;
         let authorities =
             keys.authorities().certificates().iter().filter_map(|der| X509Certificate::from_der(der).ok());
         let left =

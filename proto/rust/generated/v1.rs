@@ -17507,7 +17507,7 @@ pub struct Autopilot {
     /// The time after which an absent voter is replaced, in milliseconds. From a second to 30 days.
     #[prost(uint64, tag = "2")]
     pub replace_after_ms: u64,
-    /// The time for which a node must have been sound before it gets a vote or the lead, in
+    /// The time for which a node must have been healthy before it gets a vote or the lead, in
     /// milliseconds. From a second to 30 days.
     #[prost(uint64, tag = "3")]
     pub steady_for_ms: u64,

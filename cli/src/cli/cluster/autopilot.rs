@@ -23,7 +23,7 @@ pub struct AutopilotArgs {
     /// The time after which an absent voter is replaced
     #[arg(long, value_name = "TIME", value_parser = value::duration, default_value = "10m", requires = "may_vote")]
     replace_after: Duration,
-    /// The time for which a node must have been sound before it gets a vote or the lead
+    /// The time for which a node must have been healthy before it gets a vote or the lead
     #[arg(long, value_name = "TIME", value_parser = value::duration, default_value = "1m", requires = "may_vote")]
     steady_for: Duration,
     /// Turn it off. The voters and the leader stay as they are

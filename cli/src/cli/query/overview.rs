@@ -19,7 +19,7 @@ pub struct OverviewArgs {
     /// The person's UUID
     #[arg(required_unless_present = "person_key", conflicts_with = "person_key")]
     person: Option<String>,
-    /// The file with the national key for persons. The identity number is then read from the standard input, and stays on
+    /// The file with the pseudonymisation key. The identity number is then read from the standard input, and stays on
     /// this machine
     #[arg(long, value_name = "FILE")]
     person_key: Option<PathBuf>,
