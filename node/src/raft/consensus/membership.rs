@@ -14,6 +14,7 @@ use std::time::Duration;
 
 /// The maximum number of entries that a member may lack and still count as caught up.
 pub(crate) const MAX_CAUGHT_UP_LAG: u64 = 1_000;
+const ESTABLISHED_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The ids of removed members, from the membership in the state.
 pub fn removed_nodes(membership: &[u8]) -> Result<BTreeSet<NodeId>, InvalidData> {
@@ -107,6 +108,14 @@ impl Consensus {
         change: ChangeMembers<NodeId, Member>,
         observed: &RaftStatus,
     ) -> Result<u64, String> {
+        // A new leader may change nothing until it has committed an entry of its own. If that takes long, openraft refuses.
+        let established = async {
+            while self.state.applied().log.is_none_or(|last| last.term < observed.term) {
+                tokio::time::sleep(ESTABLISHED_POLL_INTERVAL).await;
+            }
+        };
+        _ = tokio::time::timeout(self.election_timeout, established).await;
+
         let raft = self.raft.clone();
         let unchanged =
             Precondition::<TypeConfig>::LastMembershipLogId { last_membership_log_id: observed.membership };
