@@ -32,9 +32,9 @@ jobs:
             "sim chaos power power-lie clients console",
             "storage fuzz laws year hung-readers autopilot books country",
             "tests published builds upgrade mutants oldest-rust",
-            "package package-demo install"
+            "package deploy deploy-upgrade package-demo install"
           ]' || '[
-            "format patches lint dependencies workflow vectors alerts clippy",
+            "format patches lint ansible dependencies workflow vectors alerts clippy",
             "alone sdk",
             "build tests disk instructions",
             "build ignored",

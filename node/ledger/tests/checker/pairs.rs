@@ -160,7 +160,7 @@ fn transition(verb: Verb) -> Option<Transition> {
         Genesis | RegisterProvince | RegisterArea | SetAreaOpen | SetPolicy | RegisterInstitution
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing
         | FundPrepayment | AdjustPrepayment | SetTimeBack | SetAreaTerms | SetProvinceTerms
-        | ActivateRules | SetAccountKeeping | Plain => return None,
+        | ActivateRules | SetAccountKeeping | SetRestrictions | Plain => return None,
         DateDeath | RevokeDeath | MoveInstitution | ReplaceInstitution | MergeArea | ReturnPayout
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their equivalent verbs.

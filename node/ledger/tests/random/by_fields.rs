@@ -30,6 +30,10 @@ impl Sender {
         let picks = plan.picks.into_iter().cycle();
         let mut picks = Picks { sender: self, model, verb, picks, parties: vec![] };
         let call: Call = fields::build(&mut picks).expect("a value for every field");
+        // Nodes keep a verb of a later level out of the log.
+        if plan.verb == Verb::Plain && call.level() > model.rule_level {
+            return (Caller::Node, Call::Tick(ledger::rules::Tick));
+        }
         let others = [
             Caller::National,
             Caller::Node,

@@ -28,6 +28,12 @@ impl Sender {
         }
         let plan = &plan;
         match plan.verb {
+            // Like a second genesis, it changes nothing that a rule reads. In that place, the kept seeds still meet their cases.
+            Verb::Genesis
+                if model.rule_level >= ledger::level::RESTRICTIONS && plan.picks[0].is_multiple_of(2) =>
+            {
+                self.by_fields(model, &RequestPlan { verb: Verb::SetRestrictions, ..*plan })
+            }
             Verb::Genesis
             | Verb::RegisterProvince
             | Verb::SetAreaOpen
@@ -105,6 +111,7 @@ impl Sender {
             | Verb::TerminateInsurance
             | Verb::RegisterDeath
             | Verb::RegisterArea
+            | Verb::SetRestrictions
             | Verb::Plain => self.by_fields(model, plan),
             Verb::Tick => (Caller::Node, Call::Tick(Tick)),
             Verb::SetTimeBack => (Caller::National, Call::SetTimeBack(SetTimeBack)),

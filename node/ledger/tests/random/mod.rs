@@ -138,6 +138,7 @@ verbs! {
     10 SetCoverage,
     8 FreeId,
     6 UndoJoin,
+    0 SetRestrictions,
 }
 
 /// The start of a history.

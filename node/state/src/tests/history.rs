@@ -8,6 +8,8 @@ const SHAPE: Shape = Shape { entries: 300, persons: 20, steps: 5 };
 fn pages_of_any_size_tell_the_same_history() {
     let log = TestLog::random(41, SHAPE);
     let (root, state) = replayed(&log, 300);
+    // This waits for the journal's thread.
+    state.journal_bytes_for_peer(1, 1).expect("journal");
     assert!(files::list(&root.path().join("journal")).expect("journal").len() > 4, "several segments");
     for max_bytes in [1, 3_000, 1 << 30] {
         for from in [0, 1, 2, 77, 299, 300, 301] {

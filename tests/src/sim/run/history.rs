@@ -2,8 +2,10 @@
 
 use super::Simulation;
 use crate::note;
+use crate::sim::machine::Machine;
 use node::Node;
 use node::state::Gap;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -27,8 +29,8 @@ impl Simulation {
     /// Describes a gap that another node can fill.
     fn unfilled_gap(&self) -> Option<String> {
         let up = self.nodes().up().into_iter();
-        let nodes: Vec<_> = up.filter_map(|id| Some((id, self.nodes().node(id)?.0))).collect();
-        for (id, node) in &nodes {
+        let nodes: Vec<_> = up.filter_map(|id| Some((id, self.nodes().node(id)?))).collect();
+        for (id, (node, _)) in &nodes {
             for gap in node.state().journal_gaps() {
                 if let Some((keeper, _)) = nodes.iter().find(|(_, other)| can_fill(other, gap)) {
                     return Some(format!("node {id} lacks {gap:?}, although node {keeper} has it"));
@@ -40,7 +42,9 @@ impl Simulation {
 }
 
 /// True if a node has the first or the last entry of a gap, and can read on from there to a record.
-fn can_fill(node: &Node, gap: Gap) -> bool {
+fn can_fill((node, machine): &(Arc<Node>, Arc<Machine>), gap: Gap) -> bool {
+    // The read first writes the records that the journal holds in memory.
+    let _entered = node::host::enter(machine.clone());
     let has = |index| node.state().journal_bytes_for_peer(index, 1).is_ok_and(|bytes| !bytes.is_empty());
     has(gap.first) || has(gap.last)
 }

@@ -150,7 +150,9 @@ impl Simulation {
             };
 
             let applied = node.state().applied().index();
+            let entered = node::host::enter(machine.clone());
             findings.add("journals", self.check_journal(id, &node, log, applied));
+            drop(entered);
 
             let status = node.consensus().status();
             if applied == last_index {
