@@ -16,6 +16,7 @@ const own = account('1500.00', '0.00', '410100');
 /** @type {{[person: string]: Message}} */
 const persons = {
   [KEPT]: person(KEPT, '320500', { former_ids: [FORMER], returning: [{ returns_at: '2026-12-31T16:00:00Z', amount: '30.00' }],
+    retained: [{ relation: '', returns_at: '2026-12-20T16:00:00Z', amount: '12.00' }],
     account: { ...account('4500.00', '530.00', '320500'), outside: true, uncovered: true } }),
   [DEAD]: person(DEAD, '410100', { account: own, status: 'INSURANCE_STATUS_DECEASED', died_on: '2026-11-01' }),
   [MOVING]: person(MOVING, '410100', { account: account('0.00', '0.00', '410300'), transfer: TRANSFER,
