@@ -170,12 +170,8 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
         site.sh(OFFICE, &forming[1]);
 
         // The payment comes after the backup, so that the restore needs the archived log, too.
-        let cron = blocks("backup", "日常备份", "").concat();
-        let job = |name: &str| {
-            let line = cron.lines().find_map(|line| line.split_once(&format!("  gongji backup {name} ")));
-            format!("gongji backup {name} {}", line.expect("a job of cron").1)
-        };
-        site.sh(OFFICE, &job("save"));
+        let backing_up = blocks("backup", "日常备份", "sh").concat();
+        site.sh(OFFICE, &backing_up);
         let paying =
             ["准备数据", "用亲属的共济额度结算"].map(|part| blocks("developer", part, "sh").concat());
         site.sh(OFFICE, &paying.concat());
@@ -183,8 +179,7 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
         assert_eq!(paid["legs"][0]["amount"], "120.00", "{paid}");
         // The log is archived from the learner. A linearizable read waits until it has the payment.
         site.sh(OFFICE, "gongji query policy --addr 10.0.65.1:7701");
-        site.sh(OFFICE, &job("log"));
-        site.sh(OFFICE, &job("verify"));
+        site.sh(OFFICE, &backing_up);
 
         for (machine, mut node) in std::mem::take(&mut site.nodes) {
             node.kill();
