@@ -77,7 +77,9 @@ impl Shared {
             warnings: kinds,
             clock_ahead_ms: self.consensus.clock_skew_ms(),
             ledger_ahead_ms: self.consensus.ledger_ahead_ms(),
-            changing: raft_status.joint,
+            // A change of one voter is a single entry, without joint consensus.
+            changing: raft_status.joint
+                || raft_status.membership.is_some_and(|entry| entry.index > raft_status.applied),
             log_entries: raft_status.last_log.saturating_sub(raft_status.purged),
             known_rule_level: ledger::level::LATEST.into(),
             applied_a_minute: self.consensus.applied_per_minute(),

@@ -1,4 +1,4 @@
-//! Membership changes by joint consensus, and leadership transfer.
+//! Membership changes and leadership transfer.
 //!
 //! A node joins as a learner, is promoted to a voter, and is demoted again before it is removed. Each change takes
 //! the [`RaftStatus`] that its caller has checked, and fails if the membership has changed since.
