@@ -46,6 +46,9 @@ impl Shared {
         let mut kinds: Vec<i32> = warnings.iter().map(|warning| warning.kind.into()).collect();
         kinds.dedup();
         let scrubbing = self.scrub_status.lock().clone();
+        // A change of one voter needs no joint consensus. Only the leader knows at once when it is decided.
+        let is_deciding_change = raft_status.leader == Some(raft_status.node)
+            && raft_status.membership.is_some_and(|entry| entry.index > index);
 
         pb::NodeStatus {
             node: raft_status.node,
@@ -77,9 +80,7 @@ impl Shared {
             warnings: kinds,
             clock_ahead_ms: self.consensus.clock_skew_ms(),
             ledger_ahead_ms: self.consensus.ledger_ahead_ms(),
-            // A change of one voter is a single entry, without joint consensus.
-            changing: raft_status.joint
-                || raft_status.membership.is_some_and(|entry| entry.index > raft_status.applied),
+            changing: raft_status.joint || is_deciding_change,
             log_entries: raft_status.last_log.saturating_sub(raft_status.purged),
             known_rule_level: ledger::level::LATEST.into(),
             applied_a_minute: self.consensus.applied_per_minute(),
