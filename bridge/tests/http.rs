@@ -368,3 +368,20 @@ fn mistakes_in_the_settings_of_a_book_are_named() {
         assert!(error.contains(words) && !error.contains("secret"), "{error}");
     }
 }
+
+#[test]
+fn a_bridge_that_is_behind_the_backup_does_not_wait_for_lost_nodes() {
+    run(async |seed| {
+        let (mut nation, province, families) = taken_over(seed, 1).await;
+        nation.everybody.pay(&families[0], 3_000).await;
+        let backup = nation.save_backup();
+        nation.restore(&backup).await;
+
+        let never_started = nation.cluster.add_node(41_000_009);
+        let lost = format!("nodes = [{:?}, ", nation.cluster.address(never_started));
+        let settings = fs::read_to_string(&province.config).expect("the settings");
+        fs::write(&province.config, settings.replace("nodes = [", &lost)).expect("written");
+        let _bridge = province.run().await;
+        province.await_balance(&families[0].donor, 97_000, 37_000).await;
+    });
+}

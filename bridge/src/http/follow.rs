@@ -124,7 +124,8 @@ impl Bridge {
 
     /// Reads the feed into a queue, until it ends.
     async fn read_feed(self, from: u64, ledger_id: String, queue: mpsc::Sender<Result<Delivery>>) {
-        let mut feed = self.ledger.client.feed(Some(from));
+        // After a restore, the nodes with the earlier feed never come back.
+        let mut feed = self.ledger.client.feed(Some(from)).skipping_unreachable_nodes();
         loop {
             let delivery = match feed.next().await {
                 Ok(page) if page.events.is_empty() => Ok(Delivery::Page(page)),

@@ -49,6 +49,13 @@ impl Client {
 }
 
 impl Feed {
+    /// Fails with [`Error::Compacted`] once all nodes that answer lack the next index. By default, the feed waits
+    /// for those that are down, because they may keep it. This suits a reader that can begin again with a list.
+    pub fn skipping_unreachable_nodes(mut self) -> Feed {
+        self.subscription.waits_for_all_nodes = false;
+        self
+    }
+
     /// Waits for the next page, for as long as it takes and through any failure of nodes. While a node
     /// answers, a page comes every few seconds at least, even if it is empty. A slow reader gets larger
     /// pages.

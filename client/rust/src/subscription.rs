@@ -31,6 +31,8 @@ pub(crate) struct Subscription<M> {
     pub committed: u64,
     /// The indexes that a restore has rolled back, once a node has refused the stream for that reason.
     pub lost: Option<Range<u64>>,
+    /// False if a node that is down counts as lacking an index that another one lacks.
+    pub waits_for_all_nodes: bool,
     stream: Option<OpenStream<M>>,
     backoff: Backoff,
     /// The nodes in a row that cannot send this stream: they lack the index, or their program is too old. Other
@@ -52,6 +54,7 @@ impl<M> Subscription<M> {
             next,
             committed: 0,
             lost: None,
+            waits_for_all_nodes: true,
             stream: None,
             backoff: Backoff::new(),
             unable_nodes: BTreeSet::new(),
@@ -159,11 +162,13 @@ impl<M> Subscription<M> {
                     Error::of(status)
                 });
             }
-        } else {
+        } else if !classify(status).is_retryable {
             self.unable_nodes.clear();
-            if !classify(status).is_retryable {
-                return Err(Error::of(status));
-            }
+            return Err(Error::of(status));
+        } else if self.waits_for_all_nodes {
+            self.unable_nodes.clear();
+        } else if !self.unable_nodes.is_empty() {
+            self.unable_nodes.insert(slot);
         }
 
         self.client.endpoints.prefer_next(slot);
