@@ -32,9 +32,9 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
     }
     // During a change of the authority, the folder's ca.crt has both.
     let own = read(&ca.join("ca.crt"))?;
-    let trusted = read(&folder.join("ca.crt")).unwrap_or_default();
-    if !trusted.contains(own.trim()) {
-        files::write(&folder.join("ca.crt"), &own)?;
+    let trusted = folder.join("ca.crt");
+    if !trusted.exists() || !read(&trusted)?.contains(own.trim()) {
+        files::write(&trusted, &own)?;
     }
     if ca.join("ca.crl").exists() {
         files::write(&folder.join("ca.crl"), &read(&ca.join("ca.crl"))?)?;
