@@ -77,10 +77,10 @@ pub(crate) struct Mark {
 
 impl Mark {
     /// The number of durable bytes in a segment with this first index and length. Nothing is known to be durable in a
-    /// segment that began after MARK.
+    /// segment that began after MARK. An earlier one had at least its head, so an empty file is damage and no torn write.
     pub(crate) fn durable_length(&self, first: u64, length: u64) -> u64 {
         match first.cmp(&self.segment) {
-            std::cmp::Ordering::Less => length,
+            std::cmp::Ordering::Less => length.max(FIRST_RECORD_OFFSET),
             std::cmp::Ordering::Equal => self.length,
             std::cmp::Ordering::Greater => 0,
         }

@@ -81,7 +81,7 @@ fn a_journal_torn_at_any_byte_is_cut_behind_the_mark_and_refused_before_it() {
         let durable = mark.durable_length(name.trim_end_matches(".seg").parse().expect("an index"), length);
         let samples: Vec<u64> = (0..25)
             .map(|_| rng.random_range(0..length))
-            .chain([durable, durable.saturating_sub(1)])
+            .chain([0, durable, durable.saturating_sub(1)])
             .collect();
         for at in samples.into_iter().filter(|at| *at < length) {
             let damaged = memory_dir();
