@@ -42,6 +42,8 @@ use writer::SegmentWriter;
 
 /// The number of entries that may wait for the writer. If there are more, [`Journal::append`] blocks.
 const QUEUE_CAPACITY: usize = 64;
+/// Records are handed to the journal's thread once they have this size together, so that not each payment wakes it.
+const HAND_OVER_BYTES: usize = 4 << 10;
 
 /// The size of an encoded answer, roughly.
 const ANSWER_BYTES: usize = 100;
@@ -84,7 +86,7 @@ pub struct JournalPage {
 
 /// A command for the journal's thread.
 enum Command {
-    Append(JournalRecord),
+    Append(Vec<JournalRecord>),
     /// Writes all entries to the file.
     Flush,
     /// Also syncs the file, and records this covered index in MARK.
@@ -109,6 +111,8 @@ pub(crate) struct Journal {
     /// The capacity of `recent`.
     recent_bytes: usize,
     recent: Mutex<RecentCache>,
+    /// The records that the writer does not have yet.
+    held: Mutex<Vec<JournalRecord>>,
     writer: Worker<(Command, Reply)>,
     poison: Arc<Poison>,
 }
@@ -176,7 +180,7 @@ impl Journal {
         })
         .map_err(|e| Fault::io("start thread", dir, e))?;
         let recent_bytes = settings.journal_recent_bytes;
-        Ok(Journal { files, recent_bytes, recent: Mutex::default(), writer, poison })
+        Ok(Journal { files, recent_bytes, recent: Mutex::default(), held: Mutex::default(), writer, poison })
     }
 
     pub(crate) fn files(&self) -> &Arc<JournalFiles> {
@@ -200,7 +204,8 @@ impl Journal {
         }
         if let Some(record) = record {
             self.recent.lock().push(record.clone(), self.recent_bytes);
-            self.send(Command::Append(record), None)?;
+            self.held.lock().push(record);
+            self.hand_over(HAND_OVER_BYTES)?;
         }
         self.files.covered.store(index, Ordering::Release);
         Ok(())
@@ -283,9 +288,19 @@ impl Journal {
 
     /// Sends a command to the journal's thread, and waits for its result.
     fn request(&self, command: Command) -> Result<(), Fault> {
+        self.hand_over(1)?;
         let (reply, result) = channel();
         self.send(command, Some(reply))?;
         result.recv().unwrap_or_else(|_| Err(self.writer_fault()))
+    }
+
+    /// Sends the held records to the writer if they have at least this size. The lock keeps them in order.
+    fn hand_over(&self, min_bytes: usize) -> Result<(), Fault> {
+        let mut held = self.held.lock();
+        if held.iter().map(JournalRecord::bytes).sum::<usize>() < min_bytes {
+            return Ok(());
+        }
+        self.send(Command::Append(std::mem::take(&mut held)), None)
     }
 
     fn send(&self, command: Command, reply: Reply) -> Result<(), Fault> {
@@ -346,8 +361,10 @@ impl JournalWriter {
         let result = catch_panic("write journal", dir, || {
             steps.at("journal order");
             match command {
-                Command::Append(JournalRecord { index, stamp, batch, answers }) => {
-                    writer.append(&RawRecord { index, stamp, raw: encode_body(batch.bytes(), &answers) })
+                Command::Append(records) => {
+                    records.into_iter().try_for_each(|JournalRecord { index, stamp, batch, answers }| {
+                        writer.append(&RawRecord { index, stamp, raw: encode_body(batch.bytes(), &answers) })
+                    })
                 }
                 Command::Flush => writer.flush(),
                 Command::Sync(covered) => writer.sync(covered),

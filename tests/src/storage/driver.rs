@@ -111,6 +111,12 @@ impl<'a> StorageDriver<'a> {
         self.storage = Some(Storage { dir, state, log });
     }
 
+    /// The journal may begin a segment while it closes, and the host must see those syncs.
+    fn close(&mut self) {
+        let _host = host::enter(self.crash_host.clone());
+        self.storage = None;
+    }
+
     fn log(&mut self) -> &mut LogStore {
         &mut self.storage.as_mut().expect("it is open").log
     }
@@ -121,7 +127,7 @@ impl<'a> StorageDriver<'a> {
 
     /// Closes and opens the storage, and applies the entries that its state lacks.
     pub fn restart(&mut self) {
-        self.storage = None;
+        self.close();
         self.open();
         let _host = host::enter(self.crash_host.clone());
         let script = self.script;
@@ -258,7 +264,7 @@ impl<'a> StorageDriver<'a> {
         if rng.random() {
             self.vote(SavedVote { term: 9, candidate: NODE, is_committed: rng.random() });
         }
-        self.storage = None;
+        self.close();
     }
 
     /// Runs through the script with all operations except the installation of a snapshot.
