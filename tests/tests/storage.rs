@@ -16,7 +16,7 @@ use tests::sim::random::rng;
 use tests::storage::check::{CheckError, CheckedStorage, check};
 use tests::storage::crash_host::{CrashHost, CrashImage, Promises, SavedVote};
 use tests::storage::driver::{NODE, StorageDriver, entry, log_id};
-use tests::storage::flips::{FlipCounts, file_kind, flip_bits};
+use tests::storage::flips::{FlipCounts, empty_files, file_kind, flip_bits};
 use tests::storage::script::Script;
 
 /// With more images than this, every place and every kind of operation must occur. Such a run has
@@ -366,6 +366,8 @@ fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
         check(&script, root.path(), &promises, true).unwrap_or_else(|error| panic!("undamaged: {error:?}"));
         let intact: PathBuf = image_folder.path().join("whole");
         copy_folder(root.path(), &intact);
+        empty_files(&script, &intact, image_folder.path(), &promises)
+            .unwrap_or_else(|files| panic!("{files:#?}; {replay}"));
         let flipped = flip_bits(
             &script,
             &intact,

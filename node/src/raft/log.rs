@@ -134,6 +134,7 @@ impl LogStore {
         let failed = |source| fault_of(dir, source);
         // The folder itself must be durable before a vote is. raft-log only syncs the files inside.
         files::make_dir(dir)?;
+        refuse_emptied_files(dir)?;
         let config = settings.to_raft_log(dir);
         let mut log = raft_log::RaftLog::<StoredTypes>::open(Arc::new(config)).map_err(failed)?;
 
@@ -289,6 +290,17 @@ fn fault_of(dir: &Path, source: io::Error) -> Fault {
         ),
         _ => Fault::io("open the Raft log", dir, source),
     }
+}
+
+/// Only the last file can be empty after a crash. raft-log panics at another one, which would prevent its repair.
+fn refuse_emptied_files(dir: &Path) -> Result<(), Fault> {
+    for file in salvage::log_files(dir)?.iter().rev().skip(1) {
+        if file.path.metadata().map_err(|source| fault_of(dir, source))?.len() == 0 {
+            let what = format!("{} is empty", file.path.display());
+            return Err(fault_of(dir, io::Error::new(io::ErrorKind::UnexpectedEof, what)));
+        }
+    }
+    Ok(())
 }
 
 fn promise_of(log: &raft_log::RaftLog<StoredTypes>) -> Promise {

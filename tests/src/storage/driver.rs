@@ -250,9 +250,13 @@ impl<'a> StorageDriver<'a> {
 
     /// Runs through the script with checkpoints and snapshots, without restarts.
     pub fn run_briefly(&mut self, rng: &mut SmallRng) {
-        self.vote(SavedVote::committed(1, NODE));
         while self.next <= self.script.last() {
-            self.append(rng.random_range(1..4));
+            let count = rng.random_range(1..4);
+            let term = term_of(self.script.last().min(self.next + count - 1));
+            if self.crash_host.promises().vote.is_none_or(|vote| vote.term < term) {
+                self.vote(SavedVote::committed(term, NODE));
+            }
+            self.append(count);
             self.apply();
             match rng.random_range(0..10) {
                 0 => self.checkpoint(),

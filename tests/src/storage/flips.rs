@@ -1,4 +1,4 @@
-//! Flips bits in the files of a closed storage. Each must be reported with its file, repaired with
+//! Flips bits in the files of a closed storage, or empties them. Each must be reported with its file, repaired with
 //! a report, or harmless.
 
 use crate::corruption;
@@ -49,6 +49,30 @@ fn names_file(place: &str, message: &str, flipped: &Path) -> bool {
     let chunk = chunk.trim_start_matches("r-").trim_end_matches(".wal");
     place.ends_with("/log")
         && (message.contains(&format!("ChunkId({chunk})")) || message.contains("the end of the log is lost"))
+}
+
+/// Empties each file in a copy of its own, as the repair of a file system can.
+///
+/// # Errors
+/// The files whose loss was silent.
+pub fn empty_files(
+    script: &Script,
+    intact: &Path,
+    image_folder: &Path,
+    promises: &Promises,
+) -> Result<(), Vec<String>> {
+    let mut silent = Vec::new();
+    for (path, _) in corruption::files(intact) {
+        let damaged = image_folder.join("emptied");
+        corruption::copy_folder(intact, &damaged);
+        let relative = path.strip_prefix(intact).expect("a file of the folder");
+        std::fs::write(damaged.join(relative), []).expect("written");
+        if let Err(CheckError::Silent(violation)) = check(script, &damaged, promises, false) {
+            silent.push(format!("{}: {violation}", relative.display()));
+        }
+        std::fs::remove_dir_all(&damaged).expect("removed");
+    }
+    if silent.is_empty() { Ok(()) } else { Err(silent) }
 }
 
 /// Flips one bit in each of `count` copies of a folder, and counts the results by the kind of file.
