@@ -13,7 +13,7 @@ export const en = {
   },
   overview: { identity: "You can also type a card's number, and press Enter." },
   desk: {
-    nation: 'The nation', province: '{name} (province)', clerk: '{name} ({login})',
+    nation: 'National agency', province: '{name} (province)', clerk: '{name} ({login})',
     failed: 'That has failed. Try again, and tell your administrator if it fails again',
   },
   job: { viewer: 'viewer', counter: 'counter', finance: 'finance', approver: 'approver', auditor: 'auditor' },

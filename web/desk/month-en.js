@@ -27,9 +27,9 @@ export const en = {
       'fund. Open a province to see whom it owes.',
   },
   unclosed: {
-    running: 'This month is not over. The nation can close it from the first day of the next month. Statements, confirmations ' +
+    running: 'This month is not over. The national agency can close it from the first day of the next month. Statements, confirmations ' +
       'and payments follow then.',
-    over: 'This month is over, and waits for the nation to close it. Statements, confirmations and payments follow then.',
+    over: 'This month is over, and waits for the national agency to close it. Statements, confirmations and payments follow then.',
     later: 'This month is not closed. Months are closed in order, and {next} comes first.',
     closing: 'This month is being closed. The page shows it as soon as that is done.', figures: 'See the preliminary figures',
   },
@@ -41,7 +41,7 @@ export const en = {
     unknown: '"{title}" is sent, and its outcome is unknown: {subject}',
     close: 'The month is over, and can be closed',
     running: 'The month is not over. It can be closed from the first day of the next one',
-    over: 'The nation has yet to close the month', closing: 'The month is being closed',
+    over: 'The national agency has yet to close the month', closing: 'The month is being closed',
     accept: 'The payer asks us to confirm the recall of {count} {count:payment|payments}, {amount} yuan',
     confirm: 'Check the statement, and confirm {count} {count:line|lines} ({amount})',
     disputed: 'Look into {count} disputed {count:line|lines} ({amount}), and confirm {count:it|each by itself}',
@@ -77,6 +77,8 @@ export const en = {
     statement: 'Download the statement', order: 'Download the payment order', all: 'Download all files, with csv',
     busy: 'The file is being written. A large month can take some minutes…', saved: 'Downloaded {name}',
     failed: 'Nothing was downloaded. {cause}',
+    payees: 'The month ends when hospitals and pharmacies are paid. The last sheet of the statement lists what each area owes them. ' +
+      'Do not pay aid again that the insurance platform has paid with their claims.',
   },
   ask: {
     transfers: "Give the bank's reference of each transfer. A province without one is left out.",

@@ -63,6 +63,7 @@ export const zh = {
   download: {
     statement: '下载对账单', order: '下载付款单', all: '下载全部文件（含 csv）', busy: '正在生成，明细较多时需要数分钟……',
     saved: '已下载 {name}', failed: '下载未成功。{cause}',
+    payees: '向定点医药机构拨付之后，月结才算完成。各统筹区应付的金额见对账单的“拨付”表；医保平台已随月度申报支付的，不要重复拨付。',
   },
   ask: {
     transfers: '请填写每笔转账的银行流水号。未填写的省份本次不办理。',

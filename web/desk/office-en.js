@@ -28,7 +28,7 @@ export const en = {
   measure: {
     title: 'Suspension and recovery', party: 'Party', person: "Card's number or person's id", institution: "Institution's code",
     reason: 'Reason', FALSE_SETTLEMENT: 'False settlement', IMPERSONATION: 'Impersonation', OTHER: 'Other',
-    'suspend.intro': "The party's own office prepares this, and its province approves it. Refer any other party to its province or to the nation.",
+    'suspend.intro': "The party's own office prepares this, and its province approves it. Refer any other party to its province or to the national agency.",
     'recover.intro': 'The office of the area that was paid does this. If a premium was too high, recover the excess.',
     amount: 'Amount to recover (yuan)', recovered: 'Recovered', cash: 'Of that in cash', payment: 'Open the payment',
   },
