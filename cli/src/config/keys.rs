@@ -111,7 +111,7 @@ pub const KEYS: &[Key] = keys! {
     "state.journal_keep": ValueKind::Size, None;
     /// Snapshots kept on disk, at least 2
     "state.snapshots_kept": ValueKind::Count, Some("2");
-    /// Time in which the node reads all its files once, to find and mend damage
+    /// Time in which the node reads all its files once, to find and repair damage
     "state.scrub": ValueKind::Duration, Some("7d");
     /// Log level: error, warn, info, debug, trace; or per module: info,node::raft=debug,openraft=info
     "log.level": ValueKind::LogFilter, Some("info");
