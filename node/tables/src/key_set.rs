@@ -47,6 +47,7 @@ impl KeyBuffer {
     }
 
     /// Appends bytes.
+    #[inline]
     pub fn append(mut self, bytes: &[u8]) -> KeyBuffer {
         self.key[self.offset..self.offset + bytes.len()].copy_from_slice(bytes);
         self.offset += bytes.len();

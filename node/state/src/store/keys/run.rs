@@ -97,6 +97,19 @@ pub(super) fn sort_key(key: &StoredKey) -> (u128, u32) {
     (u128::from_be_bytes(high), u32::from_be_bytes([a, b, c, d]))
 }
 
+fn shared_prefix_len(key: &StoredKey, other: &StoredKey) -> usize {
+    let (high, low) = sort_key(key);
+    let (other_high, other_low) = sort_key(other);
+    let low_bits = if high == other_high { (low ^ other_low).leading_zeros() } else { 0 };
+    ((high ^ other_high).leading_zeros() + low_bits) as usize / 8
+}
+
+fn len_without_trailing_zeros(key: &StoredKey) -> usize {
+    let (high, low) = sort_key(key);
+    let high_bits = if low == 0 { high.trailing_zeros() } else { 0 };
+    KEY_BYTES - (low.trailing_zeros() + high_bits) as usize / 8
+}
+
 /// The entries of an index or of the top index.
 fn entries(index: &[u8]) -> &[[u8; INDEX_ENTRY_BYTES]] {
     index.as_chunks().0
@@ -387,8 +400,8 @@ impl RunWriter {
             self.first = *key;
             self.last = MIN_KEY;
         }
-        let shared = key.iter().zip(&self.last).take_while(|(new, previous)| new == previous).count();
-        let end = key.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1).max(shared);
+        let shared = shared_prefix_len(key, &self.last);
+        let end = len_without_trailing_zeros(key).max(shared);
         let tombstone = if is_added { 0 } else { TOMBSTONE_BIT };
         self.block.extend([shared as u8 | tombstone, (end - shared) as u8]); // a key has 20 bytes
         self.block.extend_from_slice(&key[shared..end]);
