@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Compares gongji with PostgreSQL and etcd, each with three replicas and real syncs on this machine: scripts/peers.sh [ROUNDS]
+# Compares gongji with other systems, each with three replicas and real syncs on this machine: scripts/peers.sh [ROUNDS]
 # It needs Debian's postgresql and etcd-server, curl and jq, and a user other than root. GONGJI names an optimised program.
+# TigerBeetle takes part if TIGERBEETLE names its program.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-[ -n "${GONGJI:-}" ] || cargo build --quiet --release --package gongji
-GONGJI=$(realpath "${GONGJI:-target/release/gongji}")
+[ -n "${GONGJI:-}" ] || cargo build --quiet --profile dist --package gongji
+GONGJI=$(realpath "${GONGJI:-target/dist/gongji}")
 folder=$(mktemp -d -p /var/tmp) seconds=4
 postgres=(/usr/lib/postgresql/*/bin)
 export GONGJI GONGJI_LANG=en DIR=$folder/gongji PATH=$PATH:${postgres[-1]} PGHOST=127.0.0.1 PGPORT=25430 PGDATABASE=postgres
@@ -35,6 +36,24 @@ throughput() { # clients
   ours=$("$GONGJI" bench --dir "$folder" --mode unary --clients "$1" --seconds $seconds 2>&1 | awk '/^per second/ { print $3 }')
   theirs=$(pgbench --no-vacuum --protocol prepared --client "$1" --time $seconds --file "$folder/pay.sql" | awk '/^tps/ { print int($3) }')
   echo "transactions a second, $1 clients: gongji $ours, PostgreSQL $theirs"
+}
+
+# Each system's own benchmark sends its largest batches from eight clients.
+batch_throughput() {
+  local ours theirs replica file processes=() addresses=--addresses=25460,25461,25462
+  ours=$("$GONGJI" bench --dir "$folder" --batch 8190 --seconds 10 2>&1 | awk '/^per second/ { print $3 }')
+  for replica in 0 1 2; do
+    file=$folder/$replica.tigerbeetle
+    "$TIGERBEETLE" format --cluster=0 --replica-count=3 --replica=$replica "$file"
+    "$TIGERBEETLE" start $addresses --cache-grid=512MiB "$file" &
+    processes+=($!)
+  done >"$folder/tigerbeetle.log" 2>&1
+  theirs=$("$TIGERBEETLE" benchmark $addresses --clients=8 --transfer-batch-count=8189 --transfer-count=2000000 2>&1 |
+    awk '/^load accepted/ { print $4 }')
+  kill "${processes[@]}"
+  wait "${processes[@]}" || true
+  rm "$folder"/*.tigerbeetle
+  echo "transactions a second, largest batches: gongji $ours, TigerBeetle $theirs"
 }
 
 # Prints the milliseconds from a signal until a write succeeds. Each attempt has a quarter of a second.
@@ -78,6 +97,7 @@ start_postgres
 for _ in $(seq "${1:-3}"); do
   throughput 1
   throughput 128
+  [ -z "${TIGERBEETLE:-}" ] || batch_throughput
   echo "failover after a crash, ms: gongji $(gongji_failover KILL), etcd $(etcd_failover KILL)"
   echo "failover from a frozen leader, ms: gongji $(gongji_failover STOP), etcd $(etcd_failover STOP)"
 done
