@@ -183,6 +183,9 @@ fn a_new_account_pays_for_the_past_only_after_the_sum_was_shown() {
         // The consent does not hold for the next account.
         province.book.lock().open(&restored.donor, OWN);
         province.expect(&["take-over", "--adjust-balances"], 8, "take 300.00 yuan").await;
+        // Nor does a sum count as seen once the service has run.
+        drop(province.run().await);
+        province.expect(&["take-over", "--adjust-balances"], 8, "take 300.00 yuan").await;
         let _bridge = province.run().await;
         everybody.apply(returned, 10_000).await;
         province.await_balance(&returned.donor, 70_000, 10_000).await;

@@ -37,6 +37,7 @@ pub async fn ensure_agreed(
     if accounts == 0 || balances == Balances::Adjust && !has_unseen {
         return approve_shown(store);
     }
+    store.state.has_just_shown = true;
     store.commit()?;
     let what = message!(
         "the take-over would change the balances of {accounts} accounts: it would add {added} yuan, and take {taken} yuan",
@@ -82,8 +83,9 @@ async fn add_up(bridge: &Bridge, store: &mut Store, has_begun: bool) -> Result<S
                 sums.accounts += 1;
                 sums.added += (-unbooked).max(0);
                 sums.taken += unbooked.max(0);
+                let is_seen = store.state.has_just_shown && record.adjustment == shown;
                 // A first take-over only adds to new accounts. All else may have been booked in a former account.
-                sums.has_unseen |= is_new && (has_begun || unbooked > 0) && record.adjustment != shown;
+                sums.has_unseen |= is_new && (has_begun || unbooked > 0) && !is_seen;
             }
             if record.adjustment != shown {
                 record.adjustment = shown;

@@ -67,6 +67,8 @@ pub async fn execute(settings: &Settings, book: &BookSettings, command: Command)
         Command::Run => {
             let bridge = bridge()?;
             let mut store = Store::open(&book.store)?;
+            store.state.has_just_shown = false;
+            store.commit()?;
             service::start(settings, &bridge.monitor).await?;
             bridge.follow(&mut store, service::TICK_INTERVAL).await?;
         }

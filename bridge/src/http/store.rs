@@ -166,6 +166,8 @@ pub struct State {
     /// The person of the last call that the book has done. A restored book is most likely to lack that call.
     pub last_booked: Option<String>,
     pub counts: Counts,
+    /// True if `take-over` has shown sums, and the service has not run since. Later, the same sum may be that of another account.
+    pub has_just_shown: bool,
 }
 
 /// The store, with its open transaction.
@@ -199,7 +201,7 @@ fn encode(key: &str, value: &impl Serialize) -> Vec<u8> {
     bytes
 }
 
-/// The defaults of the last fields of [`Record`], which version 0.4.0 has not written.
+/// The defaults of the last fields of [`Record`] and [`State`], which version 0.4.0 has not written.
 const ADDED_FIELDS: [u8; 2] = [0; 2];
 
 /// Reads a value. If it is damaged, the file is deleted, so that the next start lists the accounts again.
