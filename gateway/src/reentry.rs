@@ -175,14 +175,24 @@ pub async fn reenter(
 
     let mut report = Report::default();
     let mut reasons = BTreeMap::new();
-    for row in rows.iter().filter(|_| !is_dry_run) {
-        match row.enter(&row.ledger(client)).await {
-            Ok(is_entered) => report.entered += u64::from(is_entered),
-            Err(GatewayError::Refused { reason, .. }) if reason != Reason::Unspecified => {
-                _ = reasons.insert(row.bill(), reason)
+    let mut open: Vec<&TillRow> = rows.iter().filter(|_| !is_dry_run).collect();
+    // A later cancellation may free the quota that a refused bill has lacked.
+    loop {
+        let entered_before = report.entered;
+        reasons.clear();
+        for row in &open {
+            match row.enter(&row.ledger(client)).await {
+                Ok(is_entered) => report.entered += u64::from(is_entered),
+                Err(GatewayError::Refused { reason, .. }) if reason != Reason::Unspecified => {
+                    _ = reasons.insert(row.bill(), reason)
+                }
+                Err(error) => return Err(row.interruption(error)),
             }
-            Err(error) => return Err(row.interruption(error)),
         }
+        if report.entered == entered_before {
+            break;
+        }
+        open.retain(|row| reasons.contains_key(&row.bill()));
     }
 
     let mut bills: BTreeMap<_, Vec<&TillRow>> = BTreeMap::new();

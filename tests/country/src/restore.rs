@@ -102,18 +102,7 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     let stands = |bill: &str| after.iter().filter(|row| row.bill() == bill).count() == 1;
     let mut unpaid = BTreeSet::new();
     void.iter().filter(|row| row.cancels.is_none()).for_each(|row| country.note_aid(row.bill(), 0));
-    for row in &new {
-        if row.cancels.is_some() {
-            country.note_aid(row.bill(), 0);
-            continue;
-        }
-        let legs = country.due_legs(patient(&row.psn_no), row.aid);
-        if total(&legs) == row.aid {
-            country.note_payment(row.bill(), legs);
-        } else {
-            unpaid.insert(row.bill().to_owned());
-        }
-    }
+    let mut uncovered = note_rows(country, new.iter().collect());
     for row in void.iter().filter(|row| row.cancels.is_some() && stands(row.bill())) {
         if country.can_undo(row.bill()) || !listed.contains(row.bill()) {
             country.note_aid(row.bill(), -row.aid);
@@ -121,6 +110,11 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
             unpaid.insert(row.bill().to_owned());
         }
     }
+    // Each round may use the quota that the cancellations of the last one have freed.
+    for _ in 0..uncovered.len() {
+        uncovered = note_rows(country, uncovered);
+    }
+    unpaid.extend(uncovered.iter().map(|row| row.bill().to_owned()));
     let due: BTreeSet<String> = unpaid.iter().filter(|bill| stands(bill)).cloned().collect();
     country.ensure(listed == due, &format!("the list must have the bills {due:?}"));
     listed.iter().for_each(|_| country.story.counts.add(LISTED));
@@ -132,6 +126,25 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
         }
     }
     read_answers(country).await;
+}
+
+/// Notes settlements and cancellations in their order. Returns the rows of the bills that the quotas do not cover.
+fn note_rows<'a>(country: &mut Country, mut rows: Vec<&'a Row>) -> Vec<&'a Row> {
+    let mut uncovered = BTreeSet::new();
+    for row in &rows {
+        if row.cancels.is_some() {
+            country.note_aid(row.bill(), 0);
+            continue;
+        }
+        let legs = country.due_legs(patient(&row.psn_no), row.aid);
+        if total(&legs) == row.aid {
+            country.note_payment(row.bill(), legs);
+        } else {
+            uncovered.insert(row.bill());
+        }
+    }
+    rows.retain(|row| uncovered.contains(row.bill()));
+    rows
 }
 
 /// The patient pays what no relative does, and the till and the platform book it as cash.
