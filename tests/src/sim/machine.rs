@@ -330,7 +330,9 @@ impl SimulatedMachine for Machine {
     }
 
     fn sync(&self, path: &Path) -> io::Result<()> {
-        let mut machine_disk = self.machine_disk().lock();
+        // The supervisor has no disk. It drops crashed nodes, whose journals must get no further.
+        let Some(disk) = &self.disk else { return Err(io::Error::other("the node has crashed")) };
+        let mut machine_disk = disk.lock();
         let machine_disk = &mut *machine_disk;
         let fails = machine_disk.space == DiskSpace::Full
             || (machine_disk.space == DiskSpace::Scarce && machine_disk.rng.random());
