@@ -130,6 +130,13 @@ async fn transfer_account(country: &mut Country, index: usize, to: &'static str)
     country.province_mut(to).book(index, amount);
     country.demand(&Role::Agency(to), "complete_transfer", case).await;
     country.people[index].account_area = Some(to);
+    // The bridge cannot tell an empty account from that of a stranger who has had the id. The first contribution ends its wait.
+    if let Some(systems) = country.province(to).systems.as_ref().filter(|_| person.has_shared_id) {
+        let mut book = systems.book.lock();
+        while book.has_twin(index) {
+            book.credit(index, 100);
+        }
+    }
     if amount > 0 {
         country.story.counts.add(BALANCE_TRANSFERRED);
     }
