@@ -26,10 +26,10 @@ gist() { # name, output file: prints its tables and counts
     *) tail -n 3 "$2" ;;
   esac
 }
-# Full optimisation pays only for simulation and chaos, which run for hours. Most other parts share the build of the tests.
+# Full optimisation pays only for the parts that run longest. Most other parts share the build of the tests.
 build_for() { # command: builds what it runs, before its time counts
   case $1 in
-    *target/release/*) cargo build --quiet --release -p gongji -p tests ;;
+    *target/release/*) cargo build --quiet --release -p gongji -p bridge -p tests || return ;;&
     *'cargo test'* | *'cargo nextest'*) cargo test --quiet --workspace --no-run ;;
   esac
 }
@@ -82,7 +82,7 @@ part autopilot 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_MAX_PAUSE_MS=3000 \
 # The judge lists the accounts ten times a second, which costs more as the ledger grows. So each ledger lasts only three rounds.
 part books 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_ROUNDS=3 \
   cargo test --workspace --test bridge http_chaos:: -- --include-ignored --nocapture
-part country 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 \
+part country 0 env "$program" GONGJI_TEST_BRIDGE_BIN="$PWD/target/release/gongji-bridge" GONGJI_TEST_SEED=@seed GONGJI_TEST_COUNTRIES=30 \
   cargo test --workspace --test whole_country three_months -- --ignored --nocapture
 part clients 0 env "$program" tests/clients/judge.py --seed @seed
 part published 0 tests/published/run.py
