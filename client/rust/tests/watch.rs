@@ -1,6 +1,6 @@
 //! Tests for watches, feeds and queries.
 
-use crate::support::{FakeLedger, FakeNode, Reaction, WatchScript, entry};
+use crate::support::{FakeLedger, FakeNode, Reaction, WatchScript, entry, refusing_address};
 use futures::StreamExt;
 use gongji_client::{Caller, Client, Consistency, Error, Feed, Outcome, Payee, Reason, Side};
 use proto::status;
@@ -156,6 +156,16 @@ async fn a_feed_leaves_nodes_that_cannot_send_it() {
     let error =
         first_events(impatient_client(&[&short, &whole]).feed(Some(5))).await.expect_err("nobody keeps it");
     assert!(matches!(error, Error::Compacted { wanted: 5, oldest: 10 | 12 }), "{error:?}");
+}
+
+#[tokio::test]
+async fn a_feed_that_skips_unreachable_nodes_reports_the_gap_of_the_others() {
+    let short = FakeNode::start(&ledger_with_entries(1..=20), []).await;
+    script(&short, [], 0, 10);
+    let dead = refusing_address();
+    let client = Client::connect_lazy([dead.as_str(), &short.address]).expect("addresses");
+    let error = first_events(client.feed(Some(5)).skipping_unreachable_nodes()).await.expect_err("a gap");
+    assert!(matches!(error, Error::Compacted { wanted: 5, oldest: 10 }), "{error:?}");
 }
 
 #[tokio::test]

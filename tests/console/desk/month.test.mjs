@@ -175,6 +175,7 @@ test('the tab of the open page asks for it again', () => follow(jiangsu.finance,
 test('both sides download their files, which agree with their pages after the advance', async () => {
   await bothRead({ paid: 0, unconfirmed: 950, received: 0 });
   const { finance } = jiangsu, stem = `gongji-${MONTH}-32`;
+  assert.match(await finance.text('main'), /向定点医药机构拨付之后，月结才算完成/);
   const order = await download(finance, '下载付款单'), archive = await download(finance, '下载全部文件');
   assert.deepEqual([order.name, archive.name], [`${stem}-order.xlsx`, `${stem}.zip`]);
   const files = unzip(archive.content);
