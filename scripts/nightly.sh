@@ -100,7 +100,7 @@ for what in "${skipped[@]}"; do echo "$what"; done
 for one in "${failed[@]}"; do
   echo "failed: ${one%% *}, the whole of it again: ${one#* }"
   # Runs of chaos and fuzzing print a replay command at their start too.
-  grep -h "replay:" "${one%% *}" | grep -vE "^(fuzz [a-z-]*: )?seed " | sort -u | head -n 10
+  grep -hE "replay:( |$)" "${one%% *}" | grep -vE "^(fuzz [a-z-]*: )?seed " | sort -u | head -n 10
 done
 echo "${#failed[@]} failed"
 [ "${#failed[@]}" -eq 0 ]
