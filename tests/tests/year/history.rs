@@ -4,7 +4,7 @@ use crate::model::Model;
 use crate::random::{Rng, Sender, Verb};
 use ledger::rules::SetPolicy;
 use ledger::stamp::{DAY_MS, Month};
-use ledger::{Answer, Caller, Policy, Position, Province, Stamp, Transaction};
+use ledger::{Answer, Call, Caller, Policy, Position, Province, Stamp, Transaction};
 
 /// The maximum number of transactions of an entry.
 const MAX_ENTRY_TRANSACTIONS: u64 = 4;
@@ -74,7 +74,11 @@ impl History {
                 sender.stamp += rng.next_u64() % (2 * mean_gap_ms);
             }
             let size = 1 + rng.next_u64() % MAX_ENTRY_TRANSACTIONS;
-            pending = (0..size).map(|_| sender.transaction(&model, &rng.next_request())).collect();
+            // The real leader would correct made-up restrictions, with log entries that the history does not have.
+            pending = std::iter::repeat_with(|| sender.transaction(&model, &rng.next_request()))
+                .filter(|transaction| !matches!(transaction.call, Call::SetRestrictions(_)))
+                .take(size as usize)
+                .collect();
             if let Some((_, policy)) = policies.next_if(|(closed, _)| *closed <= months.len()) {
                 let effective = Stamp(sender.stamp);
                 pending
