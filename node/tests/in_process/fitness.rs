@@ -98,6 +98,8 @@ async fn a_voter_that_cannot_be_called_or_installs_a_snapshot_is_not_spare() {
     stub.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
     wait_for_fitness(leader, late, Fitness::Fit, 1).await;
     wait_for_metric(leader, "gongji_quorum_spare 1.0").await;
+    // A node that lacks the first log entry knows no members, so it would call nobody.
+    wait_for_fitness(late, leader, Fitness::Fit, 1).await;
 
     switch.send_replace(false);
     assert!(
