@@ -153,6 +153,24 @@ impl TillRow {
     }
 }
 
+/// No row has the time of its reversal. Those that free quota come first, and those that need quota come last.
+///
+/// But a reversed cancellation comes right before the one that has replaced it. Otherwise the old refund would stay, and
+/// the hospital's sums would not find the new cancellation on its day.
+fn in_order_of_entry(rows: &[TillRow]) -> Vec<&TillRow> {
+    let mut ordered: Vec<&TillRow> = rows.iter().filter(|row| row.is_void && row.cancels.is_none()).collect();
+    let mut reversed: Vec<&TillRow> =
+        rows.iter().filter(|row| row.is_void && row.cancels.is_some()).collect();
+    for row in rows.iter().filter(|row| !row.is_void) {
+        if row.cancels.is_some() {
+            ordered.extend(reversed.extract_if(.., |earlier| earlier.bill() == row.bill()));
+        }
+        ordered.push(row);
+    }
+    ordered.extend(reversed);
+    ordered
+}
+
 /// Enters the rows with aid that the ledger lacks. They must be in the order of time. A dry run only lists the differences.
 ///
 /// # Errors
@@ -166,16 +184,10 @@ pub async fn reenter(
     let reversed: BTreeSet<String> =
         rows.iter().filter(|row| row.is_void).map(|row| row.setl_id.clone()).collect();
     rows.retain(|row| row.cancels.as_ref().is_none_or(|settlement| !reversed.contains(settlement)));
-    // No row has the time of its reversal. Those that free quota come first, and those that need quota come last.
-    rows.sort_by_key(|row| match (row.is_void, &row.cancels) {
-        (true, None) => 0,
-        (false, _) => 1,
-        (true, Some(_)) => 2,
-    });
 
     let mut report = Report::default();
     let mut reasons = BTreeMap::new();
-    let mut open: Vec<&TillRow> = rows.iter().filter(|_| !is_dry_run).collect();
+    let mut open: Vec<&TillRow> = if is_dry_run { Vec::new() } else { in_order_of_entry(&rows) };
     // A later cancellation may free the quota that a refused bill has lacked.
     loop {
         let entered_before = report.entered;

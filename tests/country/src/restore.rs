@@ -66,6 +66,16 @@ async fn work(country: &mut Country) {
         let step = steps.choose_weighted(&mut country.rng, |step| step.weight).expect("a step");
         (step.take)(country).await;
     }
+
+    // The oldest cancellation that can still be reversed moves to this day.
+    read_answers(country).await;
+    let mut cancellations = aided_rows(country).into_iter().filter(|row| row.cancels.is_some());
+    if let Some(row) =
+        cancellations.find(|row| !country.bill_mut(row.bill()).is_recovered && country.can_undo(row.bill()))
+    {
+        country.story.begin_step();
+        till::cancel_anew(country, &row).await;
+    }
 }
 
 /// The rows of all tills, in the order in which they were made.
@@ -133,6 +143,10 @@ fn note_rows<'a>(country: &mut Country, mut rows: Vec<&'a Row>) -> Vec<&'a Row> 
     let mut uncovered = BTreeSet::new();
     for row in &rows {
         if row.cancels.is_some() {
+            // The refund of a cancellation that this one has replaced is undone first.
+            if !country.bill_mut(row.bill()).last_refund.is_empty() {
+                country.note_aid(row.bill(), -row.aid);
+            }
             country.note_aid(row.bill(), 0);
             continue;
         }

@@ -135,6 +135,15 @@ pub async fn reverse_cancellation(country: &mut Country) -> Option<()> {
     reverse_row(country, &bill, &row, treatment(&row).cancel, &[Conduct::Refuses]).await
 }
 
+/// Reverses a cancellation, and cancels its settlement once more.
+pub async fn cancel_anew(country: &mut Country, cancellation: &Row) -> Option<Row> {
+    let bill = country.bill_mut(cancellation.bill()).clone();
+    reverse_row(country, &bill, cancellation, treatment(cancellation).cancel, &[]).await?;
+    let settlement =
+        country.hospitals[bill.hospital?].rows.iter().find(|row| row.bill() == bill.number)?.clone();
+    cancel_row(country, &bill, &settlement, &[]).await
+}
+
 fn treatment(row: &Row) -> Treatment {
     TREATMENTS.into_iter().find(|treatment| treatment.class == row.clr_type).expect("a kind of treatment")
 }
