@@ -72,6 +72,10 @@ impl Operator<'_> {
             self.run(&["take-over", "--adjust-balances"]).await;
         }
         self.processes.start_daemons().await;
+        // The bridge first doubts whose account it is, until a contribution tells it from that of a stranger who has had the id.
+        while self.country.people[person].has_shared_id && self.book.lock().has_twin(person) {
+            self.book.lock().credit(person, 100);
+        }
         let differences = self.run(&["compare"]).await;
 
         let mut book = self.book.lock();

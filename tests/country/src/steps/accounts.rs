@@ -2,6 +2,7 @@
 
 use crate::country::Country;
 use crate::deployment::ledger::Role;
+use crate::expected::Refusals;
 use crate::money::{Fen, yuan};
 use serde_json::json;
 
@@ -46,7 +47,9 @@ pub async fn credit_by_mistake(country: &mut Country) -> Option<()> {
         "person": person.id, "amount": yuan(amount), "reason": "DEBIT_REASON_CORRECTION",
         "reference": country.case_number(),
     });
-    country.demand(&Role::Agency(area), "debit_account", fields).await;
+    // The credit takes the place of a retained refund that the owner has spent.
+    let refusals = Refusals::default().possible(country.may_retain(index), "BALANCE_EXCEEDED");
+    country.ask(&Role::Agency(area), "debit_account", fields, refusals).await?;
     country.province_mut(area).book(index, -amount);
     Some(())
 }
