@@ -181,10 +181,12 @@ impl Power {
             println!("cut {cut} after {} calls", scenario.history.sent());
         }
 
-        let violations = match start_failure {
+        if start_failure.is_none() {
+            scenario.wait_for_calls(100).await;
+        }
+        let violations = match start_failure.or_else(|| scenario.watcher.failure()) {
             Some(violation) => vec![violation],
             None => {
-                scenario.wait_for_calls(100).await;
                 scenario.stop(load, MIN_TRANSACTIONS).await;
                 let report = scenario.check(MIN_TRANSACTIONS).await;
                 println!("{} transactions up to index {}", report.transactions, report.index);

@@ -283,6 +283,8 @@ struct Received {
     /// All entries before this index were received.
     next_index: u64,
     entries: Vec<Entry>,
+    /// The reason why the watcher has ended.
+    failure: Option<String>,
 }
 
 impl Watcher {
@@ -302,13 +304,20 @@ impl Watcher {
                     Err(_) => sender.send_modify(|received| received.next_index = next),
                     // The entries so far will be too few, and fail the checks.
                     Ok(Err(error)) => {
-                        eprintln!("the watcher failed: {error}");
+                        let failure = format!("the watcher failed: {error}");
+                        eprintln!("{failure}");
+                        sender.send_modify(|received| received.failure = Some(failure));
                         return;
                     }
                 }
             }
         });
         Watcher { task, received }
+    }
+
+    /// The reason why it has ended, such as a node that has lost entries which it had sent.
+    pub fn failure(&self) -> Option<String> {
+        self.received.borrow().failure.clone()
     }
 
     /// Milliseconds by which the ledger time of the newest entry is ahead of the clock; negative if
