@@ -290,6 +290,8 @@ def schemathesis(version: Path, folder: Path) -> None:
     for methods in description["paths"].values():
         for operation in methods.values():
             operation["parameters"] = [one for one in operation["parameters"] if not one["name"].startswith(left_out)]
+    # Only the ledger knows a log index, and the settings cannot pin one in a body.
+    del description["components"]["schemas"]["Consistency"]["properties"]["at_least"]
     (folder / "tested.json").write_text(json.dumps(description))
     command: list[str | Path] = [python().with_name("schemathesis"), "--config-file", version / "schemathesis.toml"]
     run(*command, "run", "--url", address(), "tested.json", cwd=folder)

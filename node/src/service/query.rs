@@ -9,7 +9,7 @@ mod activity;
 mod clearing;
 mod decisions;
 mod donors;
-mod enrolled;
+pub(super) mod enrolled;
 mod forecast;
 mod gateway;
 mod history;

@@ -17233,7 +17233,8 @@ pub struct NodeStatus {
     /// The number of entries in its log. Earlier ones were purged after a snapshot.
     #[prost(uint64, tag = "19")]
     pub log_entries: u64,
-    /// True during a change of the members. Then majorities of both the old and the new voters decide.
+    /// True during a change of the members. The leader reports every change, and other nodes only
+    /// joint consensus, in which majorities of both the old and the new voters decide.
     /// If the change was interrupted, requesting it again completes it.
     #[prost(bool, tag = "20")]
     pub changing: bool,

@@ -5,7 +5,8 @@ use ::ledger::rules::insurer::Standing;
 use proto::status;
 use proto::v1 as pb;
 
-const MAX_PERSONS: usize = 1_000;
+/// The maximum number of persons in a request.
+pub(crate) const MAX_PERSONS: usize = 1_000;
 /// The persons that are looked up at a time. Payments wait meanwhile.
 const PERSONS_PER_STEP: usize = 50;
 

@@ -3,6 +3,7 @@
 //! They are found by asking the conversion of transactions itself: it is given a transaction with each field,
 //! with other values and without it. So the description refuses what the ledger refuses.
 
+use crate::service::query::enrolled::MAX_PERSONS;
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor};
 use proto::counted::LIST_MAX;
 use proto::v1;
@@ -56,12 +57,24 @@ pub(super) struct Limits {
 }
 
 impl Limits {
-    pub(super) fn of_transactions() -> Limits {
+    pub(super) fn of_requests() -> Limits {
         let mut limits = Limits::default();
         let transaction = transaction_message();
         let first = json!({"caller": {"national": {}}, "tick": {}});
         limits.visit(&transaction, "", &first);
+        limits.add_query_bodies();
         limits
+    }
+
+    /// Adds the queries that name persons in their body instead of their address.
+    fn add_query_bodies(&mut self) {
+        let person = self.of_parameter("person");
+        let patient: FieldName = ("CheckDonorsRequest".into(), "person".into());
+        self.fields.insert(patient.clone(), person.clone());
+        self.required.insert(patient);
+
+        let list = Map::from_iter([("maxItems".into(), MAX_PERSONS.into()), ("items".into(), person.into())]);
+        self.fields.insert(("FindEnrolledRequest".into(), "persons".into()), list);
     }
 
     /// The limits of a field: some keys of its schema.

@@ -139,6 +139,9 @@ impl Schemas {
         if side == Side::Request && message.name() == "Caller" {
             extend(&mut schema, Some(json!({"minProperties": 1, "maxProperties": 1})));
         }
+        if message.name() == "Consistency" {
+            schema["maxProperties"] = 1.into();
+        }
         if !required.is_empty() {
             schema["required"] = required.into();
         }
@@ -291,7 +294,7 @@ fn routes(file: &str) -> Vec<Route> {
 
 /// All schemas of what clients send, and the names that they take.
 fn requests(routes: &[Route]) -> Schemas {
-    let mut schemas = Schemas { limits: Limits::of_transactions(), ..Schemas::default() };
+    let mut schemas = Schemas { limits: Limits::of_requests(), ..Schemas::default() };
     for Route { path, method, is_post } in routes {
         operation(&mut schemas, path, method, *is_post);
     }
