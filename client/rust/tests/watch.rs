@@ -164,7 +164,8 @@ async fn a_feed_that_skips_unreachable_nodes_reports_the_gap_of_the_others() {
     script(&short, [], 0, 10);
     let dead = refusing_address();
     let client = Client::connect_lazy([dead.as_str(), &short.address]).expect("addresses");
-    let error = first_events(client.feed(Some(5)).skipping_unreachable_nodes()).await.expect_err("a gap");
+    let events = first_events(client.feed(Some(5)).skipping_unreachable_nodes());
+    let error = timeout(Duration::from_secs(10), events).await.expect("it does not wait").expect_err("a gap");
     assert!(matches!(error, Error::Compacted { wanted: 5, oldest: 10 }), "{error:?}");
 }
 
