@@ -11,7 +11,7 @@ use std::path::Path;
 
 /// The kinds of senders, in English and in Chinese.
 const SENDERS: [[&str; 2]; 4] =
-    [["nation", "国家"], ["province", "省"], ["agency", "统筹区"], ["insured", "参保人"]];
+    [["national", "国家"], ["province", "省"], ["agency", "统筹区"], ["insured", "参保人"]];
 
 /// One thing that a row says.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,7 +103,7 @@ pub fn has_way_back(claims: &BTreeSet<Claim>) -> bool {
 /// The word of the page for a sender.
 pub fn kind_of(caller: &Caller) -> &'static str {
     match caller {
-        Caller::National => "nation",
+        Caller::National => "national",
         Caller::Province(_) => "province",
         Caller::Agency(_) => "agency",
         Caller::Person(_) => "insured",
@@ -115,7 +115,7 @@ pub fn kind_of(caller: &Caller) -> &'static str {
 pub fn verbs_of_agencies() -> BTreeSet<String> {
     let text = read_page("rules.md");
     let (_, table) =
-        text.split_once("| transaction | nation | province | agency |").expect("the table of rights");
+        text.split_once("| transaction | national | province | agency |").expect("the table of rights");
     let rows = table_rows(table).filter(|cells| cells.iter().skip(1).take(3).any(|cell| !cell.is_empty()));
     rows.flat_map(|cells| verbs(cells[0])).collect()
 }

@@ -51,7 +51,7 @@ struct CallerKind {
 }
 
 const KINDS: [CallerKind; 7] = [
-    CallerKind { heading: label("nation", "国家"), callers: &["national"] },
+    CallerKind { heading: label("national", "国家"), callers: &["national"] },
     CallerKind { heading: label("province", "省"), callers: &["32", "41", "37", "34"] },
     CallerKind {
         heading: label("agency", "统筹区"),
