@@ -58,7 +58,7 @@ impl Verb for AcceptRelation {
             Refusal::DirectNotAllowed,
         )?;
         ensure(record.is_pending(state.now), Refusal::RelationNotPending)?;
-        ensure_donor_capacity(state, &state.persons[beneficiary])?;
+        ensure_donor_capacity(state, &state.persons[beneficiary], None)?;
 
         // From here on the acceptance must succeed.
         state.relations[relation].record_agency(caller, |counter| &mut counter.accepted);

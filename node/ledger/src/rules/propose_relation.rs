@@ -73,8 +73,8 @@ impl Verb for ProposeRelation {
         ensure(!enrols || donor.id != beneficiary.id, Refusal::SamePerson)?;
         check_parties(state, &donor, &beneficiary, self.kinship, binds_alone)?;
         self.check_can_add(state, &donor, &beneficiary)?;
-        if !binds_alone && let Some(beneficiary) = beneficiary.number {
-            ensure_proposal_capacity(state, beneficiary)?;
+        if !binds_alone && let Some(number) = beneficiary.number {
+            ensure_proposal_capacity(state, number, ended_by_move(state, &donor, &beneficiary))?;
         }
 
         // From here on the proposal must succeed.
@@ -127,7 +127,7 @@ impl ProposeRelation {
         ensure(!exists, Refusal::RelationExists)?;
         let is_allowed = self.direct.is_none() || state.allows_direct(&donor.record, &beneficiary.record);
         ensure(is_allowed, Refusal::DirectNotAllowed)?;
-        ensure_donor_capacity(state, &beneficiary.record)
+        ensure_donor_capacity(state, &beneficiary.record, ended_by_move(state, donor, beneficiary))
     }
 
     /// Adds the relation as a proposal. It replaces one that has lapsed, and direct aid that a changeover has
@@ -199,6 +199,12 @@ fn relation_between(state: &State, donor: &Candidate, beneficiary: &Candidate) -
     release::find_between(state, donor.number?, beneficiary.number?)
 }
 
+/// The relation or proposal of two parties that will end because the request moves the donor.
+fn ended_by_move(state: &State, donor: &Candidate, beneficiary: &Candidate) -> Option<RelationNo> {
+    let moved = state.find_person(donor.enrolment.as_ref()?.person)?;
+    release::find_between(state, moved, beneficiary.number?)
+}
+
 /// Checks that these two persons may have a relation. Other relations between them are not checked here.
 ///
 /// If the donor binds alone, the wallets need not be active, because the binding opens them. But it does not
@@ -252,16 +258,26 @@ fn scope(state: &State, donor: &PersonRecord, beneficiary: &PersonRecord) -> Rul
     Ok(state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?.scope_at(state.now))
 }
 
-/// Refuses another donor if the beneficiary has as many as the policy allows.
-pub(super) fn ensure_donor_capacity(state: &State, beneficiary: &PersonRecord) -> RuleResult<()> {
-    ensure(beneficiary.donors.len() < usize::from(state.policy.donors_max), Refusal::DonorsFull)
+/// Refuses another donor if the beneficiary has as many as the policy allows, apart from the relation that is `ending`.
+pub(super) fn ensure_donor_capacity(
+    state: &State,
+    beneficiary: &PersonRecord,
+    ending: Option<RelationNo>,
+) -> RuleResult<()> {
+    let staying = beneficiary.donors.iter().filter(|relation| Some(**relation) != ending);
+    ensure(staying.count() < usize::from(state.policy.donors_max), Refusal::DonorsFull)
 }
 
-/// Refuses another proposal if too many wait for an answer.
-fn ensure_proposal_capacity(state: &State, beneficiary: PersonNo) -> RuleResult<()> {
+/// Refuses another proposal if too many wait for an answer, apart from the one that is `ending`.
+fn ensure_proposal_capacity(
+    state: &State,
+    beneficiary: PersonNo,
+    ending: Option<RelationNo>,
+) -> RuleResult<()> {
     let range = (beneficiary, RecordNo::MIN)..=(beneficiary, RecordNo::MAX);
     let proposed = state.proposals_by_beneficiary.range(range).map(|(_, relation)| relation);
-    let waiting = proposed.filter(|relation| state.relations[*relation].is_pending(state.now));
+    let staying = proposed.filter(|relation| Some(*relation) != ending);
+    let waiting = staying.filter(|relation| state.relations[*relation].is_pending(state.now));
     ensure(waiting.count() < MAX_PROPOSALS, Refusal::DonorsFull)
 }
 
