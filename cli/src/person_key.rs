@@ -28,7 +28,7 @@ impl KeyArgs {
         let Some(path) = &self.person_key else { return Ok(None) };
         let key = read_key(path)?;
         let text = tr!(
-            "the key for persons has the fingerprint {print}, as it must have at the gateways",
+            "the pseudonymisation key has the fingerprint {print}, as it must have at the gateways",
             key.fingerprint()
         );
         eprintln!("{text}");
@@ -77,13 +77,13 @@ pub fn read(path: &Path) -> Result<KeyFile, String> {
     let file = path.display();
     if text.len() < MIN_SAFE_KEY_LENGTH {
         warnings.push(tr!(
-            "warning: the key for persons in {file} is short enough to be guessed; see docs/persons.md",
+            "warning: the pseudonymisation key in {file} is short enough to be guessed; see docs/persons.md",
             file
         ));
     }
     if fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & OTHERS_PERMISSIONS != 0) {
         warnings.push(tr!(
-            "warning: the key for persons in {file} is open to other users; run chmod o= on it",
+            "warning: the pseudonymisation key in {file} is open to other users; run chmod o= on it",
             file
         ));
     }

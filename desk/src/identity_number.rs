@@ -37,7 +37,7 @@ pub struct Identified {
 /// Returns the id that follows from a document.
 pub fn identify(key: Option<&PersonKey>, typed: &TypedDocument) -> Result<Identified> {
     let Some(key) = key else {
-        let text = || tr!("this desk has no key for persons, so it takes no identity numbers");
+        let text = || tr!("this desk has no pseudonymisation key, so it takes no identity numbers");
         return Err(Error::new(StatusCode::CONFLICT, "NO_PERSON_KEY", text).at("number"));
     };
     let odd = if typed.allow_odd { OddNumbers::Admit } else { OddNumbers::Refuse };

@@ -52,18 +52,21 @@ async fn listen(address: SocketAddr, next: &str) -> Result<TcpListener, CliError
 /// Shows the fingerprint of the key for persons, and warns of a weak key.
 pub fn report_person_key(key: &str, file: Option<&Path>, format: LogFormat) {
     match format {
-        LogFormat::Json => tracing::info!(fingerprint = %key, "the key for persons is read"),
+        LogFormat::Json => tracing::info!(fingerprint = %key, "the pseudonymisation key is read"),
         LogFormat::Text => {
             eprintln!(
                 "{}",
-                tr!("the key for persons has the fingerprint {key}, as it must have at the agencies", key)
+                tr!(
+                    "the pseudonymisation key has the fingerprint {key}, as it must have at the agencies",
+                    key
+                )
             )
         }
     }
     let file = file.and_then(|path| crate::person_key::read(path).ok());
     if file.is_some_and(|file| !file.warnings.is_empty()) {
         tracing::warn!(
-            "the key for persons is short, or open to other users; `gongji person fingerprint` says which"
+            "the pseudonymisation key is short, or open to other users; `gongji person fingerprint` says which"
         );
     }
 }

@@ -22,7 +22,7 @@ pub async fn clear(parties: &Parties, month: &str, narrator: &mut Narrator) -> R
     let confirmed = line(parties, month, SUZHOU, ZHENGZHOU).await?;
     let owed = parties.owed_to_zhengzhou(month).await?;
     let what = tr!(
-        "the nation closes the month, and both provinces confirm that Suzhou owes Zhengzhou {}",
+        "the national agency closes the month, and both provinces confirm that Suzhou owes Zhengzhou {}",
         confirmed.amount
     );
     let is_owed = spreadsheet::yuan::parse(&confirmed.amount) == Some(owed);

@@ -49,7 +49,7 @@ impl LoadHeader {
     /// The reason why this load cannot resume an earlier one.
     fn differs_from(&self, earlier: &LoadHeader) -> Option<String> {
         if self.file != earlier.file {
-            Some(tr!("the file or the key for persons has changed since"))
+            Some(tr!("the file or the pseudonymisation key has changed since"))
         } else if self.cluster != earlier.cluster {
             Some(tr!("it was sent to another cluster"))
         } else if self.scope != earlier.scope {

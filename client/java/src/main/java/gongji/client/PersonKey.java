@@ -24,7 +24,7 @@ public final class PersonKey {
     /** Takes the text of the key's file. */
     public static PersonKey of(String text) {
         String key = text.replaceFirst("^\\ufeff", "").replaceAll("^" + SPACE + "|" + SPACE + "\\z", "");
-        if (key.isEmpty()) throw new IllegalArgumentException("the key for persons is empty");
+        if (key.isEmpty()) throw new IllegalArgumentException("the pseudonymisation key is empty");
         return new PersonKey(key.getBytes(StandardCharsets.UTF_8));
     }
 
