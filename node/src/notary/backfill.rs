@@ -46,7 +46,9 @@ impl Notary {
     /// The way to verify the entries up to a log index. None while the tree is still on its way there, which is then urgent.
     pub(crate) async fn verifier(self: &Arc<Self>, last: u64) -> Option<Verifier> {
         let Some(leaf) = last.checked_sub(*self.first_index.get()?) else { return Some(Verifier::Checksums) };
-        self.wait_for_size(leaf + 1).await;
+        if !self.is_stuck() {
+            self.wait_for_size(leaf + 1).await;
+        }
         // The smaller tree is preferred, because more nodes have it.
         for size in [leaf + 1, self.size()] {
             if size > leaf

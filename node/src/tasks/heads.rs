@@ -50,6 +50,8 @@ pub(crate) async fn run(shared: Arc<Shared>) {
 async fn follow_journal(shared: &Arc<Shared>) {
     let notary = &shared.notary;
     let mut applied = shared.applied.clone();
+    // The size of the tree at the end of the last gap that it has met.
+    let mut gap_end = 0;
     loop {
         let reached = *applied.borrow_and_update();
         let Some(cluster) = shared.pool.cluster().filter(|_| reached > 0) else {
@@ -64,11 +66,19 @@ async fn follow_journal(shared: &Arc<Shared>) {
         let from = notary.next_index();
         let result = match notary.append_page(cluster).await {
             Ok(None) => Ok(true),
-            Ok(Some(missing)) => bridge_gap(shared, missing).await,
+            Ok(Some(missing)) => {
+                gap_end = missing.size;
+                bridge_gap(shared, missing).await
+            }
             Err(fault) => Err(fault),
         };
         notary.set_error(result.as_ref().err());
-        notary.record_attempt(matches!(result, Ok(true)));
+        match result {
+            // The tree stays stuck while the backfill fills its gap. Otherwise the backfill would pause after each file.
+            Ok(true) if notary.size() < gap_end => {}
+            Ok(true) => notary.record_attempt(true),
+            Ok(false) | Err(_) => notary.record_attempt(false),
+        }
         if result.is_err() {
             notary.close().await;
         }
