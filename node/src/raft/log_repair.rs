@@ -42,7 +42,7 @@ pub(crate) enum Round {
     /// The peers have purged a lost entry, and no leader can confirm such a snapshot. The state must reach this index
     /// first, and the log stays as it is until then.
     NeedsState { index: u64 },
-    /// The node has no peer, or was removed from the cluster.
+    /// The node has no peer, or is no member of the cluster.
     Alone,
 }
 

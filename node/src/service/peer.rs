@@ -134,16 +134,25 @@ impl PeerService {
         Ok(sender)
     }
 
-    /// Checks the request of a node that repairs itself. It must learn of its removal, and not merely that it is no member.
-    fn check_unremoved_member(
+    /// Checks the request of a node that repairs itself. It would wait for ever, unless it learns that it was removed, or
+    /// that the log entry which added it was never committed.
+    async fn check_unremoved_member(
         &self,
         identity: &Identity,
         header: Option<&pb::PeerHeader>,
     ) -> Result<Sender, Status> {
-        if self.shared.was_removed(self.check_header(identity, header)?.node) {
+        let node = self.check_header(identity, header)?.node;
+        if self.shared.was_removed(node) || self.is_certainly_no_member(node).await {
             return Err(status::status(Reason::NodeRemoved, ""));
         }
         self.check_member(identity, header)
+    }
+
+    /// Only a leader that a quorum has just confirmed can tell, because any other node may lack the newest membership.
+    async fn is_certainly_no_member(&self, node: NodeId) -> bool {
+        let consensus = &self.shared.consensus;
+        let leads_without_it = || consensus.leads() && self.shared.pool.member(node).is_none();
+        leads_without_it() && consensus.read_index().await.is_ok() && leads_without_it()
     }
 
     /// Checks a message that reads or changes this node's vote or log.
@@ -294,7 +303,7 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn get_snapshot(&self, request: Request<pb::GetSnapshotRequest>) -> Reply<Self::GetSnapshotStream> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_unremoved_member(&identity, request.header.as_ref())?;
+        let sender = self.check_unremoved_member(&identity, request.header.as_ref()).await?;
 
         let list = serve_snapshot::serve_snapshot(&self.shared, sender.node, &request).await?;
         let to_response = |chunk| {
@@ -323,7 +332,7 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn describe_log(&self, request: Request<pb::DescribeLogRequest>) -> Reply<pb::DescribeLogResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_unremoved_member(&identity, request.header.as_ref())?;
+        let sender = self.check_unremoved_member(&identity, request.header.as_ref()).await?;
         if self.shared.is_copy() {
             return Err(copy_refusal());
         }

@@ -56,6 +56,8 @@ pub struct SimNode {
     node: Option<Arc<Node>>,
     /// True if it never comes back.
     pub lost: bool,
+    /// True if its addition was requested, and may never have been committed.
+    pub joining: bool,
     /// True if its removal was requested and the result is unknown.
     pub leaving: bool,
     /// The disk is full until then.
@@ -155,6 +157,7 @@ impl SimNodes {
             machine: None,
             node: None,
             lost: false,
+            joining: false,
             leaving: false,
             full_until: None,
             down_until: None,

@@ -47,7 +47,7 @@ pub(super) enum Refusal {
     Silent,
     /// Its program does not know the call.
     OldProgram,
-    /// This node was removed from the cluster.
+    /// This node was removed from the cluster, or its addition was never committed.
     Removed,
 }
 

@@ -60,6 +60,7 @@ impl FaultInjector {
         node::host::spawn(async move {
             match action {
                 FaultAction::Add => {
+                    this.nodes.with_node(target, |sim_node| sim_node.joining = true);
                     this.nodes.start(target).await;
                 }
                 FaultAction::Remove => {
@@ -101,6 +102,7 @@ impl FaultInjector {
 
             if took_effect {
                 this.coverage.hit_in(fault, phase);
+                this.nodes.with_node(target, |sim_node| sim_node.joining = false);
             }
             this.running_changes.fetch_sub(1, Ordering::Relaxed);
             if took_effect && action == FaultAction::Remove {

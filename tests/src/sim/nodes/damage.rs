@@ -143,7 +143,7 @@ impl SimNodes {
             note!(self.trace, "node {id} is lost");
             // A node repairs a flipped bit by itself, unless the end of its log was cut off with its vote,
             // or it has only just joined.
-            let is_new = !sim_node.folder.join("MEMBERS").exists();
+            let is_new = sim_node.joining || !sim_node.folder.join("MEMBERS").exists();
             let has_lost_log_end = fault.to_string().contains("the end of the log is lost");
             if !(is_new || sim_node.leaving || sim_node.lost_data || has_lost_log_end) {
                 sim_node
