@@ -148,6 +148,19 @@ impl PeerService {
         self.check_member(identity, header)
     }
 
+    /// Checks a request for this node's log. A voter that has no entry yet knows no members, and has nothing to hide. It
+    /// must answer, because a repair without a leader waits for all voters.
+    async fn check_log_reader(
+        &self,
+        identity: &Identity,
+        header: Option<&pb::PeerHeader>,
+    ) -> Result<Sender, Status> {
+        if self.shared.consensus.status().members.is_empty() {
+            return self.check_header(identity, header);
+        }
+        self.check_unremoved_member(identity, header).await
+    }
+
     /// Only a leader that a quorum has just confirmed can tell, because any other node may lack the newest membership.
     async fn is_certainly_no_member(&self, node: NodeId) -> bool {
         let consensus = &self.shared.consensus;
@@ -332,7 +345,7 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn describe_log(&self, request: Request<pb::DescribeLogRequest>) -> Reply<pb::DescribeLogResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_unremoved_member(&identity, request.header.as_ref()).await?;
+        let sender = self.check_log_reader(&identity, request.header.as_ref()).await?;
         if self.shared.is_copy() {
             return Err(copy_refusal());
         }
@@ -346,7 +359,7 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn get_entries(&self, request: Request<pb::GetEntriesRequest>) -> Reply<pb::GetEntriesResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_log_reader(&identity, request.header.as_ref()).await?;
         let consensus = self.shared.consensus.clone();
         let read = move || consensus.lend_entries(request.first..=request.last);
         let lent = host::blocking(read).await.map_err(task_status)?;
