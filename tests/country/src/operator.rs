@@ -33,6 +33,7 @@ pub async fn attend(country: &mut Country, processes: &mut Processes) {
         let book = country.province(province).systems.as_ref().expect("a book").book.clone();
         let mut operator = Operator { country, processes, province, book };
         operator.connect_new_account().await;
+        operator.tell_twins_apart().await;
         if operator.country.chance(MISHAP_PROBABILITY / 2.0) {
             operator.suffer().await;
         }
@@ -78,6 +79,15 @@ impl Operator<'_> {
         }
         let differences = self.run(&["compare"]).await;
 
+        self.copy_former_spent(person, &differences);
+
+        // The lost store may have had the first entry of somebody else, whose account then looks new, too.
+        if differences.matches(",NEW_ACCOUNT").count() > 1 {
+            self.take_over_again().await;
+        }
+    }
+
+    fn copy_former_spent(&self, person: usize, differences: &str) {
         let mut book = self.book.lock();
         let account = book.change(person).expect("an account");
         self.country.ensure(
@@ -90,6 +100,27 @@ impl Operator<'_> {
             &format!("compare does not name a new account: {differences}"),
         );
         account.spent = std::mem::take(&mut account.former_spent);
+    }
+
+    async fn take_over_again(&mut self) {
+        self.processes.kill_bridge(self.province);
+        if self.run(&["take-over"]).await.contains("--adjust-balances") {
+            self.run(&["take-over", "--adjust-balances"]).await;
+        }
+        self.processes.start_daemons().await;
+    }
+
+    /// An account that is closed before its transferred balance is booked gets no contribution that would end the wait.
+    async fn tell_twins_apart(&mut self) {
+        let arrivals = self.book.lock().arrivals.clone();
+        for person in arrivals {
+            let line = format!("{},SHARED_ACCOUNT", self.country.people[person].id);
+            let has_twin = self.book.lock().has_twin(person);
+            if has_twin && self.run(&["compare"]).await.contains(&line) {
+                self.book.lock().credit(person, 1);
+                self.country.tell(format!("{} credits one fen to person {person}", self.province));
+            }
+        }
     }
 
     async fn suffer(&mut self) {
@@ -115,11 +146,7 @@ impl Operator<'_> {
             }
         };
         if needs_take_over {
-            self.processes.kill_bridge(self.province);
-            if self.run(&["take-over"]).await.contains("--adjust-balances") {
-                self.run(&["take-over", "--adjust-balances"]).await;
-            }
-            self.processes.start_daemons().await;
+            self.take_over_again().await;
         }
         judge::compare_books(self.country).await;
     }

@@ -45,6 +45,8 @@ pub struct Book {
     pub is_old: bool,
     /// The result for each application that the book has refused, by its reference.
     pub declined: HashMap<String, &'static str>,
+    /// The persons who have shared an id with a stranger, and whose balance a transfer has brought.
+    pub arrivals: Vec<usize>,
     pub down_until: Option<Instant>,
     /// Each account as it was before the calls that have followed the province's last own entry.
     copies: BTreeMap<usize, Account>,

@@ -133,6 +133,7 @@ async fn transfer_account(country: &mut Country, index: usize, to: &'static str)
     // The bridge cannot tell an empty account from that of a stranger who has had the id. The first contribution ends its wait.
     if let Some(systems) = country.province(to).systems.as_ref().filter(|_| person.has_shared_id) {
         let mut book = systems.book.lock();
+        book.arrivals.extend((amount > 0).then_some(index));
         while book.has_twin(index) {
             book.credit(index, 100);
         }
