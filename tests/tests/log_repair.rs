@@ -7,7 +7,7 @@ use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::history::History;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{run, wait_for};
-use tests::log_damage::{EntryDamage, ScatteredDamage, entry_records, tear_last_write};
+use tests::log_damage::{EntryDamage, ScatteredDamage, entry_records, log_files, tear_last_write};
 use tests::recorder::Recorder;
 use tests::scenario::{Scenario, stream_of};
 use tests::traffic::LoadConfig;
@@ -80,6 +80,29 @@ fn a_torn_write_does_not_wait_for_an_absent_voter() {
         recorder.expect_done(&Caller::National, |client| client.register_area("659000")).await;
         cluster.start_node(absent).await;
         assert!(cluster.converged().await[torn].trouble.contains("entry by entry"));
+    });
+}
+
+#[test]
+fn a_voter_fetches_the_lost_first_file_of_its_log() {
+    run(async |seed| {
+        let flags = vec!["--raft-log-chunk=1MiB".to_owned()];
+        let mut scenario = Scenario::start(seed, Options { flags, ..Options::default() }).await;
+        let data = scenario.cluster.nodes[1].data.clone();
+        let load =
+            scenario.load(0, &LoadConfig { callers: 64, timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() });
+        wait_for(CONVERGE_TIMEOUT * 6, "a second file", async || (log_files(&data).len() > 1).then_some(()))
+            .await;
+        scenario.stop(load, 200).await;
+
+        let cluster = &mut scenario.cluster;
+        cluster.converged().await;
+        cluster.kill(1);
+        std::fs::remove_file(&log_files(&data)[0]).expect("removed");
+        cluster.start_node(1).await;
+        assert!(cluster.converged().await[1].trouble.contains("entry by entry"));
+        assert!(entry_records(&data).iter().any(|record| record.index == 1), "the first entry is not back");
+        scenario.check(200).await.assert_clean("the first file of a log was lost");
     });
 }
 

@@ -150,6 +150,8 @@ impl LogStore {
             }
         }
 
+        refuse_lost_beginning(dir, &log)?;
+
         // Unsynced records of the last run are still readable, and would be taken for durable.
         files::sync_tree(dir)?;
         let vote_copy = VoteCopy::next_to(dir);
@@ -299,6 +301,17 @@ fn refuse_emptied_files(dir: &Path) -> Result<(), Fault> {
             let what = format!("{} is empty", file.path.display());
             return Err(fault_of(dir, io::Error::new(io::ErrorKind::UnexpectedEof, what)));
         }
+    }
+    Ok(())
+}
+
+/// raft-log opens a log whose first file is gone, or which has lost the record of the purge that deleted it.
+fn refuse_lost_beginning(dir: &Path, log: &raft_log::RaftLog<StoredTypes>) -> Result<(), Fault> {
+    let state = log.log_state();
+    let first = state.purged().map_or(0, |id| id.0.index) + 1;
+    if state.last().is_some_and(|last| last.0.index >= first) && log.read(first, first + 1).next().is_none() {
+        let what = format!("entry {first} is neither there nor purged");
+        return Err(fault_of(dir, io::Error::new(io::ErrorKind::InvalidData, what)));
     }
     Ok(())
 }

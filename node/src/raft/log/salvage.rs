@@ -264,9 +264,14 @@ impl Salvage {
         }
     }
 
-    /// True if some bytes are neither a record nor a torn write, or if synced records are missing at the end.
+    /// True if some bytes are neither a record nor a torn write, or if synced records are missing at either end.
     pub fn is_damaged(&self) -> bool {
-        !self.earlier.is_empty() || self.is_cut_short()
+        !self.earlier.is_empty() || self.is_cut_short() || self.lacks_beginning()
+    }
+
+    /// True if entries before the last run are not known to be purged.
+    fn lacks_beginning(&self) -> bool {
+        self.run.anchor.flatten().is_some_and(|anchor| anchor.index > self.purged.map_or(0, |id| id.index))
     }
 
     /// True if the log ends before a vote or an entry that was synced. A log without any vote is not this node's own.

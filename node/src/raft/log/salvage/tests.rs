@@ -106,6 +106,18 @@ fn an_emptied_file_is_damage_that_a_new_log_repairs() {
 }
 
 #[test]
+fn a_lost_first_file_is_damage_that_a_new_log_repairs() {
+    let (_root, dir) = write_log();
+    std::fs::remove_file(&log_files(&dir).expect("its files")[0].path).expect("removed");
+    assert!(matches!(LogStore::open(&dir, 1, SETTINGS), Err(Fault::Corrupt { .. })));
+    let salvage = Salvage::read(&dir).expect("read");
+    assert!(salvage.is_damaged());
+    let required = salvage.required_index().expect("the end is known");
+    salvage.rewrite(1, &salvage.after(Some(id(required))), SETTINGS).expect("written");
+    assert_eq!(contents(&dir).ids, Vec::from_iter((required + 1..=LAST).map(id)));
+}
+
+#[test]
 fn entries_after_an_overruled_one_are_dropped_and_the_vote_never_goes_back() {
     let (_root, dir) = write_log();
     let applied = LogId { term: 4, node: 3, index: 8 };
