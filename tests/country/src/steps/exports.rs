@@ -68,7 +68,8 @@ pub async fn catch_up(country: &mut Country) {
 pub async fn load_newcomer(country: &mut Country, index: usize) {
     let entry = country.insurance_of(index).expect("an insurance");
     let export = Export::from([(index, vec![entry])]);
-    command(country, country.province(entry.area).code, &export).run(&country.clock).await;
+    let output = until_reached(country, command(country, country.province(entry.area).code, &export)).await;
+    assert_eq!(output.code, Some(0), "the load of person {index}: {output:?}");
     country.note_arrival(index, entry);
 }
 
@@ -99,6 +100,23 @@ fn command(country: &Country, code: &'static str, export: &Export) -> Invocation
     .and(&["--update", "-o", "json", "--addr", &country.ledger.addresses.join(",")])
 }
 
+/// Runs a load. During a kill, it follows exit code 5, which tells a province's job to try again.
+fn until_reached(
+    country: &Country,
+    command: Invocation,
+) -> impl Future<Output = program::CommandOutput> + use<> {
+    let clock = country.clock.clone();
+    let is_disturbed = country.disturbed_until.is_some();
+    async move {
+        loop {
+            let output = command.finish(&clock).await;
+            if !is_disturbed || output.code != Some(5) {
+                return output;
+            }
+        }
+    }
+}
+
 /// Loads a province's current file, while a family that it does not concern pays a bill.
 async fn load(country: &mut Country, code: &'static str) {
     country.story.subject = Subject::default();
@@ -121,19 +139,8 @@ async fn load(country: &mut Country, code: &'static str) {
         .filter(is_unconcerned)
         .choose(&mut country.rng);
 
-    let command = command(country, code, &export).and(&["--known-only"]);
-    let clock = country.clock.clone();
-    let is_disturbed = country.disturbed_until.is_some();
-    let until_reached = async {
-        loop {
-            let output = command.finish(&clock).await;
-            // Exit code 5 tells a province's job to try again, because no node has answered.
-            if !is_disturbed || output.code != Some(5) {
-                return output;
-            }
-        }
-    };
-    let (output, _) = tokio::join!(until_reached, async { till::settle_for(country, patient?).await });
+    let loading = until_reached(country, command(country, code, &export).and(&["--known-only"]));
+    let (output, _) = tokio::join!(loading, async { till::settle_for(country, patient?).await });
     assert!(matches!(output.code, Some(0 | 3)), "the load of {code}: {output:?}");
     let report: Value = serde_json::from_str(&output.stdout).expect("a report");
     let rejects =
