@@ -91,17 +91,21 @@ fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_
     assert!(unknown > 0 && repaired > 5 * unknown, "{repaired} repaired, {unknown} not");
 }
 
+fn assert_damaged_and_repairable(dir: &Path) {
+    assert!(matches!(LogStore::open(dir, 1, SETTINGS), Err(Fault::Corrupt { .. })));
+    let salvage = Salvage::read(dir).expect("read");
+    assert!(salvage.is_damaged());
+    let required = salvage.required_index().expect("the end is known");
+    salvage.rewrite(1, &salvage.after(Some(id(required))), SETTINGS).expect("written");
+    assert_eq!(contents(dir).ids, Vec::from_iter((required + 1..=LAST).map(id)));
+}
+
 #[test]
 fn an_emptied_file_is_damage_that_a_new_log_repairs() {
     for number in 0..2 {
         let (_root, dir) = write_log();
         std::fs::write(&log_files(&dir).expect("its files")[number].path, []).expect("emptied");
-        assert!(matches!(LogStore::open(&dir, 1, SETTINGS), Err(Fault::Corrupt { .. })));
-        let salvage = Salvage::read(&dir).expect("read");
-        assert!(salvage.is_damaged());
-        let required = salvage.required_index().expect("the end is known");
-        salvage.rewrite(1, &salvage.after(Some(id(required))), SETTINGS).expect("written");
-        assert_eq!(contents(&dir).ids, Vec::from_iter((required + 1..=LAST).map(id)));
+        assert_damaged_and_repairable(&dir);
     }
 }
 
@@ -109,12 +113,7 @@ fn an_emptied_file_is_damage_that_a_new_log_repairs() {
 fn a_lost_first_file_is_damage_that_a_new_log_repairs() {
     let (_root, dir) = write_log();
     std::fs::remove_file(&log_files(&dir).expect("its files")[0].path).expect("removed");
-    assert!(matches!(LogStore::open(&dir, 1, SETTINGS), Err(Fault::Corrupt { .. })));
-    let salvage = Salvage::read(&dir).expect("read");
-    assert!(salvage.is_damaged());
-    let required = salvage.required_index().expect("the end is known");
-    salvage.rewrite(1, &salvage.after(Some(id(required))), SETTINGS).expect("written");
-    assert_eq!(contents(&dir).ids, Vec::from_iter((required + 1..=LAST).map(id)));
+    assert_damaged_and_repairable(&dir);
 }
 
 #[test]
