@@ -58,9 +58,10 @@ async fn the_ledger_can_be_read_as_json() {
     populate(&cluster, yuan("500.00")).await;
     bind(&cluster, yuan("200.00")).await;
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    // The refusal comes first, so its second is complete when that of the payment is.
+    assert!(matches!(cluster.send(hospital.refund("1-0")).await, Outcome::Refused(_)));
     let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60")).reference("a/b:c")).await;
     let payment = &paid.settled().expect("a settlement").payment;
-    assert!(matches!(cluster.send(hospital.refund("1-0")).await, Outcome::Refused(_)));
 
     let found = get(&cluster.node, &format!("/v1/payments/{payment}")).await.json();
     assert_eq!(found["payment"]["legs"][0]["amount"], "98.60");
