@@ -11,6 +11,7 @@ use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::cluster::{Cluster, Options};
 use tests::corruption::files;
 use tests::harness::{number_from_env, run, wait_for};
+use tests::log_damage::entry_records;
 use tests::scenario::{Scenario, stream_of};
 use tests::traffic::LoadConfig;
 use tests::{bad_sector, program};
@@ -179,15 +180,6 @@ fn a_node_that_was_damaged_while_it_was_stopped_repairs_itself_when_it_starts() 
     });
 }
 
-/// Flips a bit in the name of a sender in a node's Raft log, and so in an entry. An arbitrary byte may belong to a
-/// commit record, which a recovery does not need. `pick` gets the number of these names.
-fn flip_in_log_entry(cluster: &Cluster, node_index: usize, pick: impl Fn(usize) -> usize) {
-    let (path, _) = files_with(cluster, node_index, ".wal").into_iter().min().expect("a log");
-    let log = std::fs::read(&path).expect("read");
-    let senders = Vec::from_iter((0..log.len()).filter(|offset| log[*offset..].starts_with(b"anyone")));
-    flip(&path, *senders.get(pick(senders.len())).expect("a sender") as u64).expect("flipped");
-}
-
 #[test]
 fn a_cluster_with_damage_in_every_directory_is_recovered_from_all_of_them() {
     run(async |seed| {
@@ -206,7 +198,10 @@ fn a_cluster_with_damage_in_every_directory_is_recovered_from_all_of_them() {
                     length * (node_index as u64 + 1) / 4 + next
                 });
             }
-            flip_in_log_entry(cluster, node_index, |count| count * (node_index + 1) / 4);
+            // An arbitrary byte of the log may belong to a commit record, which a recovery does not need.
+            let entries = entry_records(&cluster.nodes[node_index].data);
+            let entry = &entries[entries.len() * (node_index + 1) / 4];
+            flip(&entry.path, entry.offset).expect("flipped");
             std::fs::remove_dir_all(cluster.nodes[node_index].data.join("journal")).expect("removed");
             command.extend(["--from".into(), cluster.nodes[node_index].data.display().to_string()]);
         }
