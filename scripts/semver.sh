@@ -3,7 +3,7 @@
 # may grow, so tests/published/lists/grpc.txt watches those instead.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-release=6cad4b8e
+release=1a9d03e9
 work=$PWD/target/semver
 PATH=$PATH:$work/bin
 # Optimising the tool takes much longer than it saves.
@@ -23,13 +23,7 @@ if [ ! -f "$work/$release.json" ]; then
   git archive $release | tar --extract -C "$work/$release"
   (
     cd "$work/$release"
-    if [ -d client/rust ]; then
-      document gongji-client "$work/$release.json"
-    else
-      # The package of 0.4.0 has another name, which would be a part of every path.
-      printf '[lib]\nname = "gongji_client"\n' >>client/Cargo.toml
-      document client "$work/$release.json"
-    fi
+    document gongji-client "$work/$release.json"
   )
 fi
 document gongji-client "$work/present.json"

@@ -4,7 +4,7 @@ all:
   vars:
     gongji_province: 32
     # A deb or an RPM package. A host can have its own.
-    gongji_package: gongji_0.5.0_amd64.deb
+    gongji_package: gongji_0.6.0_amd64.deb
     # Nodes of the cluster that yours join. Without any, yours found a cluster.
     # gongji_join: ["10.0.11.1:7701", "10.0.41.1:7701"]
     # Ansible connects to `ansible_host`. Set `gongji_address` for a host that the programs reach at another address.

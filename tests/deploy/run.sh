@@ -21,8 +21,8 @@ if [ "${2:-}" != --inside ]; then
     debootstrap --variant=minbase --include=systemd-sysv,dbus,sudo,iproute2,openssh-server,python3 bookworm "$image.new" >/dev/null
     mv "$image.new" "$image"
   fi
-  scripts/package.sh 0.5.0 ${GONGJI_TEST_BIN:+--program "$GONGJI_TEST_BIN"}
-  cp target/package/gongji_0.5.0_"$(dpkg --print-architecture)".deb "$packages/new.deb"
+  scripts/package.sh 0.6.0 ${GONGJI_TEST_BIN:+--program "$GONGJI_TEST_BIN"}
+  cp target/package/gongji_0.6.0_"$(dpkg --print-architecture)".deb "$packages/new.deb"
   if [ "$scenario" = upgrade ] && [ ! -e "$packages/old.deb" ]; then
     rm -rf "$packages/old"
     git clone --quiet --shared --no-checkout . "$packages/old"
@@ -232,7 +232,7 @@ cd "$folder"
 trap finish EXIT
 # The operator's machine has the package, too.
 dpkg-deb --extract "$packages/new.deb" installed
-cp "$packages/new.deb" gongji_0.5.0_amd64.deb
+cp "$packages/new.deb" gongji_0.6.0_amd64.deb
 export PLAYBOOKS=$PWD/installed/usr/share/doc/gongji/packaging/ansible PATH=$PWD/installed/usr/bin:$source/target/ansible/bin:$PATH
 export ANSIBLE_PRIVATE_KEY_FILE=$PWD/ssh-key ANSIBLE_SSH_CONTROL_PATH_DIR=$PWD/ssh LC_ALL=C.UTF-8
 export ANSIBLE_SSH_COMMON_ARGS="-o UserKnownHostsFile=$PWD/known-hosts"
