@@ -133,3 +133,12 @@ pub fn tear_last_write(data: &Path, rng: &mut impl RngExt) -> Option<(PathBuf, u
     file.write_all(&torn).expect("written");
     Some((path, file.metadata().expect("its length").len() - 1))
 }
+
+/// Overwrites a file of the log from an entry to its end. Returns none if the log lacks that entry.
+pub fn damage_end(data: &Path, index: u64) -> Option<()> {
+    let record = entry_records(data).into_iter().rfind(|record| record.index == index)?;
+    let mut bytes = std::fs::read(&record.path).expect("a file of the log");
+    bytes[record.offset as usize..].fill(0xa5);
+    std::fs::write(&record.path, bytes).expect("written");
+    Some(())
+}

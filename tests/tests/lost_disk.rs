@@ -269,7 +269,11 @@ fn a_copied_disk_votes_only_after_it_has_caught_up() {
         let status_with =
             async |part: &str| cluster.status(copied).await.filter(|status| status.trouble.contains(part));
         wait_for(CONVERGE_TIMEOUT, "its status says why it does not vote", async || {
-            status_with("came back from a copy, so it takes no part").await
+            status_with(&format!(
+                "no part until more nodes have answered: start {}",
+                cluster.nodes[leader].id
+            ))
+            .await
         })
         .await;
         let elected = tokio::time::timeout(Duration::from_secs(5), cluster.leader()).await;

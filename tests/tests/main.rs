@@ -33,6 +33,7 @@ mod repair;
 mod restart;
 mod simulation;
 mod slow_disks;
+mod split_change;
 mod step_down;
 mod storage;
 mod upgrade;

@@ -7,7 +7,7 @@
 //! 2. The log of a leader that a quorum has just confirmed.
 //! 3. The log of the leader that this node has last voted for, if that leader still runs.
 //! 4. The most advanced log that the voters can assemble, once all have answered. It must reach every entry that any of
-//!    them is known to have synced.
+//!    them is known to have synced. `memberships` decides who counts as a voter.
 //!
 //! "Repair" in `docs/consensus.md` has the argument. `peers` makes the calls.
 
@@ -15,8 +15,9 @@ mod peers;
 
 use super::log::chain::{Chain, Conflict};
 use super::log::salvage::{NewLog, Run, Salvage};
+use super::memberships::Memberships;
 use super::transport::ConnectionPool;
-use super::types::{Member, NodeId, StoredMembership};
+use super::types::{Member, NodeId};
 use crate::health::start_progress::{Phase, StartProgress};
 use host::fault::Fault;
 use peers::{Loan, PeerLog, Refusal};
@@ -65,13 +66,11 @@ pub(crate) struct LogRepair<'a> {
     pool: &'a ConnectionPool,
     progress: &'a StartProgress,
     log: Arc<Salvage>,
-    /// This node's own log, as a peer would describe it.
-    own: PeerLog,
     /// The last entry in the state.
     applied: Option<LogId>,
     peers: BTreeMap<NodeId, Member>,
-    /// The newest membership that any node has named.
-    membership: StoredMembership,
+    /// The memberships that any node has named.
+    memberships: Memberships,
     borrowed: Vec<Run>,
     /// The answers of the present survey, which is complete once all voters have answered.
     survey: BTreeMap<NodeId, PeerLog>,
@@ -89,22 +88,20 @@ impl<'a> LogRepair<'a> {
         pool: &'a ConnectionPool,
         progress: &'a StartProgress,
     ) -> LogRepair<'a> {
-        let own = PeerLog::from(log.describe(applied.map_or(&[], |applied| &applied.membership)));
-        let membership = own.membership.clone();
+        let memberships = log.memberships_with(applied.map_or(&[], |applied| &applied.membership));
         let mut repair = LogRepair {
             pool,
             progress,
             log,
-            own,
             applied: applied.and_then(|applied| applied.log),
             peers,
-            membership: StoredMembership::default(),
+            memberships: Memberships::default(),
             borrowed: Vec::new(),
             survey: BTreeMap::new(),
             earlier_survey: None,
             started: Instant::now(),
         };
-        repair.learn_membership(&membership);
+        repair.learn_memberships(&memberships);
         repair
     }
 
@@ -113,12 +110,10 @@ impl<'a> LogRepair<'a> {
         &self.peers
     }
 
-    fn learn_membership(&mut self, membership: &StoredMembership) {
-        if membership.log_id() > self.membership.log_id() {
-            self.membership = membership.clone();
-            let others = membership.nodes().filter(|(node, _)| **node != self.pool.node());
-            self.peers.extend(others.map(|(node, member)| (*node, member.clone())));
-        }
+    fn learn_memberships(&mut self, memberships: &Memberships) {
+        self.memberships.merge(memberships);
+        self.peers.extend(self.memberships.members());
+        self.peers.remove(&self.pool.node());
     }
 
     /// Asks the peers once. Fails if the leader's log lacks an entry that this node knows to be committed.
@@ -128,7 +123,7 @@ impl<'a> LogRepair<'a> {
         for (node, answer) in peers::describe_logs(self.pool, &self.peers).await {
             match answer {
                 Ok(log) => {
-                    self.learn_membership(&log.membership);
+                    self.learn_memberships(&log.memberships);
                     answers.insert(node, log);
                 }
                 Err(Refusal::Removed) => return Ok(Round::Alone),
@@ -189,8 +184,7 @@ impl<'a> LogRepair<'a> {
     /// Completes the most advanced log of all voters, after two surveys. The first one finds each leader that can still
     /// count an acknowledgement of this node. The second one finds what earlier leaders have committed until then.
     async fn take_most_advanced_log(&mut self) -> Result<Round, Fault> {
-        let voters: BTreeSet<NodeId> =
-            self.membership.voter_ids().filter(|voter| *voter != self.pool.node()).collect();
+        let voters = self.memberships.witnesses(self.pool.node());
         let silent: Vec<NodeId> =
             voters.iter().copied().filter(|voter| !self.survey.contains_key(voter)).collect();
         if voters.is_empty() || !silent.is_empty() {
@@ -198,11 +192,18 @@ impl<'a> LogRepair<'a> {
             return Ok(Round::Waiting);
         }
         let survey = std::mem::take(&mut self.survey);
-        let Some(earlier) = self.earlier_survey.replace(survey.clone()) else { return Ok(Round::Waiting) };
+        // The second survey may have found further voters.
+        let has_all =
+            |earlier: &BTreeMap<NodeId, PeerLog>| voters.iter().all(|voter| earlier.contains_key(voter));
+        let Some(earlier) = self.earlier_survey.replace(survey.clone()).filter(has_all) else {
+            return Ok(Round::Waiting);
+        };
 
-        let logs = || survey.values().chain([&self.own]);
-        let durable = logs().chain(earlier.values()).filter_map(|log| log.durable).chain(self.applied).max();
-        let ends: BTreeSet<LogId> = logs().flat_map(|log| log.ends.clone()).chain(durable).collect();
+        let durable = survey.values().chain(earlier.values()).filter_map(|log| log.durable).max();
+        let durable = durable.max(self.log.durable()).max(self.applied);
+        let own_ends = self.log.runs().filter_map(Run::last);
+        let ends: BTreeSet<LogId> =
+            survey.values().flat_map(|log| log.ends.clone()).chain(own_ends).chain(durable).collect();
         let lenders = survey.keys().copied().collect();
         for last in ends.into_iter().rev().take_while(|last| Some(*last) >= durable) {
             match self.complete(Some(last), &lenders).await? {

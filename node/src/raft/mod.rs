@@ -27,6 +27,7 @@
 //! | [`transport`] | The connections to the peers. |
 //! | [`state_machine`] | Applies committed entries to the ledger. |
 //! | `log_repair` | Decides what a damaged log must contain, and fetches the lost entries from peers. |
+//! | `memberships` | Decides whom a node must ask after it has lost entries. |
 //! | `peer_repair` | Fetches intact copies of damaged data from peers. |
 //! | `promises` | Detects a voter that has lost its vote or acknowledged entries. |
 //! | `snapshot_progress` | The progress of an incoming snapshot, for the node's status. |
@@ -42,6 +43,7 @@ mod fuzz;
 pub mod log;
 mod log_filter;
 pub(crate) mod log_repair;
+mod memberships;
 mod message;
 pub mod network;
 mod peer_repair;

@@ -442,7 +442,7 @@ impl pb::peer_server::Peer for PeerService {
             if wants_newest { self.shared.state.applied().index() } else { request.digest_index };
         let digest = self.shared.state.digest_at(digest_index);
         let certificate = self.shared.pool.certificate();
-        let membership = self.shared.consensus.encoded_membership();
+        let (membership, history) = self.shared.consensus.encoded_memberships();
         let log = self.shared.consensus.log_promise();
         Ok(Response::new(pb::NodeStatusResponse {
             removed: self.shared.was_removed(sender.node),
@@ -450,7 +450,8 @@ impl pb::peer_server::Peer for PeerService {
             log: Some(log),
             // Nodes compare digests every two seconds. With 32 members, sending the membership each time
             // would take a quarter of a slow link's bandwidth.
-            membership: if wants_newest { membership.into() } else { Bytes::new() },
+            membership: if wants_newest { membership } else { Bytes::new() },
+            membership_history: wants_newest.then_some(history),
             header: Some(sender.reply_header),
             status,
             digest: digest.map(|digest| Bytes::copy_from_slice(&digest)).unwrap_or_default(),

@@ -94,12 +94,13 @@ impl Shared {
         if !self.is_copy() {
             return None;
         }
-        let text = if self.consensus.is_vote_floor_unknown() {
-            "its disk came back from a copy, so it takes no part until most other voters have answered: start them"
-        } else {
-            "its disk came back from a copy, so it does not vote until it has caught up"
+        let Some(silent) = self.consensus.awaited_for_vote_floor() else {
+            return Some("its disk came back from a copy, so it does not vote until it has caught up".into());
         };
-        Some(text.into())
+        let nodes = silent.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        Some(format!(
+            "its disk came back from a copy, so it takes no part until more nodes have answered: start {nodes}"
+        ))
     }
 
     fn clock_warning(&self) -> Option<String> {

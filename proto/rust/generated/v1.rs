@@ -12952,6 +12952,8 @@ pub mod query_client {
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
         /// committed, without the leader, and also while it is cut off. Most patients then need no forecast.
+        /// If `header.age_ms` is above 2000, ask another node. A node does not answer until it has caught up
+        /// with a leader since its start.
         pub async fn check_donors(
             &mut self,
             request: impl tonic::IntoRequest<super::CheckDonorsRequest>,
@@ -13428,6 +13430,8 @@ pub mod query_server {
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
         /// committed, without the leader, and also while it is cut off. Most patients then need no forecast.
+        /// If `header.age_ms` is above 2000, ask another node. A node does not answer until it has caught up
+        /// with a leader since its start.
         async fn check_donors(
             &self,
             request: tonic::Request<super::CheckDonorsRequest>,
@@ -20429,6 +20433,9 @@ pub struct DescribeLogResponse {
     /// since. Its log then has every entry that it has sent.
     #[prost(bool, tag = "6")]
     pub is_elected: bool,
+    /// The memberships before `membership`.
+    #[prost(message, optional, tag = "7")]
+    pub membership_history: ::core::option::Option<MembershipHistory>,
 }
 impl ::prost::Name for DescribeLogResponse {
     const NAME: &'static str = "DescribeLogResponse";
@@ -20733,6 +20740,9 @@ pub struct NodeStatusResponse {
     /// The members to which its last call has failed. Only with `status`.
     #[prost(uint64, repeated, tag = "15")]
     pub unreachable: ::prost::alloc::vec::Vec<u64>,
+    /// The memberships before `membership`. Only with that.
+    #[prost(message, optional, tag = "16")]
+    pub membership_history: ::core::option::Option<MembershipHistory>,
 }
 impl ::prost::Name for NodeStatusResponse {
     const NAME: &'static str = "NodeStatusResponse";
@@ -20742,6 +20752,26 @@ impl ::prost::Name for NodeStatusResponse {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.NodeStatusResponse".into()
+    }
+}
+/// The memberships that may still be in force beside a node's newest one.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MembershipHistory {
+    /// Those from the last committed one on, each as in a log entry. Empty if the newest is committed.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub earlier: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The entry of the last one that is known to be committed.
+    #[prost(message, optional, tag = "2")]
+    pub committed: ::core::option::Option<LogPosition>,
+}
+impl ::prost::Name for MembershipHistory {
+    const NAME: &'static str = "MembershipHistory";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.MembershipHistory".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.MembershipHistory".into()
     }
 }
 /// A request for revocation lists.

@@ -3,7 +3,7 @@
 
 use crate::sim::coverage::{empty_cells, format_table};
 use crate::sim::reduction::Reduction;
-use crate::sim::run::{SimReport, run_reduced};
+use crate::sim::run::{Fate, SimReport, SplitChange, run_reduced};
 use crate::sim::shrink::shrink;
 use crate::sim::trace::TraceMode;
 use clap::Args;
@@ -18,8 +18,8 @@ use std::time::{Duration, Instant};
 
 /// The lines of a failing seed that are printed when many seeds run.
 const MAX_TRACE_LINES_SHOWN: usize = 12;
-/// From this many seeds on, a run fails if the check of liveness hardly ever applies.
-const MIN_SEEDS_FOR_LIVENESS: u64 = 50;
+/// From this many seeds on, a run fails if a check hardly ever applies.
+const MIN_SEEDS_FOR_COVERAGE: u64 = 50;
 /// The time limit of one seed, in real time. Most seeds take a second, so a longer one never ends.
 const SEED_TIMEOUT: Duration = Duration::from_secs(1_200);
 
@@ -67,6 +67,8 @@ struct Totals {
     liveness_seeds: u64,
     /// The seed with the slowest of those payments.
     slowest_seed: u64,
+    /// The number of seeds that have reached each of these histories.
+    split_changes: BTreeMap<SplitChange, u64>,
     /// The sums of their numbers.
     sum: SimReport,
 }
@@ -132,12 +134,13 @@ impl Sim {
         });
 
         totals.print(started.elapsed(), cpu_time().saturating_sub(cpu_before));
-        let is_vacuous = totals.seeds >= MIN_SEEDS_FOR_LIVENESS && totals.liveness_seeds * 4 < totals.seeds;
-        if is_vacuous {
-            println!("the check of liveness applied to less than a quarter of the seeds");
+        let vacuous = totals.vacuous_check();
+        if let Some(check) = vacuous {
+            println!("{check}");
         }
-        let passed =
-            totals.failed.is_empty() && !is_vacuous && (empty_cells(&totals.sum.faults) == 0 || !self.strict);
+        let passed = totals.failed.is_empty()
+            && vacuous.is_none()
+            && (empty_cells(&totals.sum.faults) == 0 || !self.strict);
         if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 
@@ -199,6 +202,9 @@ impl Totals {
         if !report.violations.is_empty() {
             self.failed.push(report.seed);
         }
+        if let Some(history) = report.split_change {
+            *self.split_changes.entry(history).or_default() += 1;
+        }
         let sum = &mut self.sum;
         self.liveness_seeds += u64::from(report.liveness.payments > 0);
         sum.liveness.payments += report.liveness.payments;
@@ -218,6 +224,19 @@ impl Totals {
         sum.polls += report.polls;
         for (cell, count) in &report.faults {
             *sum.faults.entry(*cell).or_default() += count;
+        }
+    }
+
+    /// Names a check that has hardly ever applied, although many seeds have run.
+    fn vacuous_check(&self) -> Option<&'static str> {
+        if self.seeds < MIN_SEEDS_FOR_COVERAGE {
+            None
+        } else if self.liveness_seeds * 4 < self.seeds {
+            Some("the check of liveness applied to less than a quarter of the seeds")
+        } else if !self.split_changes.keys().any(|history| history.fate == Fate::Uncommitted) {
+            Some("no voter has lost data after an uncommitted membership change")
+        } else {
+            None
         }
     }
 
@@ -262,5 +281,10 @@ impl Totals {
             self.sum.autopilot.timed,
             self.sum.autopilot.slowest.as_secs_f64()
         );
+        let seeds: u64 = self.split_changes.values().sum();
+        println!("a voter has lost a payment after a membership change in a partition in {seeds} seeds");
+        for (SplitChange { fate, change, loss }, count) in &self.split_changes {
+            println!("{count:>6} {fate:?} {change:?}, {loss:?}");
+        }
     }
 }

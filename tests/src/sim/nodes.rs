@@ -75,6 +75,8 @@ pub struct SimNode {
     disk_id: u64,
     /// An older copy of its files.
     old_copy: Option<PathBuf>,
+    /// True if its next start has the flag `--copied`.
+    is_declared_copy: bool,
     /// True if it has lost its vote or acknowledged entries with its disk, so that it must not vote.
     lost_data: bool,
     /// Damage to its files while it was down. It counts when the node starts.
@@ -166,6 +168,7 @@ impl SimNodes {
             instance: Instance::default(),
             disk_id: 0,
             old_copy: None,
+            is_declared_copy: false,
             lost_data: false,
             pending_damage: Vec::new(),
             journal_gap_end: 0,
@@ -285,6 +288,7 @@ impl SimNodes {
             if sim_node.instance == Instance::default() {
                 sim_node.instance = node.member(String::new(), String::new()).instance;
             }
+            sim_node.is_declared_copy = false;
             sim_node.node = Some(node);
         }
     }
@@ -301,7 +305,9 @@ impl SimNodes {
             state: self.config.state.clone(),
             clock: sim_node.clock.clone(),
             tick_interval: Duration::from_millis(500),
-            expected: if sim_node.instance == Instance::default() || sim_node.lost_data {
+            expected: if sim_node.is_declared_copy {
+                Expected::Copied
+            } else if sim_node.instance == Instance::default() || sim_node.lost_data {
                 Expected::New
             } else {
                 Expected::Existing

@@ -19,6 +19,7 @@ pub mod stream {
     pub const SLOW_DISKS: u64 = 19;
     pub const AUTOPILOT_CONFIG: u64 = 40;
     pub const AUTOPILOT_CHECK: u64 = 41;
+    pub const SPLIT_CHANGE: u64 = 42;
 
     pub fn watcher(number: u64) -> u64 {
         20 + number

@@ -4,6 +4,7 @@
 //! 2. Clients send the workload while the nemesis injects faults.
 //! 3. All faults are healed, and the cluster must recover (`recovery`).
 //! 4. It must stay live under one lasting fault (`liveness`). With the `autopilot`, it must replace a dead voter.
+//!    A payment must survive a membership change during a partition, and a loss of data (`split_change`).
 //! 5. The checkers compare the history, the log and all nodes with a reference ledger (`report`).
 //!
 //! The tasks in `observer` run beside all phases.
@@ -15,9 +16,11 @@ mod observer;
 mod recovery;
 mod report;
 mod slow_disks;
+mod split_change;
 
 pub use autopilot::AutopilotReport;
 pub use liveness::Liveness;
+pub use split_change::{Fate, SplitChange};
 
 use crate::corruption::memory_folder;
 use crate::note;
@@ -89,6 +92,7 @@ pub struct SimReport {
     pub faults: Counts,
     pub liveness: Liveness,
     pub autopilot: AutopilotReport,
+    pub split_change: Option<SplitChange>,
     /// Messages between nodes.
     pub messages: u64,
     /// Digests that were compared.
@@ -272,12 +276,14 @@ async fn simulate(
     simulation.wait_for_backfill().await;
     let mut last_index = simulation.resolve_transactions().await;
 
-    // 4. Check liveness.
+    // 4. Check liveness, and the faults that need a healthy cluster.
+    let mut split_change = None;
     let mut liveness = Liveness::default();
     if simulation.violations.lock().is_empty() {
         liveness = simulation.check_liveness().await;
         simulation.check_autopilot().await;
         simulation.check_slow_disks().await;
+        split_change = simulation.check_split_change().await;
         last_index = simulation.resolve_transactions().await;
     }
 
@@ -285,6 +291,7 @@ async fn simulate(
     let mut report = simulation.check(last_index).await;
     report.faults = coverage.counts();
     report.liveness = liveness;
+    report.split_change = split_change;
     report.autopilot = *simulation.autopilot.lock();
     report.messages = net.message_count();
     report.simulated = trace.now();

@@ -14,13 +14,15 @@ impl Consensus {
             node == self.node && last.is_some_and(|last| last.term == term && last.node == node);
         // A leader may still commit any of its entries, with an acknowledgement that the peer has sent before.
         let durable = if is_leader { last } else { self.log.committed_id() };
+        let (membership, history) = self.encoded_memberships();
         pb::DescribeLogResponse {
             header: None,
             ends: last.map(position).into_iter().collect(),
             durable: durable.map(position),
             leads: false,
             is_elected: is_leader && ends_with_own_entry,
-            membership: self.encoded_membership().into(),
+            membership,
+            membership_history: Some(history),
         }
     }
 

@@ -2,15 +2,18 @@
 //!
 //! The copy may lack votes and log entries that the node has acknowledged. With its vote, a leader could be elected
 //! that never saw a committed payment. But a quorum has acknowledged each committed entry. The node therefore asks the
-//! other voters for their votes and logs, until the responses intersect every quorum. The end of the most advanced
+//! other voters for their votes and logs, until the responses intersect every quorum (see `memberships`). The end of the most advanced
 //! log is the *floor*. Until its own log has reached the floor, the node does not campaign, and votes only for
 //! candidates whose log has reached it. A leader that was elected without this node's vote always has.
 
 use super::Consensus;
+use crate::raft::memberships::Memberships;
 use crate::raft::promises::Promise;
-use crate::raft::types::{self, InvalidData, Member, MembershipBytes, NodeId, StoredMembership, VoteBytes};
+use crate::raft::types::{self, InvalidData, Member, NodeId, VoteBytes};
+use bytes::Bytes;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
+use proto::v1::{Fitness, MembershipHistory};
 use state::LogId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,32 +22,42 @@ use std::time::Duration;
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The log that a node must have before it votes as usual.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum VoteFloor {
     /// There is no restriction: the data directory is no copy, or the node has caught up.
     #[default]
     Reached,
     /// The floor is unknown until enough voters have responded.
-    Unknown,
+    Unknown { silent: BTreeSet<NodeId> },
     /// The log must reach this entry.
     At(LogId),
 }
 
-/// A peer's vote and last entry, and the membership that it uses.
+/// A peer's vote and last entry, and the memberships that it knows.
 struct PeerLog {
     log: Promise,
-    membership: StoredMembership,
+    memberships: Memberships,
+    /// True if it may have lost the same entries as this node.
+    may_be_copy: bool,
 }
 
 impl Consensus {
     /// Records that this node's data directory is a copy, so that it must find its vote floor.
     pub fn require_vote_floor(&self) {
-        *self.vote_floor.lock() = VoteFloor::Unknown;
+        *self.vote_floor.lock() = VoteFloor::Unknown { silent: self.memberships().witnesses(self.node) };
     }
 
     /// True if this node must ask the other voters before it takes part.
     pub fn is_vote_floor_unknown(&self) -> bool {
-        *self.vote_floor.lock() == VoteFloor::Unknown
+        self.awaited_for_vote_floor().is_some()
+    }
+
+    /// The nodes that have not answered, while the floor is unknown.
+    pub fn awaited_for_vote_floor(&self) -> Option<BTreeSet<NodeId>> {
+        match &*self.vote_floor.lock() {
+            VoteFloor::Unknown { silent } => Some(silent.clone()),
+            VoteFloor::At(_) | VoteFloor::Reached => None,
+        }
     }
 
     /// True until a node whose data directory is a copy has caught up.
@@ -62,7 +75,13 @@ impl Consensus {
     /// leader that it may have voted out before the copy replaced its disk.
     pub async fn find_vote_floor(&self) -> bool {
         let ours = self.log.promise();
-        let Some(logs) = self.query_quorum_logs().await else { return false };
+        let logs = match self.query_quorum_logs().await {
+            Ok(logs) => logs,
+            Err(silent) => {
+                *self.vote_floor.lock() = VoteFloor::Unknown { silent };
+                return false;
+            }
+        };
         let (term, node) = logs.iter().map(|log| (log.term, log.node)).max().unwrap_or_default();
         let last = logs.iter().filter_map(|log| log.last).max();
 
@@ -106,73 +125,54 @@ impl Consensus {
         self.log.promise().into()
     }
 
-    /// The membership that this node uses, for a node that must find its floor.
-    pub fn encoded_membership(&self) -> Vec<u8> {
-        let membership = self.stored_membership();
-        let bytes = MembershipBytes::of(membership.log_id().as_ref(), membership.membership());
-        ledger::codec::encode(&bytes)
+    /// The newest membership and those before it, for a node that has lost entries.
+    pub(crate) fn encoded_memberships(&self) -> (Bytes, MembershipHistory) {
+        self.memberships().encode()
     }
 
-    fn stored_membership(&self) -> StoredMembership {
-        (*self.raft.server_metrics().borrow_watched().membership_config).clone()
+    fn memberships(&self) -> Memberships {
+        let receiver = self.raft.server_metrics();
+        let metrics = receiver.borrow_watched();
+        let mut memberships = Memberships::default();
+        memberships.add_committed(&metrics.committed_membership_config);
+        memberships.add(&metrics.membership_config);
+        memberships
     }
 
-    /// Returns the votes and last entries of so many voters that one of them has each committed entry that this node
-    /// may have acknowledged. None if too few have responded.
-    async fn query_quorum_logs(&self) -> Option<Vec<Promise>> {
-        // The copy's membership may be old, too.
-        let mut membership = self.stored_membership();
+    /// Returns the votes and last entries of so many nodes that one of them has each committed entry that this node
+    /// may have acknowledged. If too few have responded, the error has the silent ones.
+    async fn query_quorum_logs(&self) -> Result<Vec<Promise>, BTreeSet<NodeId>> {
+        // The copy's memberships may be old, too.
+        let mut memberships = self.memberships();
         loop {
-            let others = membership.nodes().filter(|(node, _)| **node != self.node);
+            let asked = memberships.members();
+            let others = asked.iter().filter(|(node, _)| **node != self.node);
             let queries = others
                 .map(|(node, member)| async move { Some((*node, self.query_log(*node, member).await?)) });
             let peers: BTreeMap<NodeId, PeerLog> =
                 futures::future::join_all(queries).await.into_iter().flatten().collect();
 
-            let newest = peers.values().map(|peer| &peer.membership).max_by_key(|known| *known.log_id());
-            if let Some(newest) = newest
-                && newest.log_id() > membership.log_id()
-            {
-                membership = newest.clone();
+            peers.values().for_each(|peer| memberships.merge(&peer.memberships));
+            if memberships.members() != asked {
                 continue;
             }
 
-            let responded: BTreeSet<NodeId> = peers.keys().copied().collect();
-            let configs = membership.get_joint_config();
-            if !configs.iter().all(|voters| intersects_every_quorum(voters, &responded, self.node)) {
-                return None;
+            let intact = peers.iter().filter(|(_, peer)| !peer.may_be_copy).map(|(node, _)| *node).collect();
+            let mut silent = memberships.witnesses_beside(&intact, self.node);
+            silent.retain(|node| !peers.contains_key(node));
+            if !silent.is_empty() {
+                return Err(silent);
             }
-            return Some(peers.into_values().map(|peer| peer.log).collect());
+            return Ok(peers.into_values().map(|peer| peer.log).collect());
         }
     }
 
     async fn query_log(&self, node: NodeId, member: &Member) -> Option<PeerLog> {
         let response = tokio::time::timeout(QUERY_TIMEOUT, self.peer_status(node, member)).await.ok()??;
-        let membership: MembershipBytes = types::decode("a membership", &response.membership).ok()?;
-        Some(PeerLog { log: Promise::from(&response.log?), membership: membership.into_stored().ok()? })
-    }
-}
-
-/// True if each majority of the voters that contains this node also contains one that has responded.
-fn intersects_every_quorum(voters: &BTreeSet<NodeId>, responded: &BTreeSet<NodeId>, own_id: NodeId) -> bool {
-    let majority = voters.len() / 2 + 1;
-    let is_only_voter = voters.iter().all(|voter| *voter == own_id);
-    is_only_voter || voters.intersection(responded).count() + majority > voters.len()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn one_of_those_who_answered_has_each_entry() {
-        let enough = |voters: u64, answered: u64| {
-            let answered = (2..2 + answered).collect();
-            intersects_every_quorum(&(1..=voters).collect(), &answered, 1)
-        };
-        assert!(enough(1, 0), "nobody else votes");
-        for (voters, needed) in [(2, 1), (3, 2), (4, 2), (5, 3), (7, 4)] {
-            assert!(enough(voters, needed) && !enough(voters, needed - 1), "{voters} voters");
-        }
+        Some(PeerLog {
+            may_be_copy: response.fitness() == Fitness::Barred,
+            log: Promise::from(&response.log?),
+            memberships: Memberships::decode(response.membership, response.membership_history).ok()?,
+        })
     }
 }

@@ -4,8 +4,7 @@ use super::salvage::{Run, Salvage};
 use super::{LogStore, MAX_READ_BYTES, StoredEntry};
 use crate::raft::entry_format::write_entry;
 use crate::raft::promises::position;
-use crate::raft::types::{Entry, MembershipBytes, from_raft_log_id, membership_from};
-use ledger::codec;
+use crate::raft::types::{Entry, from_raft_log_id};
 use proto::v1 as pb;
 use state::LogId;
 use std::ops::RangeInclusive;
@@ -77,16 +76,15 @@ impl Salvage {
 
     /// Describes the end of the log. `applied_membership` is the encoded membership of the state, if that is open.
     pub fn describe(&self, applied_membership: &[u8]) -> pb::DescribeLogResponse {
-        let applied = membership_from(applied_membership).unwrap_or_default();
-        let newest = std::cmp::max_by_key(&applied, &self.membership, |stored| *stored.log_id());
-        let membership = MembershipBytes::of(newest.log_id().as_ref(), newest.membership());
+        let (membership, history) = self.memberships_with(applied_membership).encode();
         pb::DescribeLogResponse {
             header: None,
             ends: self.runs().filter_map(Run::last).map(position).collect(),
             durable: self.durable().map(position),
             leads: false,
             is_elected: false,
-            membership: codec::encode(&membership).into(),
+            membership,
+            membership_history: Some(history),
         }
     }
 }

@@ -13,8 +13,9 @@
 use super::synced_mark::{self, SyncedMark};
 use super::vote_copy::VoteCopy;
 use super::{LogSettings, LogStore, StoredEntry, StoredLogId, StoredTypes, StoredVote};
+use crate::raft::memberships::Memberships;
 use crate::raft::promises::Promise;
-use crate::raft::types::{self, Entry, NodeId, StoredMembership, VoteBytes};
+use crate::raft::types::{self, Entry, NodeId, RaftLogId, StoredMembership, VoteBytes};
 use host::fault::Fault;
 use openraft::EntryPayload;
 use raft_log::api::raft_log_writer::RaftLogWriter;
@@ -59,6 +60,8 @@ pub(in crate::raft) struct Run {
     pub anchor: Option<Option<LogId>>,
     pub entries: BTreeMap<u64, EntryLocation>,
     committed: Option<LogId>,
+    /// The last membership in the run. A later record commits only this one, because a lost record may have truncated others.
+    membership: Option<RaftLogId>,
 }
 
 impl Run {
@@ -84,8 +87,8 @@ pub struct Salvage {
     synced: Option<LogId>,
     /// The last entry that is known to be purged.
     pub(in crate::raft) purged: Option<LogId>,
-    /// The last membership among the entries.
-    pub(in crate::raft) membership: StoredMembership,
+    /// The memberships among the entries.
+    memberships: Memberships,
     /// True if the last file ends with a torn write.
     is_torn: bool,
 }
@@ -233,17 +236,24 @@ impl Salvage {
                 self.purged = head.purged().map(|id| id.0);
             }
             WALRecord::Action(RaftLogAction::SaveVote(vote)) => self.vote = Some(vote.0),
-            WALRecord::Action(RaftLogAction::Commit(id)) => run.committed = Some(id.0),
+            WALRecord::Action(RaftLogAction::Commit(id)) => {
+                run.committed = Some(id.0);
+                self.memberships.commit(run.membership.filter(|membership| membership.index <= id.0.index));
+            }
             WALRecord::Action(RaftLogAction::Append(StoredLogId(id), StoredEntry(entry))) => {
                 if let EntryPayload::Membership(membership) = entry.payload {
-                    self.membership = StoredMembership::new(Some(entry.log_id), membership);
+                    // A leader writes a membership only after the previous one is committed.
+                    self.memberships.commit(run.membership.replace(entry.log_id));
+                    self.memberships.add(&StoredMembership::new(Some(entry.log_id), membership));
                 }
                 run.anchor.get_or_insert(Some(id));
                 run.entries.insert(id.index, EntryLocation { id, file: file.clone(), bytes });
             }
             WALRecord::Action(RaftLogAction::TruncateAfter(last)) => {
                 let last = last.map(|id| id.0);
-                run.entries.split_off(&last.map_or(0, |last| last.index + 1));
+                let first_dropped = last.map_or(0, |last| last.index + 1);
+                run.entries.split_off(&first_dropped);
+                self.memberships.truncate(first_dropped);
                 // The anchor moves back to the truncation, unless it lies before that.
                 let index = |id: Option<LogId>| id.map(|id| id.index);
                 run.anchor = match run.anchor {
@@ -254,6 +264,8 @@ impl Salvage {
             WALRecord::Action(RaftLogAction::PurgeUpto(StoredLogId(id))) => {
                 self.purged = self.purged.max(Some(id));
                 run.entries = run.entries.split_off(&(id.index + 1));
+                // The snapshot of a leader may have replaced it.
+                run.membership.take_if(|membership| membership.index <= id.index);
                 // The anchor moves forward to the purge, unless it lies after that.
                 if let Some(anchor) = &mut run.anchor
                     && anchor.is_none_or(|anchor| anchor.index <= id.index)
@@ -350,9 +362,18 @@ impl Salvage {
         self.owner.is_some_and(|owner| owner != node)
     }
 
-    /// True if the last membership in the log has this node.
+    /// True if a membership in the log that may be in force has this node.
     pub fn names_member(&self, node: NodeId) -> bool {
-        self.membership.get_node(&node).is_some()
+        self.memberships.members().contains_key(&node)
+    }
+
+    /// The memberships of the log, and the encoded one of the state. That is empty unless the state is open.
+    pub(in crate::raft) fn memberships_with(&self, applied: &[u8]) -> Memberships {
+        let mut memberships = self.memberships.clone();
+        if let Ok(applied) = types::membership_from(applied) {
+            memberships.add_committed(&applied);
+        }
+        memberships
     }
 
     /// True if the node's last vote is known to be for the leader that has written this entry.

@@ -2,9 +2,10 @@
 
 use crate::raft::entry_format::read_entry;
 use crate::raft::log::salvage::Run;
+use crate::raft::memberships::Memberships;
 use crate::raft::promises::log_id;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
-use crate::raft::types::{self, Entry, Member, MembershipBytes, NodeId, StoredMembership};
+use crate::raft::types::{self, Entry, InvalidData, Member, NodeId};
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::LogId;
@@ -26,19 +27,20 @@ pub(super) struct PeerLog {
     pub durable: Option<LogId>,
     pub leads: bool,
     pub is_elected: bool,
-    pub membership: StoredMembership,
+    pub memberships: Memberships,
 }
 
-impl From<pb::DescribeLogResponse> for PeerLog {
-    fn from(response: pb::DescribeLogResponse) -> PeerLog {
-        let membership = types::decode("a membership", &response.membership);
-        PeerLog {
+impl TryFrom<pb::DescribeLogResponse> for PeerLog {
+    type Error = InvalidData;
+
+    fn try_from(response: pb::DescribeLogResponse) -> Result<PeerLog, InvalidData> {
+        Ok(PeerLog {
             ends: response.ends.into_iter().map(log_id).collect(),
             durable: response.durable.map(log_id),
             leads: response.leads,
             is_elected: response.is_elected,
-            membership: membership.and_then(MembershipBytes::into_stored).unwrap_or_default(),
-        }
+            memberships: Memberships::decode(response.membership, response.membership_history)?,
+        })
     }
 }
 
@@ -65,7 +67,7 @@ async fn describe_log(pool: &ConnectionPool, node: NodeId, member: &Member) -> R
     let mut client = pool.client(node, member, TrafficClass::Control).map_err(|_| Refusal::Silent)?;
     let request = pb::DescribeLogRequest { header: Some(pool.header(node, member)) };
     match timeout(DESCRIBE_TIMEOUT, client.describe_log(request)).await {
-        Ok(Ok(response)) => Ok(response.into_inner().into()),
+        Ok(Ok(response)) => response.into_inner().try_into().map_err(|_| Refusal::Silent),
         Ok(Err(error)) if error.code() == Code::Unimplemented => Err(Refusal::OldProgram),
         Ok(Err(error)) if status::reason_of(&error) == Some(Reason::NodeRemoved) => Err(Refusal::Removed),
         Ok(Err(_)) | Err(_) => Err(Refusal::Silent),

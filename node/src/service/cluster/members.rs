@@ -238,7 +238,7 @@ impl ClusterService {
         let remaining_voters = |raft_status: &RaftStatus| -> BTreeSet<NodeId> {
             raft_status.voters.iter().copied().filter(|voter| *voter != node).collect()
         };
-        // During the change, majorities of both the old and the new voters decide.
+        // The new voters commit the change. Until then, an election may need a majority of the old ones.
         let keeps_quorum = |raft_status: &RaftStatus| {
             check_quorum(raft_status, &raft_status.voters).is_ok()
                 && check_quorum(raft_status, &remaining_voters(raft_status)).is_ok()

@@ -96,6 +96,10 @@ fn fuzz_between_nodes() {
                 removed: true,
                 led_ago_ms: None,
                 unreachable: Vec::new(),
+                membership_history: Some(pb::MembershipHistory {
+                    earlier: vec![vec![4; 9].into()],
+                    committed: None,
+                }),
             },
         ),
         sealed(11, &pb::RevocationListsRequest { header: header() }),

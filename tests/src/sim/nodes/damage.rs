@@ -17,6 +17,29 @@ impl SimNode {
         self.old_copy.is_some()
     }
 
+    /// Copies the files of a stopped node.
+    pub fn make_copy(&mut self) {
+        let copy = self.folder.with_extension("copy");
+        copy_folder(&self.folder, &copy);
+        self.old_copy = Some(copy);
+    }
+
+    /// Puts the copy back, as an operator does who then adds `--copied`.
+    pub fn restore_copy(&mut self) {
+        self.replace_disk();
+        self.is_declared_copy = true;
+    }
+
+    /// Replaces the disk by the copy, or by an empty one if there is none.
+    fn replace_disk(&mut self) {
+        std::fs::remove_dir_all(&self.folder).expect("the disk is deleted");
+        match self.old_copy.take() {
+            Some(copy) => std::fs::rename(copy, &self.folder).expect("the copy is put back"),
+            None => std::fs::create_dir(&self.folder).expect("an empty disk"),
+        }
+        self.disk_id += 1;
+    }
+
     /// Returns true if the node runs, is not leaving, and has no damage that could still stop it or
     /// keep it from voting.
     pub fn is_healthy(&self) -> bool {
@@ -112,18 +135,13 @@ impl SimNodes {
         let Some(sim_node) = inner.nodes.get_mut(&id).filter(|sim_node| sim_node.machine.is_none()) else {
             return false;
         };
-        let copy = self.folder.join(format!("{id}-copy"));
-        if fault == coverage::FaultEffect::OldCopy && sim_node.old_copy.is_none() {
-            copy_folder(&sim_node.folder, &copy);
-            sim_node.old_copy = Some(copy);
+        if fault != coverage::FaultEffect::OldCopy {
+            sim_node.old_copy = None;
+        } else if sim_node.old_copy.is_none() {
+            sim_node.make_copy();
             return false;
         }
-        std::fs::remove_dir_all(&sim_node.folder).expect("the disk is deleted");
-        match sim_node.old_copy.take().filter(|_| fault == coverage::FaultEffect::OldCopy) {
-            Some(copy) => std::fs::rename(copy, &sim_node.folder).expect("the copy is put back"),
-            None => std::fs::create_dir(&sim_node.folder).expect("an empty disk"),
-        }
-        sim_node.disk_id += 1;
+        sim_node.replace_disk();
         sim_node.lost_data = true;
         sim_node.damaged = true;
         sim_node.pending_damage.push((fault, phase));

@@ -123,7 +123,7 @@ impl Simulation {
         }
     }
 
-    fn is_healthy(&self, node: NodeId) -> bool {
+    pub(super) fn is_healthy(&self, node: NodeId) -> bool {
         self.nodes().with_node(node, |sim_node| sim_node.is_healthy()) == Some(true)
     }
 
@@ -142,7 +142,7 @@ impl Simulation {
     }
 
     /// The status of the leader, unless its voters are being changed.
-    fn leader_status(&self) -> Option<RaftStatus> {
+    pub(super) fn leader_status(&self) -> Option<RaftStatus> {
         Some(self.nodes().leader_node()?.0.consensus().status()).filter(|status| !status.joint)
     }
 

@@ -218,3 +218,32 @@ fn a_cut_is_a_torn_write_unless_it_takes_a_synced_entry_or_a_vote() {
         assert_eq!((log.is_damaged(), log.required_index().is_none()), (is_damage, is_damage));
     }
 }
+
+#[test]
+fn a_membership_counts_until_it_is_truncated_or_its_successor_is_committed() {
+    let append = |term, index, voters: &[NodeId]| {
+        let stored = crate::raft::memberships::tests::membership(term, index, voters);
+        let log_id = stored.log_id().expect("an entry");
+        let entry = Entry { log_id, payload: EntryPayload::Membership(stored.membership().clone()) };
+        Some(RaftLogAction::Append(StoredLogId(types::from_raft_log_id(&log_id)), StoredEntry(entry)))
+    };
+    let commit = || Some(RaftLogAction::Commit(StoredLogId(id(7))));
+    let truncate = || Some(RaftLogAction::TruncateAfter(Some(StoredLogId(id(1)))));
+    let damage = || None;
+    for (case, records, witnesses) in [
+        ("uncommitted", vec![], &[2, 3, 4, 5][..]),
+        ("committed", vec![commit()], &[2, 3, 5]),
+        ("followed by another", vec![append(1, 3, &[1, 2, 3])], &[2, 3, 5]),
+        ("truncated", vec![truncate(), commit()], &[2, 3, 4]),
+        ("perhaps truncated", vec![damage(), commit(), append(3, 8, &[1, 2, 3])], &[2, 3, 4, 5]),
+    ] {
+        let mut log = Salvage::default();
+        for record in [append(1, 1, &[1, 2, 3, 4]), append(1, 2, &[1, 2, 3, 5])].into_iter().chain(records) {
+            match record {
+                Some(action) => log.add_record(Record::Action(action), &Path::new("log").into(), 0..0),
+                None => log.end_run(),
+            }
+        }
+        assert_eq!(Vec::from_iter(log.memberships_with(&[]).witnesses(1)), witnesses, "{case}");
+    }
+}
