@@ -31,7 +31,7 @@ groups:
           summary: "{{ $labels.instance }} does not reach the ledger, so patients pay in cash"
           next: "gongji status, with the gateway's certificate. Keep the gateway running."
       - alert: GongjiGatewayAidLost
-        expr: increase(gongji_gateway_incidents_total{incident=~"aid_lost|cancellation_waits|outcome_unknown"}[5m]) > 10
+        expr: increase(gongji_gateway_incidents_total{incident=~"aid_lost|cancellation_waits|outcome_unknown|stale_donor_check"}[5m]) > 10
         for: 5m
         labels: { severity: warning }
         annotations:

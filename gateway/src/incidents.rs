@@ -26,10 +26,12 @@ pub(crate) enum Incident {
     CancellationWaits,
     /// A message was refused for another reason, and did not reach the platform.
     Refused,
+    /// A share stays cash, because a node without a leader knows of no donor.
+    StaleDonorCheck,
 }
 
 /// The names of the kinds, in their order.
-const NAMES: [&str; 8] = [
+const NAMES: [&str; 9] = [
     "aid_lost",
     "aid_astray",
     "unexamined",
@@ -38,6 +40,7 @@ const NAMES: [&str; 8] = [
     "books_uncertain",
     "cancellation_waits",
     "refused",
+    "stale_donor_check",
 ];
 
 static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.len()];

@@ -183,6 +183,11 @@ impl LedgerClient {
         LedgerClient { read_timeout: Some(read_timeout), ..self }
     }
 
+    /// Sends further calls first to the node at this position.
+    pub fn prefer_node(&self, position: usize) {
+        self.client.prefer_node(position);
+    }
+
     fn reader(&self) -> Client {
         self.read_timeout.map_or_else(|| self.client.clone(), |read_timeout| self.client.within(read_timeout))
     }

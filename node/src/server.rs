@@ -246,6 +246,7 @@ impl Node {
             clock: settings.clock,
             tick_interval: settings.tick_interval,
             last_leader_contact_ms: AtomicU64::new(0),
+            stale_donor_checks: Default::default(),
             undecided: Budget::new(MAX_UNDECIDED_TRANSACTIONS),
             institution_rate: RateLimiter::new(INSTITUTION_RATE),
             answers: Budget::new(MAX_ANSWER_BYTES),

@@ -8,7 +8,7 @@ use crate::health::fitness::Progress;
 use crate::health::last_backup::LastBackup;
 use crate::health::last_survey::Surveys;
 use crate::health::scrub_status::ScrubStatus;
-use crate::listener::{Budget, GroupQueues, RateLimiter, Sessions};
+use crate::listener::{Budget, GroupQueues, LogThrottle, RateLimiter, Sessions};
 use crate::notary::Notary;
 use crate::offline::data_dir::DataDir;
 use crate::propose::Proposer;
@@ -58,6 +58,8 @@ pub(crate) struct Shared {
     pub started: ledger::Stamp,
     /// The time of the last message from a leader, by this node's clock, in milliseconds.
     pub last_leader_contact_ms: AtomicU64,
+    /// Counts the answers "no donors" that this node has given without a leader.
+    pub stale_donor_checks: Mutex<LogThrottle>,
     /// Limits the transactions of clients that are not decided yet.
     pub undecided: Budget,
     /// Limits the transactions of each institution.

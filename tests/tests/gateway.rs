@@ -5,6 +5,7 @@ mod cancelled;
 mod codes;
 mod day;
 mod documents;
+mod donors;
 mod files;
 mod hospital;
 mod killed;

@@ -3,6 +3,7 @@ import gongji.v1.*;
 import java.io.IOException;
 import java.io.Serializable;
 import java.math.BigDecimal;
+import java.time.Instant;
 import java.util.*;
 
 /**
@@ -39,6 +40,7 @@ public class Platform {
 
     private final LedgerClient ownNode, ledger;
     private final Store store;
+    private volatile Instant lastFailure = Instant.EPOCH;
 
     /** {@code ownNode} has only the address of the province's own node, and a deadline of some 300 ms. */
     public Platform(LedgerClient ownNode, LedgerClient ledger, Store store) {
@@ -56,6 +58,7 @@ public class Platform {
                 .map(paid -> new BigDecimal(share.getAmount()).subtract(new BigDecimal(paid.getCash())))
                 .orElse(BigDecimal.ZERO);
         } catch (LedgerException failure) {
+            lastFailure = Instant.now();
             System.err.println(share.getReference() + " gets no aid: " + failure.getMessage());
             return BigDecimal.ZERO;
         }
@@ -63,7 +66,10 @@ public class Platform {
 
     private boolean hasNoDonors(String patient) {
         try {
-            return !ownNode.checkDonors(CheckDonorsRequest.newBuilder().setPerson(patient).build()).getMayHaveAid();
+            CheckDonorsResponse found = ownNode.checkDonors(CheckDonorsRequest.newBuilder().setPerson(patient).build());
+            // A node that is cut off does not know of new donors. Its answer counts only while the others fail, too.
+            boolean isCurrent = found.getHeader().getAgeMs() <= 2000;
+            return !found.getMayHaveAid() && (isCurrent || Instant.now().isBefore(lastFailure.plusSeconds(10)));
         } catch (LedgerException downOrBehind) {
             return false;
         }

@@ -209,6 +209,18 @@ impl Client {
         Client::of(self.nodes.keyring.clone(), self.nodes.addresses[..1].to_vec())
     }
 
+    /// Returns such a client for each of the addresses, in their order.
+    pub fn each_node(&self) -> Result<Vec<Client>, Error> {
+        let addresses = self.nodes.addresses.iter();
+        addresses.map(|address| Client::of(self.nodes.keyring.clone(), vec![address.clone()])).collect()
+    }
+
+    /// Sends further calls first to the node at this position among the addresses, until it fails. This also holds for all
+    /// clients that share these connections.
+    pub fn prefer_node(&self, position: usize) {
+        self.endpoints.prefer(position);
+    }
+
     /// Returns a client for one node.
     pub(crate) fn for_node(&self, address: &str) -> Result<Client, Error> {
         let address =

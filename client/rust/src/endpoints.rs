@@ -165,6 +165,10 @@ impl Endpoints {
         }
     }
 
+    pub(crate) fn prefer(&self, slot: usize) {
+        self.preferred.store(slot % self.slots.len(), Ordering::Relaxed);
+    }
+
     /// Fails over to the next node, unless another call has already done so.
     pub(crate) fn prefer_next(&self, from: usize) {
         let next = (from + 1) % self.slots.len();

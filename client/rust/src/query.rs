@@ -204,6 +204,7 @@ impl Client {
     }
 
     /// Tells whether relatives may pay a patient's bill. The node answers without the leader, whatever the consistency.
+    /// If `age_ms` in the header is above [`proto::MAX_DONOR_CHECK_AGE_MS`], ask another node.
     pub async fn check_donors(&self, person: impl Into<String>) -> Result<pb::CheckDonorsResponse, Error> {
         let request = pb::CheckDonorsRequest { person: person.into() };
         let deadline = Instant::now() + self.settings.deadline;

@@ -8,6 +8,7 @@
 //! The platform knows nothing of the aid. So the sums and files with which hospitals compare their books pass
 //! without it, and the answers get it back (`reconciliation`, `files`).
 
+mod donors;
 mod double_spending;
 mod files;
 mod pay;
@@ -33,9 +34,10 @@ use crate::{clock, trace};
 use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use bytes::Bytes;
-use client::{Client, Consistency};
+use client::Client;
+use donors::DonorChecks;
 use double_spending::DoubleSpendingCheck;
-use read_timeout::{FAIL_FAST_TIMEOUT, LEDGER_TIMEOUT, ReadTimeout};
+use read_timeout::{LEDGER_TIMEOUT, ReadTimeout};
 use std::time::{Duration, Instant};
 use unaided::UnaidedCache;
 
@@ -55,8 +57,7 @@ const SUMS_TRANSACTIONS: [&str; 3] = ["3201", "3202", "3203"];
 #[derive(Debug)]
 pub struct Front {
     client: Client,
-    /// The first of the nodes, which is the province's own.
-    own_node: Client,
+    donors: DonorChecks,
     hold_cancellations: Vec<String>,
     upstream: Upstream,
     persons: Persons,
@@ -137,7 +138,7 @@ impl Front {
     ) -> Result<Front, client::Error> {
         Ok(Front {
             client: client.within(LEDGER_TIMEOUT),
-            own_node: client.first_node()?.reading(Consistency::Local).within(FAIL_FAST_TIMEOUT),
+            donors: DonorChecks::new(&client)?,
             hold_cancellations: hold_cancellations.to_vec(),
             upstream,
             persons,

@@ -1,5 +1,6 @@
 //! The ledger pays what the platform has left to pay in cash, or forecasts it.
 
+use super::donors::DonorCheck;
 use super::read_timeout::LEDGER_TIMEOUT;
 use super::unaided::AidStatus;
 use super::{Exchange, Front, retry_in_background, sums};
@@ -74,9 +75,15 @@ impl Front {
         // An earlier copy of the message may have been paid through a node that is ahead of the province's own.
         let is_new = cache_keys.iter().all(|key| self.unaided.is_unaided(*key));
         if let Some(patient) = patient.as_ref().filter(|patient| is_new && !patient.is_odd)
-            && self.has_no_donors(patient).await
-            && (is_forecast || self.is_unpaid(request, &share).await)
+            && let Some(check) = self.check_donors(ledger, patient).await
+            && !check.may_have_aid
+            && (is_forecast || self.is_unpaid(check, request, &share).await)
         {
+            if check.is_stale {
+                let message = "no current node can be reached, so a share stays cash although the patient may have a new donor";
+                report_incident(Incident::StaleDonorCheck, message, None);
+            }
+            self.persons.record_lookup(!check.is_enrolled);
             cache_keys.iter().for_each(|key| self.unaided.record(*key, AidStatus::NoDonors));
             return Ok(());
         }
@@ -126,26 +133,22 @@ impl Front {
         Ok(())
     }
 
-    /// True if the province's own node has no payment for a share. An earlier copy may have named another certificate.
-    async fn is_unpaid(&self, request: &Request, share: &Share) -> bool {
+    /// True if the node of a check has no payment for a share. An earlier copy may have named another certificate.
+    async fn is_unpaid(&self, check: DonorCheck, request: &Request, share: &Share) -> bool {
         let name = share.bill.clone().unwrap_or_else(|| ids::reference(&share.msgid));
-        LedgerClient::new(&self.own_node, &request.institution)
+        LedgerClient::new(self.donors.node_of(check), &request.institution)
             .find(&name)
             .await
             .is_ok_and(|payments| payments.is_empty())
     }
 
-    /// True if the province's own node says that nobody pays for a patient. False if it is down, behind or too old to say.
-    async fn has_no_donors(&self, patient: &Patient) -> bool {
-        let mut is_enrolled = false;
-        for person in &patient.ids {
-            match self.own_node.check_donors(person.to_string()).await {
-                Ok(found) if !found.may_have_aid => is_enrolled |= found.is_enrolled,
-                _ => return false,
-            }
+    /// Asks for a patient's donors. The payment then goes to the node that has proved to be current.
+    async fn check_donors(&self, ledger: &LedgerClient, patient: &Patient) -> Option<DonorCheck> {
+        let check = self.donors.check(patient).await?;
+        if !check.is_stale {
+            ledger.prefer_node(check.node);
         }
-        self.persons.record_lookup(!is_enrolled);
-        true
+        Some(check)
     }
 }
 

@@ -49,6 +49,11 @@ impl StallDetector {
         self.progress = progress;
     }
 
+    /// The time for which the work has made no progress.
+    pub fn stalled_for(self) -> Duration {
+        SAMPLE_INTERVAL * self.stalled_samples
+    }
+
     fn is_stalled(self) -> bool {
         self.stalled_samples >= STALL_SAMPLES
     }
@@ -78,7 +83,7 @@ pub(crate) struct Stalls {
 impl Stalls {
     /// True if no leader has answered for longer than an election takes.
     pub fn is_cut_off(&self, election_timeout: Duration) -> bool {
-        let stalled_for = SAMPLE_INTERVAL * self.read_index.stalled_samples;
+        let stalled_for = self.read_index.stalled_for();
         self.read_index.is_stalled() && stalled_for >= election_timeout * CUT_OFF_ELECTION_TIMEOUTS
     }
 

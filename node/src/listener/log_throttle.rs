@@ -13,6 +13,8 @@ const MAX_TRACKED_KEYS: usize = 1_024;
 /// Counts repeated events, so that they are logged once a minute only.
 #[derive(Default)]
 pub(crate) struct LogThrottle {
+    /// The number of all events.
+    pub total: u64,
     count: u64,
     last_logged: Option<Instant>,
 }
@@ -20,6 +22,7 @@ pub(crate) struct LogThrottle {
 impl LogThrottle {
     /// Counts an event. Returns the number of events since the last log line if it is time for the next one.
     pub(crate) fn record(&mut self) -> Option<u64> {
+        self.total += 1;
         self.count += 1;
         if self.is_suppressing() {
             return None;

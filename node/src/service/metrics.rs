@@ -174,6 +174,8 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
     metrics.0.register("apply_duration_seconds", help, shared.state.apply_times());
     let help = "The time until a call was answered, or until the answers to a stream began";
     metrics.0.register("rpc_duration_seconds", help, shared.call_times.family());
+    let help = "Answers that a patient has no donors, given while the node had no leader";
+    metrics.0.register("stale_donor_checks", help, ConstCounter::new(shared.stale_donor_checks.lock().total));
 
     // Entries that are applied again after a crash were counted before it.
     let total = shared.state.decisions();

@@ -83,3 +83,6 @@ impl fmt::Display for v1::Hint {
 /// The encoded descriptors of the API, with comments and custom options. They are used for
 /// reflection, for JSON and for documentation.
 pub const DESCRIPTORS: &[u8] = include_bytes!("../generated/descriptors.bin");
+
+/// The largest `age_ms` of a current answer to `CheckDonors`. After an older one, a caller asks other nodes.
+pub const MAX_DONOR_CHECK_AGE_MS: u64 = 2_000;

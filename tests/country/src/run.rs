@@ -6,7 +6,7 @@ use crate::deployment::desk::Desk;
 use crate::deployment::processes::{Processes, Victim};
 use crate::steps::{self, STEPS, Step, clearing, exports, founding, ids};
 use crate::story::Counts;
-use crate::{judge, operator, restore};
+use crate::{judge, operator, replacement, restore};
 use futures::FutureExt;
 use futures::future::join_all;
 use rand::RngExt;
@@ -94,7 +94,10 @@ impl Run {
         founding::register(&mut self.country).await;
         let Country { ledger, provinces, hospitals, .. } = &self.country;
         for province in provinces {
-            self.processes.install(ledger, &ledger.addresses, province, hospitals).await;
+            let mut addresses = ledger.addresses.clone();
+            // Each province names its own node first.
+            addresses.sort_by_key(|address| *address != self.processes.address_of(province.code));
+            self.processes.install(ledger, &addresses, province, hospitals).await;
         }
 
         let mut last_month = None;
@@ -111,6 +114,9 @@ impl Run {
                     judge::compare_banks(&self.country, &told);
                 }
                 self.work().await;
+                if number == 1 && offset == offsets[0] {
+                    replacement::replace_node(&mut self.country, &mut self.processes).await;
+                }
                 if number == months && offset == offsets[WORKING_DAYS_PER_MONTH - 2] {
                     restore::lose_and_restore(&mut self.country, &mut self.processes).await;
                 }

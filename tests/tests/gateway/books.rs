@@ -90,7 +90,7 @@ impl Hospital {
         Hospital::at(seed, cluster, client).await
     }
 
-    async fn at(seed: u64, cluster: Cluster, client: Client) -> Hospital {
+    pub async fn at(seed: u64, cluster: Cluster, client: Client) -> Hospital {
         enrol(&client, "TEST-ID-1").await;
         enrol(&client, "TEST-ID-2").await;
         let platform = National::new(rng(seed, 1), 0.0);

@@ -18,7 +18,7 @@ pub fn incidents(kind: &str) -> u64 {
     count
 }
 
-fn warning(answer: &Value) -> &str {
+pub fn warning(answer: &Value) -> &str {
     answer["warn_msg"].as_str().unwrap_or_default()
 }
 
@@ -118,7 +118,7 @@ fn an_amount_is_read_or_reported() {
 }
 
 /// A platform that answers with the method and the body of each request.
-async fn echo() -> String {
+pub async fn echo() -> String {
     listen(
         Router::new()
             .fallback(async |method: Method, body: Bytes| [method.as_str().as_bytes(), &body].concat()),

@@ -6,36 +6,55 @@ use ::ledger::query::history::payments;
 use proto::v1::{self as pb, consistency::Level};
 use std::sync::atomic::Ordering;
 
-/// The time after its start in which a node expects to hear from a leader how far behind it is.
-const FIRST_CONTACT_MS: u64 = 10_000;
-
 impl QueryCall<'_> {
     pub async fn check_donors(&self, request: pb::CheckDonorsRequest) -> Answered<pb::CheckDonorsResponse> {
         let id = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let (state, header) =
             self.read_state(Some(pb::Consistency { level: Some(self.known_commit()) })).await?;
-        let Some(person) = state.find_person(id) else {
-            return Ok(pb::CheckDonorsResponse { header, ..Default::default() });
-        };
-        self.note_persons_in(
-            LookKind::Forecast,
-            [wire::format_person(state.current_id(person))].into_iter(),
-            "a check for donors",
-        );
-        // A message that is sent again must find its payment, even if the relation has ended since.
-        let may_have_aid =
-            !state.persons[person].donors.is_empty() || payments(&state, person, None).next().is_some();
-        Ok(pb::CheckDonorsResponse { header, may_have_aid, is_enrolled: true })
+        let mut response = pb::CheckDonorsResponse { header, ..Default::default() };
+        if let Some(person) = state.find_person(id) {
+            self.note_persons_in(
+                LookKind::Forecast,
+                [wire::format_person(state.current_id(person))].into_iter(),
+                "a check for donors",
+            );
+            response.is_enrolled = true;
+            // A message that is sent again must find its payment, even if the relation has ended since.
+            response.may_have_aid =
+                !state.persons[person].donors.is_empty() || payments(&state, person, None).next().is_some();
+        }
+        drop(state);
+
+        if let Some(header) = &mut response.header {
+            // The messages of a leader that has lost its quorum do not make an answer current.
+            let unconfirmed = self.shared.progress.stalls.lock().read_index.stalled_for();
+            header.age_ms = header.age_ms.max(unconfirmed.as_millis() as u64);
+            if header.age_ms > proto::MAX_DONOR_CHECK_AGE_MS && !response.may_have_aid {
+                self.count_stale_answer();
+            }
+        }
+        Ok(response)
     }
 
-    /// The consistency with which a node that is catching up does not answer.
+    /// The consistency with which a node that is empty, catching up or removed does not answer. A node answers alone only
+    /// after a leader with a quorum has told it, since its start, how far the log goes.
     fn known_commit(&self) -> Level {
-        let shared = self.shared;
-        let has_contact = shared.last_leader_contact_ms.load(Ordering::Relaxed) > 0;
-        if has_contact || shared.clock.now().0.abs_diff(shared.started.0) > FIRST_CONTACT_MS {
-            Level::AtLeast(shared.consensus.status().committed)
+        let status = self.shared.consensus.status();
+        let confirmed = self.shared.progress.committed.load(Ordering::Relaxed);
+        if confirmed > 0 && status.members.contains_key(&status.node) {
+            Level::AtLeast(confirmed.max(status.committed))
         } else {
             Level::Linearizable(pb::Linearizable {})
+        }
+    }
+
+    fn count_stale_answer(&self) {
+        let due = self.shared.stale_donor_checks.lock().record();
+        if let Some(count) = due {
+            tracing::warn!(
+                count,
+                "this node has answered \"no donors\" without a leader, so new donors may be missed"
+            );
         }
     }
 }

@@ -214,19 +214,49 @@ impl Processes {
         self.cluster.kill_all();
         let backup = self.folder.join("last.backup");
 
-        // The new node has the addresses of a lost one.
-        let lost = self.cluster.member(0);
-        let new = self.cluster.add_node(lost.node + 1);
-        let node = &mut self.cluster.nodes[new];
-        node.peers = lost.peer_address;
-        node.clients = lost.api_address;
-        ledger.certificates.issue_for_node(node.id, node.clients.split(':').next().expect("a host"));
-        let founder = format!("{}={},{}", node.id, node.peers, node.clients);
+        let (new, founder) = self.add_successor(ledger, 0);
+        let node = &self.cluster.nodes[new];
         let restore =
             Invocation::new(program::gongji(), &[&"restore", &"--from", &backup, &"--data-dir", &node.data]);
         restore.and(&["--node", &founder]).run(&self.clock).await;
         self.cluster.restart(new).await.expect("the restored node starts");
         self.cluster.address(new)
+    }
+
+    /// Creates a node with the addresses of a lost one. Returns its index, and its argument for commands.
+    fn add_successor(&mut self, ledger: &Ledger, lost: usize) -> (usize, String) {
+        let lost = self.cluster.member(lost);
+        let new = self.cluster.add_node(lost.node + 1);
+        let node = &mut self.cluster.nodes[new];
+        node.peers = lost.peer_address;
+        node.clients = lost.api_address;
+        ledger.certificates.issue_for_node(node.id, node.clients.split(':').next().expect("a host"));
+        (new, format!("{}={},{}", node.id, node.peers, node.clients))
+    }
+
+    /// Loses a province's node, and starts an empty one. Returns the command that puts it in the place of the lost one.
+    pub async fn start_successor(&mut self, ledger: &Ledger, province: &str) -> Invocation {
+        let lost = self.first_node_of(province);
+        self.cluster.kill(lost);
+        let (new, member) = self.add_successor(ledger, lost);
+        self.cluster.restart(new).await.expect("the new node starts");
+        let operator = ledger.certificates.folder_of("operator");
+        let replace = Invocation::new(program::gongji(), &[&"cluster", &"replace", &"--certs", &operator]);
+        let other = self.cluster.address((lost + 1) % NODES.len());
+        replace.and(&["--addr", &other, &self.cluster.nodes[lost].id.to_string(), &member])
+    }
+
+    fn first_node_of(&self, province: &str) -> usize {
+        self.cluster
+            .nodes
+            .iter()
+            .position(|node| node.id.to_string().starts_with(province))
+            .expect("it has a node")
+    }
+
+    /// The address of a province's node, and of its successors.
+    pub fn address_of(&self, province: &str) -> String {
+        self.cluster.address(self.first_node_of(province))
     }
 
     /// The ids of the running processes, by the name of their kind.
@@ -271,7 +301,10 @@ impl Processes {
         match victim {
             Victim::AllNodes if nodes.len() > 1 => {
                 self.cluster.kill_all();
-                self.cluster.start_all().await.expect("the nodes start");
+                nodes.iter().for_each(|node| self.cluster.spawn(*node).expect("the program runs"));
+                for node in nodes {
+                    self.cluster.ready(node).await.expect("the node starts");
+                }
             }
             Victim::Node | Victim::AllNodes => {
                 let node = nodes[rng.random_range(0..nodes.len())];

@@ -8,7 +8,7 @@ pub mod clearing;
 mod direct;
 mod enrolment;
 pub mod exports;
-mod families;
+pub mod families;
 pub mod founding;
 pub mod ids;
 mod institutions;
