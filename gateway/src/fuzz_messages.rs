@@ -1,5 +1,7 @@
 //! Fuzzes the messages of hospitals, and the answers of platforms, which have the same form.
 
+use crate::budget::MemoryBudget;
+use crate::content::Content;
 use crate::fields::Fields;
 use crate::ids;
 use crate::message::{Charset, Request};
@@ -22,7 +24,10 @@ fn fuzz_hospital_messages() {
     let files = fs::read_dir(folder).expect("the messages").map(|file| file.expect("a file").path());
     let mut files: Vec<_> = files.filter(|path| path.extension().is_some_and(|end| end == "json")).collect();
     files.sort();
-    let samples = files.iter().map(|path| fs::read(path).expect("a message")).collect();
+    let mut samples: Vec<Vec<u8>> = files.iter().map(|path| fs::read(path).expect("a message")).collect();
+    let text = Charset::read(&samples[0]).expect("a text").into_owned();
+    samples.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
+    samples.push(text.chars().map(u32::from).flat_map(u32::to_be_bytes).collect());
     let test = "--lib fuzz_hospital_messages";
     let format = Format {
         name: "gateway-message",
@@ -34,7 +39,11 @@ fn fuzz_hospital_messages() {
         memory_per_byte: 0,
     };
     fuzz::run(&format, |bytes| {
-        let Some(text) = Charset::read(bytes) else { return Decoded::Refused("no text".into()) };
+        let body =
+            Content::decode_blocking(Vec::new(), bytes.to_vec().into(), 1 << 20, &MemoryBudget::new(0));
+        let Some(text) = body.as_ref().ok().and_then(|body| Charset::read(&body.decoded)) else {
+            return Decoded::Refused("no text".into());
+        };
         let request = match Request::read(&text) {
             Ok(request) => request,
             Err(failure) => return Decoded::Refused(format!("{failure:?}")),

@@ -3,10 +3,11 @@
 
 use crate::budget::MemoryBudget;
 use crate::clock;
+use crate::content::Content;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::front::Front;
-use crate::incidents::{Incident, report, report_foreign};
+use crate::incidents::{Incident, report, report_foreign, report_unread_transaction};
 use crate::members::{Members, Sender};
 use crate::message::{self, Charset, Output, Quirks, Request};
 use crate::monitor::Monitor;
@@ -98,7 +99,8 @@ impl Gateway {
         let platform = match &settings.upstream {
             Some(address) => {
                 let persons = Persons::new(settings.person_key()?);
-                let upstream = Upstream::new(address, credentials.authorities.clone(), monitor.clone());
+                let upstream =
+                    Upstream::new(address, credentials.authorities.clone(), budget.clone(), monitor.clone());
                 let front = Front::new(
                     client.clone(),
                     upstream.clone(),
@@ -140,7 +142,11 @@ impl Gateway {
         let Some((address, authorities)) = settings.upstream.as_ref().zip(credentials.authorities) else {
             return Ok(warnings);
         };
-        match Upstream::new(address, Some(authorities), Arc::new(Monitor::new())).try_handshake().await {
+        let budget = MemoryBudget::new(settings.max_request_bytes());
+        match Upstream::new(address, Some(authorities), budget, Arc::new(Monitor::new()))
+            .try_handshake()
+            .await
+        {
             Handshake::Works => {}
             Handshake::NoAnswer(why) => {
                 warnings.push(tr!(
@@ -231,23 +237,31 @@ impl Gateway {
         let credentials = self.credentials();
         let peer = head.extensions.get::<Peer>().map(|peer| peer.0);
 
-        let text =
-            Charset::read(&body).ok_or_else(|| GatewayError::refused("报文不正确：既不是 UTF-8 也不是 GBK"));
-        let mut request = match text.and_then(|text| Request::read(&text)) {
-            Ok(request) => request,
-            Err(error) => {
-                // A broken message does not pass, because the platform might read a cancellation in it.
-                if let Platform::Front { upstream, .. } = &self.platform
-                    && !message::is_national(&body)
-                    && credentials.members.admits_foreign(&head.headers, &body, received)
-                {
-                    return self.pass_foreign(upstream, head, body, peer).await;
-                }
-                self.monitor.refused(Refusal::Unreadable, peer, None, None);
-                return self.write_answer(None, "", received, Err(error));
-            }
+        let refuse_unreadable = |error| {
+            self.monitor.refused(Refusal::Unreadable, peer, None, None);
+            self.write_answer(None, "", received, Err(error))
         };
-        let sender = match credentials.members.admit(&mut request, &head.headers, &body, received) {
+        let limit = usize::try_from(self.settings.max_request_bytes()).unwrap_or(usize::MAX);
+        let body = match Content::decode(&head.headers, body, limit, &self.budget).await {
+            Ok(body) => body,
+            Err(error) => return refuse_unreadable(error),
+        };
+
+        // Files are not decoded as text.
+        let read = message::may_be_message(&body.decoded).then(|| Request::decode(&body.decoded));
+        // A broken message does not pass, because the platform might read a cancellation in it.
+        if !matches!(read, Some(Ok(_)))
+            && let Platform::Front { upstream, .. } = &self.platform
+            && !message::is_national(&body.decoded)
+            && credentials.members.admits_foreign(&head.headers, &body.encoded, received)
+        {
+            return self.pass_foreign(upstream, head, body, peer).await;
+        }
+        let mut request = match read.unwrap_or_else(|| Request::decode(&body.decoded)) {
+            Ok(request) => request,
+            Err(error) => return refuse_unreadable(error),
+        };
+        let sender = match credentials.members.admit(&mut request, &head.headers, &body.encoded, received) {
             Ok(sender) => sender,
             Err(refusal) => {
                 self.monitor.refused(refusal, peer, Some(&request), None);
@@ -266,13 +280,18 @@ impl Gateway {
         &self,
         upstream: &Upstream,
         head: &Parts,
-        body: Bytes,
+        body: Content,
         peer: Option<IpAddr>,
     ) -> Response {
-        report_foreign(&body, peer);
+        let is_reported = report_foreign(head.uri.query(), &body.decoded, peer);
         self.monitor.count_foreign();
-        match upstream.forward(head, body, Charset::Utf8).await {
-            Ok(answer) => answer.into_response(),
+        match upstream.forward(head, body.encoded, Charset::Utf8).await {
+            Ok(answer) => {
+                if !is_reported && answer.is_national_result() {
+                    report_unread_transaction(peer);
+                }
+                answer.into_response()
+            }
             Err(_) => StatusCode::GATEWAY_TIMEOUT.into_response(),
         }
     }
@@ -283,13 +302,13 @@ impl Gateway {
         request: &Request,
         sender: Sender<'_>,
         head: &Parts,
-        body: Bytes,
+        body: Content,
         received: SystemTime,
     ) -> Response {
         let member = if let Sender::Listed(member) = sender { Some(member) } else { None };
         let answer = match (&self.platform, sender) {
             (Platform::Front { upstream, .. }, Sender::Unlisted) => {
-                upstream.forward(head, body, Charset::Utf8).await
+                upstream.forward(head, body.encoded, Charset::Utf8).await
             }
             (Platform::Front { front, .. }, _) => front.answer(request, member, head, body).await,
             (Platform::Sandbox(sandbox), _) => {

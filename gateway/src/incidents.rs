@@ -61,15 +61,33 @@ pub(crate) fn report(kind: Incident, request: &Request, message: &'static str, c
     tracing::warn!(incident = NAMES[kind as usize], %infno, %institution, %msgid, cause, "{message}");
 }
 
-/// Reports a request that is no message of the national interface, if it may be about money all the same.
-pub(crate) fn report_foreign(body: &[u8], peer: Option<IpAddr>) {
-    let (kind, message) = if mentions(body, "fsUploadIn") {
-        (Incident::BooksUncertain, "a file passes in a form, so its rows keep their aid")
-    } else if mentions(body, "encData") || mentions(body, "infno") {
-        (Incident::Unexamined, "an encrypted or wrapped message passes without the ledger")
+/// Reports a request that is no message of the national interface, if it may be about money all the same. Returns true then.
+pub(crate) fn report_foreign(query: Option<&str>, body: &[u8], peer: Option<IpAddr>) -> bool {
+    let has = |name| mentions(body, name) || query.is_some_and(|query| mentions(query.as_bytes(), name));
+    if has("fsUploadIn") {
+        report_by_peer(Incident::BooksUncertain, peer, "a file passes in a form, so its rows keep their aid");
+    } else if has("encData") || has("infno") {
+        report_by_peer(
+            Incident::Unexamined,
+            peer,
+            "an encrypted or wrapped message passes without the ledger",
+        );
     } else {
-        return;
-    };
+        return false;
+    }
+    true
+}
+
+/// Reports such a request that only the platform's answer has shown to be a transaction.
+pub(crate) fn report_unread_transaction(peer: Option<IpAddr>) {
+    report_by_peer(
+        Incident::Unexamined,
+        peer,
+        "the platform has done a transaction that the gateway could not read",
+    );
+}
+
+fn report_by_peer(kind: Incident, peer: Option<IpAddr>, message: &'static str) {
     COUNTS[kind as usize].fetch_add(1, Ordering::Relaxed);
     tracing::warn!(incident = NAMES[kind as usize], peer = peer.map(tracing::field::display), "{message}");
 }

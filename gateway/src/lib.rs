@@ -7,6 +7,7 @@
 //! * `server` accepts connections and requests over HTTP and TLS, and refuses them at overload.
 //! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and write messages.
 //! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the platform.
+//! * `answer` reads and edits the platform's answers. `content` decodes bodies, and `redirect` keeps redirects at the gateway.
 //! * `person` finds the ids of the patients whom the platform names.
 //! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.
 //! * `patient_locks` serializes the messages about one patient.
@@ -16,10 +17,12 @@
 //! Only the gateway sees names and identity numbers. They never reach a node, a log or an error.
 #![deny(missing_docs)]
 
+mod answer;
 mod archive;
 mod book;
 mod budget;
 mod clock;
+mod content;
 mod error;
 mod fields;
 mod front;
@@ -34,6 +37,7 @@ mod message;
 mod monitor;
 mod patient_locks;
 mod person;
+mod redirect;
 pub mod reentry;
 mod refusal;
 mod sandbox;

@@ -163,6 +163,13 @@ pub struct Request {
 }
 
 impl Request {
+    /// Reads a request in UTF-8 or GBK.
+    pub fn decode(body: &[u8]) -> Result<Request, GatewayError> {
+        let text = Charset::read(body)
+            .ok_or_else(|| GatewayError::refused("报文不正确：既不是 UTF-8 也不是 GBK"))?;
+        Request::read(&text)
+    }
+
     /// Reads a request. Fields that are not needed may be missing.
     pub fn read(text: &str) -> Result<Request, GatewayError> {
         let head = Fields::parse(text).ok_or_else(|| not_json(text))?;

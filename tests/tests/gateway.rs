@@ -1,11 +1,13 @@
 //! Hospitals use the ledger through the national platform's interface.
 
 mod books;
+mod bypass;
 mod cancelled;
 mod codes;
 mod day;
 mod documents;
 mod donors;
+mod encodings;
 mod files;
 mod hospital;
 mod killed;

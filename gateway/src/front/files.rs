@@ -6,6 +6,7 @@
 use super::reconciliation::{payment_by_setl_id, warn_uncertain};
 use super::rows::{Candidate, Columns, DIFFERENCE_COLUMNS, RowAid, UPLOAD_COLUMNS};
 use super::{Exchange, Front};
+use crate::answer::Answer;
 use crate::archive::{Archive, blocking};
 use crate::book::MAX_CONCURRENT_LOOKUPS;
 use crate::budget;
@@ -13,7 +14,6 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::incidents::{Incident, report};
 use crate::ledger::{LedgerClient, Parts, is_outstanding};
-use crate::upstream::Answer;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use std::collections::HashMap;
@@ -71,10 +71,13 @@ impl Front {
         let warn = |message, cause: Option<&GatewayError>| {
             report(Incident::BooksUncertain, exchange.request, message, cause);
         };
-        self.upstream.read_rest(answer, &self.budget).await?;
+        self.upstream.read_rest(answer).await?;
         let Some(file) = answer.file().cloned() else { return Ok(()) };
-        if !answer.is_whole() {
-            warn("a file passes unread, because it is too large or too many are in progress", None);
+        if !answer.is_decoded {
+            warn(
+                "a file passes unread, because it is too large, its encoding is unknown, or too many are in progress",
+                None,
+            );
             return Ok(());
         }
         match self.adjust(&exchange.ledger, file, DIFFERENCE_COLUMNS).await {

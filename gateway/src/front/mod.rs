@@ -19,7 +19,9 @@ mod sums;
 mod unaided;
 mod undo;
 
+use crate::answer::Answer;
 use crate::budget::MemoryBudget;
+use crate::content::Content;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::incidents::{Incident, report};
@@ -29,7 +31,7 @@ use crate::patient_locks::PatientLocks;
 use crate::person::Persons;
 use crate::settings::{Member, Signing};
 use crate::signature::FAMILIES;
-use crate::upstream::{Answer, Upstream};
+use crate::upstream::Upstream;
 use crate::{clock, trace};
 use axum::http::HeaderValue;
 use axum::http::request::Parts;
@@ -74,7 +76,7 @@ struct Exchange<'a> {
     /// The object in `input` about the patient.
     data: Fields,
     head: &'a Parts,
-    body: Bytes,
+    body: Content,
     member: Option<&'a Member>,
     ledger: LedgerClient,
 }
@@ -87,8 +89,8 @@ impl Exchange<'_> {
         name: &str,
         change: impl FnOnce(&mut Fields) -> Result<(), GatewayError>,
     ) -> Result<Option<(Parts, Bytes)>, GatewayError> {
-        let charset = Charset::of(&self.body);
-        let text = Charset::read(&self.body).unwrap_or_default();
+        let charset = Charset::of(&self.body.decoded);
+        let text = Charset::read(&self.body.decoded).unwrap_or_default();
         let mut message = Fields::parse(&text).unwrap_or_default();
         if message.text("cainfo").is_some() && !self.quirks().input_unsigned {
             return Ok(None);
@@ -100,7 +102,7 @@ impl Exchange<'_> {
         message.set("input", input);
 
         let mut head = self.head.clone();
-        let body = charset.write(message.to_string());
+        let body = self.body.replaced(charset.write(message.to_string()).into(), &mut head.headers).encoded;
         if FAMILIES.iter().any(|family| family.signs_body() && family.key(&head.headers).is_some()) {
             let Some(Signing { family, key }) = self.member.and_then(|member| member.signing.as_ref()) else {
                 return Ok(None);
@@ -111,7 +113,7 @@ impl Exchange<'_> {
                 head.headers.insert(name, value);
             }
         }
-        Ok(Some((head, body.into())))
+        Ok(Some((head, body)))
     }
 
     fn quirks(&self) -> Quirks {
@@ -121,7 +123,7 @@ impl Exchange<'_> {
     /// The encoding of the gateway's texts in an answer that has none of its own.
     fn charset(&self) -> Charset {
         match self.quirks().charset {
-            Charset::Utf8 => Charset::of(&self.body),
+            Charset::Utf8 => Charset::of(&self.body.decoded),
             charset => charset,
         }
     }
@@ -168,9 +170,12 @@ impl Front {
         request: &Request,
         member: Option<&Member>,
         head: &Parts,
-        body: Bytes,
+        body: Content,
     ) -> Result<Answer, GatewayError> {
         let answer = self.dispatch(request, member, head, body).await;
+        if let Ok(answer) = &answer {
+            report_if_unread(request, answer);
+        }
         if let Err(error) = &answer {
             let report = |incident, message| report(incident, request, message, Some(error));
             if error.is_unreachable() {
@@ -196,7 +201,7 @@ impl Front {
         request: &Request,
         member: Option<&Member>,
         head: &Parts,
-        body: Bytes,
+        body: Content,
     ) -> Result<Answer, GatewayError> {
         self.double_spending.add_institution(&request.institution);
         let input = request.check_head().and_then(|()| request.input(&["data", "druginfo"]));
@@ -209,8 +214,7 @@ impl Front {
         // `infno` is the number of the transaction in the national interface.
         let infno = request.infno.as_str();
         let money = MoneyTransaction::of(infno);
-        let moves_money =
-            infno == REVERSAL || matches!(money, Some(MoneyTransaction::Settle | MoneyTransaction::Cancel));
+        let moves_money = moves_money(infno);
         // A settlement that cannot be read gets no aid, because its cancellation could not return it.
         if !is_readable && (moves_money || money.is_some() || SUMS_TRANSACTIONS.contains(&infno)) {
             let mut answer = self.forward_unexamined(&exchange).await?;
@@ -276,11 +280,12 @@ impl Front {
     /// Sends a request to the platform as it is.
     async fn send(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         let mut answer =
-            self.upstream.forward(exchange.head, exchange.body.clone(), exchange.charset()).await?;
+            self.upstream.forward(exchange.head, exchange.body.encoded.clone(), exchange.charset()).await?;
         // An answer about money must not pass unread, because it would show the aid as cash.
         let infno = &exchange.request.infno;
         if infno == REVERSAL || MoneyTransaction::of(infno).is_some() {
-            self.upstream.read_rest(&mut answer, &self.budget).await?;
+            self.upstream.refuse_bypass(&answer)?;
+            self.upstream.read_rest(&mut answer).await?;
             trace::note(|trace| trace.has_failed |= !answer.is_done());
             if !answer.is_whole() {
                 return Err(GatewayError::Unknown);
@@ -288,6 +293,39 @@ impl Front {
         }
         Ok(answer)
     }
+}
+
+/// Reports an answer that may concern aid, and passes although it is neither done nor refused.
+fn report_if_unread(request: &Request, answer: &Answer) {
+    if answer.is_done() || answer.is_refused() {
+        return;
+    }
+    let infno = request.infno.as_str();
+    let shows_books = SUMS_TRANSACTIONS.contains(&infno) || infno == SETTLEMENT_QUERY;
+    if moves_money(infno) && answer.may_hide_outcome() {
+        report(
+            Incident::Unexamined,
+            request,
+            "an answer that cannot be read passes without the ledger",
+            None,
+        );
+    } else if moves_money(infno) {
+        report(
+            Incident::OutcomeUnknown,
+            request,
+            "the platform answers with an HTTP error or a redirect",
+            None,
+        );
+    } else if answer.leads_elsewhere && (shows_books || infno == FILE_DOWNLOAD) {
+        report(Incident::BooksUncertain, request, "a redirect leads past the gateway", None);
+    } else if shows_books && answer.may_hide_outcome() {
+        report(Incident::BooksUncertain, request, "an answer that cannot be read passes without aid", None);
+    }
+}
+
+fn moves_money(infno: &str) -> bool {
+    infno == REVERSAL
+        || matches!(MoneyTransaction::of(infno), Some(MoneyTransaction::Settle | MoneyTransaction::Cancel))
 }
 
 /// Turns an unreachable platform into a refusal. This is only right if the ledger has done nothing for the request.

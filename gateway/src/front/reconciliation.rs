@@ -3,13 +3,13 @@
 
 use super::pay::{AnswerSubject, show_aid};
 use super::{Exchange, Front, sums};
+use crate::answer::Answer;
 use crate::book;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ids;
 use crate::incidents::{Incident, report};
 use crate::ledger::{LedgerClient, Parts, has_confirmed_cancellation, is_outstanding};
-use crate::upstream::Answer;
 use client::v1::Payment;
 
 impl Front {
@@ -82,6 +82,7 @@ impl Front {
             Ok(_) => match exchange.rewritten(name, change) {
                 Ok(Some((head, body))) => {
                     let sent = self.upstream.forward(&head, body, exchange.charset()).await;
+                    let sent = sent.and_then(|answer| self.upstream.refuse_bypass(&answer).map(|()| answer));
                     return sent.map_err(super::refuse_if_not_sent);
                 }
                 Ok(None) => "报文已签名，本网关没有该机构的签名密钥".to_owned(),
@@ -115,6 +116,15 @@ impl Front {
                         AnswerSubject::Cancellation
                     };
                     show_aid(exchange, answer, &payment, subject);
+                }
+                if is_cancelled && is_outstanding(&payment) && payment.bill == ids::bill(&setl_id) {
+                    let message =
+                        "the platform has cancelled a settlement without the gateway: refund its payment";
+                    report(Incident::AidAstray, exchange.request, message, None);
+                    answer.append_message(
+                        "warn_msg",
+                        "该结算已在医保平台撤销，但共济支付尚未退回。请勿退还现金，并联系经办机构",
+                    );
                 }
             }
             Ok(None) => {}

@@ -8,13 +8,13 @@ use super::pay::{AnswerSubject, settlement_key, show_aid};
 use super::read_timeout::{FAIL_FAST_TIMEOUT, LEDGER_TIMEOUT};
 use super::unaided::AidStatus;
 use super::{Exchange, Front, refuse_if_not_sent, retry_in_background, sums};
+use crate::answer::Answer;
 use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
 use crate::ids;
 use crate::incidents::{Incident, report};
 use crate::ledger::{LedgerClient, Parts, has_confirmed_cancellation, is_outstanding};
 use crate::message::{MoneyTransaction, Request, base_infno};
-use crate::upstream::Answer;
 use client::v1::{Cancellation, CancellationStep as Step, Payment, TrackCancellation};
 use client::{Outcome, Reason, RequestId};
 
@@ -179,7 +179,15 @@ fn after_platform(request: &Request, result: Result<bool, GatewayError>) -> Resu
 
 /// True if the platform has certainly not done a message.
 fn is_certainly_not_done(result: &Result<Answer, GatewayError>) -> bool {
-    result.as_ref().map_or_else(|error| *error == GatewayError::NotSent, Answer::is_refused)
+    result.as_ref().map_or_else(
+        |error| *error == GatewayError::NotSent,
+        |answer| answer.is_refused() || answer.is_moved(),
+    )
+}
+
+/// Withholds an answer to a cancellation with aid that only the hospital may understand. Its till would pay the aid out in cash.
+fn withhold_unread(answer: Answer) -> Result<Answer, GatewayError> {
+    if answer.may_hide_outcome() { Err(GatewayError::Unknown) } else { Ok(answer) }
 }
 
 /// The refusal of a cancellation whose aid is not known. If it passed, the hospital would pay the aid out in cash.
@@ -248,7 +256,7 @@ impl Front {
                 tracked.returned().await.map_err(|_| GatewayError::Unknown)?.as_ref(),
             );
         }
-        let mut answer = result?;
+        let mut answer = withhold_unread(result?)?;
         if answer.is_done() {
             let tracked = tracked.answered(&answer.output("setlinfo").unwrap_or_default());
             after_platform(request, tracked.record(Step::Confirmed).await)?;
@@ -305,7 +313,7 @@ impl Front {
                 };
             return refused_cancellation(result, if is_returned { Some(payment) } else { None });
         }
-        let mut answer = result?;
+        let mut answer = withhold_unread(result?)?;
         if answer.is_done() {
             if !needs_refund {
                 // An earlier message has refunded it. If that is reversed, this one has still cancelled it.

@@ -161,6 +161,12 @@ impl National {
         });
         listen(routes).await
     }
+
+    /// Decides a message that has arrived in another way. Returns the body of the answer.
+    pub async fn decide(&self, message: &[u8]) -> Vec<u8> {
+        let answer = self.books.lock().answer(&HeaderMap::new(), message);
+        axum::body::to_bytes(answer.into_body(), 16 << 20).await.expect("a body").into()
+    }
 }
 
 impl Books {

@@ -1,0 +1,211 @@
+//! Decodes the body of a request or an answer that is compressed, or is a text in UTF-16 or UTF-32. A platform or a hospital
+//! may read such a body, so the gateway must know what it says.
+
+use crate::archive::blocking;
+use crate::budget::{LARGE_MESSAGE_BYTES, MESSAGE_COPIES, MemoryBudget};
+use crate::error::GatewayError;
+use crate::message::{Charset, may_be_message, mentions};
+use axum::http::{HeaderMap, header};
+use bytes::Bytes;
+use flate2::Compression;
+use flate2::read::{DeflateDecoder, GzEncoder, MultiGzDecoder, ZlibDecoder};
+use std::io::{self, Read};
+
+const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+const BYTE_ORDER_MARK: char = '\u{feff}';
+/// The limit of the content codings of one body.
+const MAX_CODINGS: usize = 2;
+/// The unit in which a body is decompressed.
+const CHUNK_BYTES: usize = 64 << 10;
+/// The largest window of zstd in HTTP (RFC 9659), as a power of two.
+const MAX_ZSTD_WINDOW_LOG: u32 = 23;
+
+/// A body in both of its forms.
+#[derive(Clone, Debug)]
+pub struct Content {
+    /// The body as it is sent and signed.
+    pub encoded: Bytes,
+    /// The body without compression. A text is in UTF-8 or GBK.
+    pub decoded: Bytes,
+    codings: Vec<String>,
+    wide_text: Option<WideText>,
+}
+
+impl Content {
+    /// A body that is taken as it is.
+    pub fn verbatim(body: Bytes) -> Content {
+        Content { decoded: body.clone(), encoded: body, codings: Vec::new(), wide_text: None }
+    }
+
+    /// Fails if the content coding is unknown or damaged, or if the result has more than `limit` bytes.
+    pub async fn decode(
+        headers: &HeaderMap,
+        body: Bytes,
+        limit: usize,
+        budget: &MemoryBudget,
+    ) -> Result<Content, GatewayError> {
+        let codings = content_codings(headers);
+        if codings.is_empty() && !body.starts_with(GZIP_MAGIC) && WideText::of(&body).is_none() {
+            return Ok(Content::verbatim(body));
+        }
+        let budget = budget.clone();
+        blocking(move || Content::decode_blocking(codings, body, limit, &budget)).await
+    }
+
+    pub(crate) fn decode_blocking(
+        mut codings: Vec<String>,
+        body: Bytes,
+        limit: usize,
+        budget: &MemoryBudget,
+    ) -> Result<Content, GatewayError> {
+        if codings.is_empty() && is_gzipped_message(&body) {
+            codings.push("gzip".into());
+        }
+        let decompressed = if codings.len() > MAX_CODINGS {
+            Err(unreadable())
+        } else {
+            codings.iter().try_rfold(body.clone(), |bytes, coding| decompress(coding, &bytes, limit, budget))
+        };
+        let mut content = match decompressed {
+            Ok(decoded) => Content { decoded, codings, ..Content::verbatim(body) },
+            // The header is wrong.
+            Err(_) if may_be_message(&body) || str::from_utf8(&body).is_ok() => Content::verbatim(body),
+            Err(error) => return Err(error),
+        };
+        content.wide_text = WideText::of(&content.decoded);
+        if let Some(wide_text) = content.wide_text {
+            content.decoded = wide_text.read(&content.decoded).into();
+        }
+        Ok(content)
+    }
+
+    /// Encodes a changed body like this one. A program may expect gzip whatever the headers say. Other codings are dropped.
+    pub fn replaced(&self, decoded: Bytes, headers: &mut HeaderMap) -> Content {
+        let mut encoded = decoded.clone();
+        if let Some((wide_text, text)) =
+            self.wide_text.and_then(|wide| Some((wide, Charset::read(&decoded)?)))
+        {
+            encoded = wide_text.write(&text).into();
+        }
+        if self.codings == ["gzip"] {
+            let mut compressed = Vec::new();
+            let mut encoder = GzEncoder::new(&encoded[..], Compression::fast());
+            encoder.read_to_end(&mut compressed).expect("memory can be read");
+            encoded = compressed.into();
+        } else if !self.codings.is_empty() {
+            headers.remove(header::CONTENT_ENCODING);
+        }
+        Content { encoded, decoded, ..self.clone() }
+    }
+}
+
+/// The codings in the order in which they were applied. Some programs name their charset in that header.
+fn content_codings(headers: &HeaderMap) -> Vec<String> {
+    let values = headers.get_all(header::CONTENT_ENCODING).iter();
+    let names = values.flat_map(|value| value.as_bytes().split(|byte| *byte == b','));
+    names
+        .filter(|name| encoding_rs::Encoding::for_label(name).is_none())
+        .map(|name| String::from_utf8_lossy(name).trim().to_ascii_lowercase().replace("x-gzip", "gzip"))
+        .filter(|name| !name.is_empty() && name != "identity")
+        .collect()
+}
+
+/// True for a compressed message, whatever the headers say. False for other compressed files.
+fn is_gzipped_message(body: &[u8]) -> bool {
+    let mut beginning = Vec::new();
+    let is_gzip = MultiGzDecoder::new(body).take(CHUNK_BYTES as u64).read_to_end(&mut beginning).is_ok();
+    is_gzip
+        && may_be_message(&beginning)
+        && ["infno", "infcode"].iter().any(|name| mentions(&beginning, name))
+}
+
+fn decoder<'a>(coding: &str, bytes: &'a [u8]) -> io::Result<Box<dyn Read + 'a>> {
+    let has_zlib_header = bytes.first().is_some_and(|first| first & 0x0f == 8);
+    Ok(match coding {
+        "gzip" => Box::new(MultiGzDecoder::new(bytes)),
+        "deflate" if has_zlib_header => Box::new(ZlibDecoder::new(bytes)),
+        "deflate" => Box::new(DeflateDecoder::new(bytes)),
+        "br" => Box::new(brotli_decompressor::Decompressor::new(bytes, CHUNK_BYTES)),
+        "zstd" => {
+            let mut decoder = zstd::Decoder::new(bytes)?;
+            decoder.window_log_max(MAX_ZSTD_WINDOW_LOG)?;
+            Box::new(decoder)
+        }
+        _ => return Err(io::ErrorKind::Unsupported.into()),
+    })
+}
+
+fn decompress(
+    coding: &str,
+    bytes: &[u8],
+    limit: usize,
+    budget: &MemoryBudget,
+) -> Result<Bytes, GatewayError> {
+    let mut decoder = decoder(coding, bytes).map_err(|_| unreadable())?;
+    let mut reservation = budget.reservation();
+    let mut decoded = Vec::new();
+    while decoder.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut decoded).map_err(|_| unreadable())? > 0 {
+        if decoded.len() > limit {
+            return Err(GatewayError::refused(format!("报文解压后超过 {limit} 字节，本次未办理")));
+        }
+        if decoded.len() > LARGE_MESSAGE_BYTES {
+            reservation.grow_to(decoded.len() * MESSAGE_COPIES)?;
+        }
+    }
+    Ok(reservation.attach(decoded))
+}
+
+fn unreadable() -> GatewayError {
+    GatewayError::invalid_field(
+        "Content-Encoding",
+        "无法解压：应为完整的 gzip、deflate、br 或 zstd，本次未办理",
+    )
+}
+
+/// A form of UTF-16 or UTF-32.
+#[derive(Clone, Copy, Debug)]
+struct WideText {
+    unit_bytes: usize,
+    is_big_endian: bool,
+    has_mark: bool,
+}
+
+impl WideText {
+    /// Recognizes a text that begins with a byte order mark or a character of ASCII, as parsers of JSON do.
+    fn of(bytes: &[u8]) -> Option<WideText> {
+        [(4, true), (4, false), (2, true), (2, false)].into_iter().find_map(|(unit_bytes, is_big_endian)| {
+            let form = WideText { unit_bytes, is_big_endian, has_mark: false };
+            let first = char::from_u32(form.units(bytes).next()?)?;
+            let has_mark = first == BYTE_ORDER_MARK;
+            (has_mark || first.is_ascii_graphic() || first.is_ascii_whitespace())
+                .then_some(WideText { has_mark, ..form })
+        })
+    }
+
+    fn units(self, bytes: &[u8]) -> impl Iterator<Item = u32> {
+        let append = |unit: u32, byte: &u8| unit << 8 | u32::from(*byte);
+        bytes.chunks_exact(self.unit_bytes).map(move |unit| {
+            if self.is_big_endian { unit.iter().fold(0, append) } else { unit.iter().rfold(0, append) }
+        })
+    }
+
+    /// Invalid characters are replaced, because a lenient platform would read the rest.
+    fn read(self, bytes: &[u8]) -> String {
+        let units = self.units(bytes);
+        if self.unit_bytes == 2 {
+            String::from_utf16_lossy(&units.map(|unit| unit as u16).collect::<Vec<_>>())
+        } else {
+            units.map(|unit| char::from_u32(unit).unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
+        }
+    }
+
+    fn write(self, text: &str) -> Vec<u8> {
+        let text = if self.has_mark { format!("{BYTE_ORDER_MARK}{text}") } else { text.to_owned() };
+        match (self.unit_bytes, self.is_big_endian) {
+            (2, true) => text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+            (2, false) => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            (_, true) => text.chars().map(u32::from).flat_map(u32::to_be_bytes).collect(),
+            (_, false) => text.chars().map(u32::from).flat_map(u32::to_le_bytes).collect(),
+        }
+    }
+}
