@@ -67,8 +67,8 @@ pub struct Quirks {
     pub aid_beside_account: bool,
     /// True if `stmt_rslt` is one digit.
     pub stmt_rslt_as_digit: bool,
-    /// True if `cainfo` does not cover `input`, so that the gateway may change that.
-    pub input_unsigned: bool,
+    /// True if `cainfo` does not cover `input`, so that the gateway may change that. None if only the platform knows.
+    pub input_unsigned: Option<bool>,
 }
 
 impl Quirks {
@@ -159,6 +159,8 @@ pub struct Request {
     pub sign_no: Option<String>,
     /// True if `input` is a text with JSON in it, which the gateway does not read.
     pub has_quoted_input: bool,
+    /// True if `cainfo` is filled. It may be a signature of `input`.
+    pub has_cainfo: bool,
     input: Fields,
 }
 
@@ -193,6 +195,7 @@ impl Request {
             area: head.text("mdtrtarea_admvs").unwrap_or_default(),
             sign_no: head.text("sign_no"),
             has_quoted_input: head.text("input").is_some_and(|input| input.starts_with('{')),
+            has_cainfo: head.text("cainfo").is_some(),
             input: head.object("input").unwrap_or_default(),
         })
     }

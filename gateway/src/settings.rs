@@ -105,9 +105,8 @@ pub struct InstitutionSettings {
     /// True if `stmt_rslt` is `0` instead of `000000`.
     #[serde(default)]
     stmt_rslt_as_digit: bool,
-    /// True if the platform does not check `input` against `cainfo`.
-    #[serde(default)]
-    input_unsigned: bool,
+    /// True if the platform does not check `input` against `cainfo`. Unless it is set, the gateway tries both.
+    input_unsigned: Option<bool>,
 }
 
 /// An institution that may send requests, with one of its secrets.

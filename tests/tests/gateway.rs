@@ -2,6 +2,7 @@
 
 mod books;
 mod bypass;
+mod cainfo;
 mod cancelled;
 mod codes;
 mod day;

@@ -92,9 +92,6 @@ impl Exchange<'_> {
         let charset = Charset::of(&self.body.decoded);
         let text = Charset::read(&self.body.decoded).unwrap_or_default();
         let mut message = Fields::parse(&text).unwrap_or_default();
-        if message.text("cainfo").is_some() && !self.quirks().input_unsigned {
-            return Ok(None);
-        }
         let mut input = message.object("input").unwrap_or_default();
         let mut data = input.object(name).unwrap_or_default();
         change(&mut data)?;

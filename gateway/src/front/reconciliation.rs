@@ -77,13 +77,28 @@ impl Front {
         name: &str,
         change: impl FnOnce(&mut Fields) -> Result<(), GatewayError>,
     ) -> Result<Answer, GatewayError> {
+        let input_unsigned =
+            if exchange.request.has_cainfo { exchange.quirks().input_unsigned } else { Some(true) };
         let reason = match aid {
             Ok(0) => return self.forward(exchange).await,
+            Ok(_) if input_unsigned == Some(false) => {
+                "报文已用 cainfo 签名（网关设置 input_unsigned = false）".to_owned()
+            }
             Ok(_) => match exchange.rewritten(name, change) {
                 Ok(Some((head, body))) => {
                     let sent = self.upstream.forward(&head, body, exchange.charset()).await;
                     let sent = sent.and_then(|answer| self.upstream.refuse_bypass(&answer).map(|()| answer));
-                    return sent.map_err(super::refuse_if_not_sent);
+                    let answer = sent.map_err(super::refuse_if_not_sent)?;
+                    // No code tells a wrong signature from other refusals.
+                    let is_refused = answer.is_refused() || matches!(answer.status.as_u16(), 400 | 401 | 403);
+                    if input_unsigned.is_some() || !is_refused {
+                        return Ok(answer);
+                    }
+                    let refusal = answer.message.and_then(|message| message.text("err_msg"));
+                    let refusal = refusal.unwrap_or_else(|| answer.status.to_string());
+                    format!(
+                        "医保平台拒绝了扣除后的报文（{refusal}），已按原文发送。如平台不校验 cainfo，请在网关设置 input_unsigned = true"
+                    )
                 }
                 Ok(None) => "报文已签名，本网关没有该机构的签名密钥".to_owned(),
                 Err(_) => "金额无法读取".to_owned(),

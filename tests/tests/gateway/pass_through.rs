@@ -163,16 +163,16 @@ fn other_requests_pass_unchanged_for_those_who_may_pass() {
 }
 
 #[test]
-fn a_claim_loses_only_the_aid_of_its_agency_and_never_under_a_signature() {
+fn a_claim_loses_only_the_aid_of_its_agency() {
     run(async |seed| {
         let hospital = Hospital::open(seed).await;
         let row = hospital.settle("TEST-ID-1", "390", "11").await;
         let gateway = gateway_for(&hospital.client, &echo().await);
         let own = row.text("clr_optins");
-        for (agency, cainfo, left) in [(own, "", "1.00"), ("419900", "", "10.00"), (own, "c2lnbmVk", "10.00")]
-        {
+        for (agency, left) in [(own, "1.00"), ("419900", "10.00")] {
             let data = json!({"clr_optins": agency, "begndate": row.day(), "enddate": row.day(), "acct_pay": "10.00"});
-            let claim = json!({"infno": "3203", "msgid": hospital.msgid(), "cainfo": cainfo, "input": {"data": data}});
+            let claim =
+                json!({"infno": "3203", "msgid": hospital.msgid(), "cainfo": "", "input": {"data": data}});
             let arrived = send(&gateway, &claim.to_string()).await;
             assert!(arrived.contains(&format!(r#""acct_pay":"{left}""#)), "{arrived}");
         }
