@@ -292,3 +292,23 @@ fn a_copied_disk_votes_only_after_it_has_caught_up() {
         assert_eq!(account.expect("an account").available, "500.00", "what {paid:?} says is lost");
     });
 }
+
+#[test]
+fn commands_pass_over_the_empty_successor_among_their_addresses() {
+    run(async |_| {
+        let mut cluster = Cluster::start(Options { voters: 1, learners: 1, ..Options::default() }).await;
+        cluster.kill(1);
+        let new = cluster.add_node();
+        cluster.start_node(new).await;
+        let addresses = format!("{},{}", cluster.address(new), cluster.address(0));
+        let gongji = |words: &[&str]| program::run([words, &["--addr", &addresses]].concat(), b"");
+        let node = &cluster.nodes[new];
+        let member = format!("{}={},{}", node.id, node.peers, node.clients);
+
+        let status = gongji(&["status"]);
+        assert!(status.stdout.contains(&cluster.id[..8]), "{status:?}");
+        assert_ne!(gongji(&["cluster", "init", "--voter", &member]).code, Some(0), "a second ledger");
+        let replaced = gongji(&["cluster", "replace", &cluster.nodes[1].id.to_string(), &member]);
+        assert_eq!(replaced.code, Some(0), "{replaced:?}");
+    });
+}

@@ -206,11 +206,19 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
         check_own_certificate(keyring, &purpose)?;
     }
     let mut errors: Vec<CliError> = Vec::new();
+    let mut empty_node = None;
     for address in &nodes.addresses {
         match connect_to_node(address, keyring.as_ref(), &purpose).await {
+            // A node that waits to replace another one knows nothing of the cluster.
+            Ok(connection) if nodes.addresses.len() > 1 && has_no_cluster(&connection).await => {
+                empty_node.get_or_insert(connection);
+            }
             Ok(connection) => return Ok(connection),
             Err(error) => errors.push(error),
         }
+    }
+    if let Some(connection) = empty_node {
+        return Ok(connection);
     }
     match errors.len() {
         0 => Err(CliError::usage(tr!("no address is given")).next("--addr 127.0.0.1:7701")),
@@ -226,6 +234,13 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
             Err(all)
         }
     }
+}
+
+async fn has_no_cluster(node: &Connection) -> bool {
+    let info =
+        tokio::time::timeout(CONNECT_STEP_TIMEOUT, node.cluster().server_info(v1::ServerInfoRequest {}))
+            .await;
+    matches!(info, Ok(Ok(info)) if info.get_ref().cluster.is_empty())
 }
 
 /// Asks the nodes that are starting for their status. They answer no other call. None if there is no such node.

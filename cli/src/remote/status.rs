@@ -169,7 +169,9 @@ fn headline(status: &v1::StatusResponse) -> String {
         return tr!("only nodes that are starting have answered");
     }
     if status.cluster.is_empty() {
-        return tr!("no cluster is formed yet; next: gongji cluster init --voter NODE=PEER_ADDR,API_ADDR …");
+        return tr!(
+            "no cluster is formed yet with this node; to join one: gongji cluster replace or add-learner, at a member; only for a new ledger: gongji cluster init --voter NODE=PEER_ADDR,API_ADDR …"
+        );
     }
     let short = status.cluster.split('-').next().unwrap_or_default();
     let leader = match status.leader {
