@@ -8,10 +8,9 @@ use crate::message::{Charset, may_be_message, mentions};
 use axum::http::{HeaderMap, header};
 use bytes::Bytes;
 use flate2::Compression;
-use flate2::read::{DeflateDecoder, GzEncoder, MultiGzDecoder, ZlibDecoder};
+use flate2::read::{DeflateDecoder, GzEncoder, MultiGzDecoder, ZlibDecoder, ZlibEncoder};
 use std::io::{self, Read};
 
-const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
 const BYTE_ORDER_MARK: char = '\u{feff}';
 /// The limit of the content codings of one body.
 const MAX_CODINGS: usize = 2;
@@ -45,7 +44,7 @@ impl Content {
         budget: &MemoryBudget,
     ) -> Result<Content, GatewayError> {
         let codings = content_codings(headers);
-        if codings.is_empty() && !body.starts_with(GZIP_MAGIC) && WideText::of(&body).is_none() {
+        if codings.is_empty() && coding_by_magic(&body).is_none() && WideText::of(&body).is_none() {
             return Ok(Content::verbatim(body));
         }
         let budget = budget.clone();
@@ -53,14 +52,11 @@ impl Content {
     }
 
     pub(crate) fn decode_blocking(
-        mut codings: Vec<String>,
+        codings: Vec<String>,
         body: Bytes,
         limit: usize,
         budget: &MemoryBudget,
     ) -> Result<Content, GatewayError> {
-        if codings.is_empty() && is_gzipped_message(&body) {
-            codings.push("gzip".into());
-        }
         let decompressed = if codings.len() > MAX_CODINGS {
             Err(unreadable())
         } else {
@@ -72,6 +68,10 @@ impl Content {
             Err(_) if may_be_message(&body) || str::from_utf8(&body).is_ok() => Content::verbatim(body),
             Err(error) => return Err(error),
         };
+        if let Some(coding) = undeclared_coding(&content.decoded) {
+            content.decoded = decompress(coding, &content.decoded, limit, budget)?;
+            content.codings.insert(0, coding.into());
+        }
         content.wide_text = WideText::of(&content.decoded);
         if let Some(wide_text) = content.wide_text {
             content.decoded = wide_text.read(&content.decoded).into();
@@ -79,7 +79,7 @@ impl Content {
         Ok(content)
     }
 
-    /// Encodes a changed body like this one. A program may expect gzip whatever the headers say. Other codings are dropped.
+    /// Encodes a changed body like this one. Codings that only a header can announce are dropped with that header.
     pub fn replaced(&self, decoded: Bytes, headers: &mut HeaderMap) -> Content {
         let mut encoded = decoded.clone();
         if let Some((wide_text, text)) =
@@ -87,11 +87,8 @@ impl Content {
         {
             encoded = wide_text.write(&text).into();
         }
-        if self.codings == ["gzip"] {
-            let mut compressed = Vec::new();
-            let mut encoder = GzEncoder::new(&encoded[..], Compression::fast());
-            encoder.read_to_end(&mut compressed).expect("memory can be read");
-            encoded = compressed.into();
+        if let Some(coding) = coding_by_magic(&self.encoded).filter(|coding| self.codings == [*coding]) {
+            encoded = compress(coding, &encoded).expect("it works in memory").into();
         } else if !self.codings.is_empty() {
             headers.remove(header::CONTENT_ENCODING);
         }
@@ -110,13 +107,22 @@ fn content_codings(headers: &HeaderMap) -> Vec<String> {
         .collect()
 }
 
-/// True for a compressed message, whatever the headers say. False for other compressed files.
-fn is_gzipped_message(body: &[u8]) -> bool {
+fn coding_by_magic(body: &[u8]) -> Option<&'static str> {
+    match body {
+        [0x1f, 0x8b, ..] => Some("gzip"),
+        [0x78, ..] => Some("deflate"),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => Some("zstd"),
+        _ => None,
+    }
+}
+
+/// The coding of a compressed message, whatever the headers say. None for other compressed files.
+fn undeclared_coding(body: &[u8]) -> Option<&'static str> {
+    let coding = coding_by_magic(body)?;
     let mut beginning = Vec::new();
-    let is_gzip = MultiGzDecoder::new(body).take(CHUNK_BYTES as u64).read_to_end(&mut beginning).is_ok();
-    is_gzip
-        && may_be_message(&beginning)
-        && ["infno", "infcode"].iter().any(|name| mentions(&beginning, name))
+    decoder(coding, body).ok()?.take(CHUNK_BYTES as u64).read_to_end(&mut beginning).ok()?;
+    let is_national = ["infno", "infcode"].iter().any(|name| mentions(&beginning, name));
+    (may_be_message(&beginning) && is_national).then_some(coding)
 }
 
 fn decoder<'a>(coding: &str, bytes: &'a [u8]) -> io::Result<Box<dyn Read + 'a>> {
@@ -153,6 +159,17 @@ fn decompress(
         }
     }
     Ok(reservation.attach(decoded))
+}
+
+/// Compresses with a coding of [`coding_by_magic`].
+fn compress(coding: &str, bytes: &[u8]) -> io::Result<Vec<u8>> {
+    let mut compressed = Vec::new();
+    match coding {
+        "gzip" => GzEncoder::new(bytes, Compression::fast()).read_to_end(&mut compressed)?,
+        "deflate" => ZlibEncoder::new(bytes, Compression::fast()).read_to_end(&mut compressed)?,
+        _ => zstd::stream::read::Encoder::new(bytes, 1)?.read_to_end(&mut compressed)?,
+    };
+    Ok(compressed)
 }
 
 fn unreadable() -> GatewayError {

@@ -38,8 +38,8 @@ impl GatewayError {
 
     /// The gateway does not speak for the institution, or the ledger does not know it.
     pub fn not_served() -> GatewayError {
-        let text = "不是本网关服务的机构。测试环境请使用 H41010000001（医院）或 P41010000001（药店）";
-        GatewayError::invalid_field("fixmedins_code", text)
+        let text = "fixmedins_code 不是本网关服务的机构，或网关的证书无权代表该机构。测试环境请使用 H41010000001（医院）或 P41010000001（药店）";
+        GatewayError::Refused { reason: Reason::CallerNotYours, text: format!("报文不正确：{text}") }
     }
 
     /// True if the ledger or the platform has given no decision.

@@ -354,6 +354,20 @@ impl LedgerClient {
         }
     }
 
+    /// Fails unless the gateway's certificate acts for the institution. The ledger hides the payments of others, so only
+    /// then does "not found" mean that there was no aid.
+    pub async fn check_access(&self) -> Result<(), GatewayError> {
+        match self.reader().reverse(RequestId::fresh()).forecast().await.map_err(GatewayError::from) {
+            Err(error) if error.is_unreachable() => Err(error),
+            Err(error) if error.is(Reason::CallerNotYours) => {
+                let found = self.reader().find_payment(&self.institution, "any").await;
+                let is_unregistered = matches!(found, Err(client::Error::Absent { .. }));
+                if is_unregistered { Ok(()) } else { Err(error) }
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Refunds all that is left of a payment.
     pub async fn refund(&self, request: RequestId, payment: &str) -> Result<Receipt, GatewayError> {
         match self.client.refund(payment).with_request_id(request).send().await {
@@ -459,7 +473,7 @@ impl LedgerClient {
             [payment] if payment.institution == self.institution => self.reverse_payment(payment).await,
             // Only the code that was paid can reverse a payment. If the gateway does not speak for it, its successor refunds.
             [payment] => match self.under_code(&payment.institution).reverse_payment(payment).await {
-                Err(error) if error == GatewayError::not_served() => self.refund_rest(payment).await,
+                Err(error) if error.is(Reason::CallerNotYours) => self.refund_rest(payment).await,
                 result => result,
             },
             _ => Err(GatewayError::invalid_field("psn_no", "不能为空：不止一名患者的结算使用了该 msgid")),

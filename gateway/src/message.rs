@@ -157,7 +157,7 @@ pub struct Request {
     pub area: String,
     /// The number of the sign-in.
     pub sign_no: Option<String>,
-    /// True if `input` is a text with JSON in it, which the gateway does not read.
+    /// True if `input` is a text with JSON in it, which the gateway reads only to return aid.
     pub has_quoted_input: bool,
     /// True if `cainfo` is filled. It may be a signature of `input`.
     pub has_cainfo: bool,
@@ -188,15 +188,18 @@ impl Request {
             Some(_) => code("fixmedins_code")?,
             None => ids::institution(&msgid).unwrap_or_default().to_owned(),
         };
+        let quoted_input = head.text("input").filter(|input| input.starts_with('{'));
+        let undoes = infno == REVERSAL || MoneyTransaction::of(&infno) == Some(MoneyTransaction::Cancel);
+        let input = head.object("input").or_else(|| Fields::parse(quoted_input.as_ref().filter(|_| undoes)?));
         Ok(Request {
             infno,
             msgid,
             institution,
             area: head.text("mdtrtarea_admvs").unwrap_or_default(),
             sign_no: head.text("sign_no"),
-            has_quoted_input: head.text("input").is_some_and(|input| input.starts_with('{')),
+            has_quoted_input: quoted_input.is_some(),
             has_cainfo: head.text("cainfo").is_some(),
-            input: head.object("input").unwrap_or_default(),
+            input: input.unwrap_or_default(),
         })
     }
 

@@ -1,5 +1,6 @@
 //! `gongji gateway` as operators run it.
 
+mod misconfigured;
 pub mod process;
 
 use crate::family::HOSPITAL;

@@ -123,6 +123,9 @@ impl Front {
         let payments: Vec<_> = lookups.buffered(MAX_CONCURRENT_LOOKUPS).try_collect().await?;
         let RowsWithAid { rows, unclear } = rows_with_aid(candidates, &payments);
         if rows.is_empty() {
+            if !payments.is_empty() {
+                ledger.check_access().await?;
+            }
             return Ok(AdjustedFile { unclear, ..AdjustedFile::default() });
         }
 

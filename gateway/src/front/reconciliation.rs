@@ -58,7 +58,7 @@ impl Front {
         let Some(setl_id) = list.text("setl_id").filter(|_| has_amounts) else {
             return self.forward(exchange).await;
         };
-        let payment = payment_by_setl_id(&exchange.ledger, &setl_id).await;
+        let payment = certain_payment(&exchange.ledger, &setl_id).await;
         let aid = payment.map(|payment| payment.map_or(0, |payment| Parts::from(&payment).aid));
         let amount = aid.clone().unwrap_or_default();
         let without_aid = |list: &mut Fields| {
@@ -122,7 +122,7 @@ impl Front {
         let Some(setl_id) = info.text("setl_id") else { return };
         // The aid of a settlement that was cancelled has gone back, but was paid at that time.
         let is_cancelled = info.text("refd_setl_flag").is_some_and(|flag| book::is_set(&flag));
-        match payment_by_setl_id(&exchange.ledger, &setl_id).await {
+        match certain_payment(&exchange.ledger, &setl_id).await {
             Ok(Some(payment)) => {
                 if is_outstanding(&payment) || is_cancelled || has_confirmed_cancellation(&payment) {
                     let subject = if payment.bill == ids::bill(&setl_id) {
@@ -162,6 +162,15 @@ pub(super) fn warn_uncertain(
 ) {
     report(Incident::BooksUncertain, exchange.request, message, None);
     answer.append_message("warn_msg", text);
+}
+
+/// Like [`payment_by_setl_id`], but fails if a payment would be hidden from the gateway.
+async fn certain_payment(ledger: &LedgerClient, setl_id: &str) -> Result<Option<Payment>, GatewayError> {
+    let payment = payment_by_setl_id(ledger, setl_id).await?;
+    if payment.is_none() {
+        ledger.check_access().await?;
+    }
+    Ok(payment)
 }
 
 /// The payment of a settlement or a cancellation with this id of the platform.

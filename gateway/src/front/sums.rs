@@ -50,6 +50,9 @@ pub(super) async fn sum_aid(
     let around = days.first().zip(days.last()).and_then(|(first, last)| clock::adjacent_days(first, last));
     let [before, after] = around.ok_or(GatewayError::Unknown)?;
     let rows = book::rows_by_payment(ledger, [vec![before], days.clone(), vec![after]].concat()).await?;
+    if rows.is_empty() {
+        ledger.check_access().await?;
+    }
     let mut sum = AidSum::default();
     let mut payments = pin!(book::payments(ledger, rows.keys().cloned().collect()));
     while let Some(payment) = payments.try_next().await? {

@@ -17,17 +17,21 @@ use crate::ledger::{LedgerClient, Parts, has_confirmed_cancellation, is_outstand
 use crate::message::{MoneyTransaction, Request, base_infno};
 use client::v1::{Cancellation, CancellationStep as Step, Payment, TrackCancellation};
 use client::{Outcome, Reason, RequestId};
+use std::time::SystemTime;
 
 /// A cancellation of a payment in the ledger.
 #[derive(Clone)]
 struct TrackedCancellation {
     ledger: LedgerClient,
     step: TrackCancellation,
+    /// The time in the id of its message, if that is being sent.
+    sent_at: Option<SystemTime>,
 }
 
 impl TrackedCancellation {
     fn new(ledger: &LedgerClient, payment: &Payment, msgid: &str) -> TrackedCancellation {
-        TrackedCancellation::named(ledger, payment, ledger.cancellation_name(msgid))
+        let named = TrackedCancellation::named(ledger, payment, ledger.cancellation_name(msgid));
+        TrackedCancellation { sent_at: ids::timestamp(msgid), ..named }
     }
 
     /// Finds the cancellation of an earlier message, with its present state. The message may have been sent under a former
@@ -56,6 +60,7 @@ impl TrackedCancellation {
         TrackedCancellation {
             ledger: ledger.clone(),
             step: TrackCancellation { payment, reference, ..Default::default() },
+            sent_at: None,
         }
     }
 
@@ -73,7 +78,13 @@ impl TrackedCancellation {
     }
 
     async fn record(&self, step: Step) -> Result<bool, GatewayError> {
-        self.record_as(RequestId::fresh(), step).await
+        match (self.record_as(RequestId::fresh(), step).await, self.sent_at) {
+            // The gateway's clock is ahead. The first step had the message's time, and must not stay the only one.
+            (Err(error), Some(at)) if error.is(Reason::RequestTooEarly) => {
+                self.record_as(RequestId::at(at), step).await
+            }
+            (result, _) => result,
+        }
     }
 
     /// Records that a copy is sent. The first one has the message's own request id, so that a reversal that overtakes it blocks it.
@@ -187,7 +198,14 @@ fn is_certainly_not_done(result: &Result<Answer, GatewayError>) -> bool {
 
 /// Withholds an answer to a cancellation with aid that only the hospital may understand. Its till would pay the aid out in cash.
 fn withhold_unread(answer: Answer) -> Result<Answer, GatewayError> {
-    if answer.may_hide_outcome() { Err(GatewayError::Unknown) } else { Ok(answer) }
+    if !answer.may_hide_outcome() {
+        return Ok(answer);
+    }
+    tracing::warn!(
+        status = answer.status.as_u16(),
+        "the platform's answer to a cancellation is a redirect or cannot be read"
+    );
+    Err(GatewayError::Unknown)
 }
 
 /// The refusal of a cancellation whose aid is not known. If it passed, the hospital would pay the aid out in cash.
@@ -229,6 +247,12 @@ impl Front {
         {
             return Err(payment_lost());
         }
+        let found = match found {
+            Ok(None) if !self.unaided.is_unaided(settlement_key(ledger, &bill)) => {
+                ledger.check_access().await.map(|()| None)
+            }
+            found => found,
+        };
         let is_unaided = match &found {
             Ok(payment) => payment.is_none(),
             Err(_) => self.unaided.is_unaided(settlement_key(ledger, &bill)),
@@ -403,6 +427,11 @@ impl Front {
         }
 
         let reversed = ledger.reverse(infno, &original).await;
+        if reversed.as_ref().is_err_and(|error| error.is(Reason::CallerNotYours))
+            && !self.unaided.is_unaided(ledger.hash(infno, &original))
+        {
+            ledger.check_access().await?;
+        }
         match reversed {
             Err(error)
                 if error.is_unreachable() && self.unaided.is_unaided(ledger.hash(infno, &original)) =>
@@ -477,7 +506,9 @@ impl Front {
             match reversed {
                 // Below rule level 5, the ledger has forgotten if it was a refund.
                 Err(refusal)
-                    if refusal.is(Reason::OriginalOutOfWindow) || refusal.is(Reason::Unspecified) =>
+                    if refusal.is(Reason::OriginalOutOfWindow)
+                        || refusal.is(Reason::CallerNotYours)
+                        || refusal.is(Reason::Unspecified) =>
                 {
                     let message = "the reversal of a cancellation that the ledger does not know passes";
                     report(Incident::Unexamined, request, message, Some(&refusal));

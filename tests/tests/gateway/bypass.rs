@@ -1,8 +1,8 @@
 //! No cancellation gets past the ledger unnoticed: by a redirect, in a form that only others read, or at the platform itself.
 
 use super::books::{Hospital, Row};
-use super::hospital::{gateway_for, message, outstanding_aid};
-use super::pass_through::{incidents, warning};
+use super::hospital::{HOSPITAL, gateway_for, message, outstanding_aid};
+use super::pass_through::{echo, incidents, warning};
 use super::platform::listen;
 use super::{send, unsigned};
 use axum::Router;
@@ -11,6 +11,7 @@ use axum::http::header::{CONTENT_LENGTH, HOST, LOCATION};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::Response;
 use axum::routing::post;
+use client::Caller;
 use gateway::Gateway;
 use serde_json::{Value, json};
 use tests::harness::run;
@@ -126,8 +127,23 @@ fn a_cancellation_at_the_platform_itself_is_reported_until_its_aid_is_back() {
         let answer = query().await;
         assert!(warning(&answer).contains("尚未退回") && Row::of(&answer).aid() == 900, "{answer}");
         assert!(incidents("aid_astray") > before);
-        hospital.cancel(&paid).await;
+
+        // The remedy of the manual.
+        let payment = hospital
+            .client
+            .find_payment(HOSPITAL, paid.text("setl_id"))
+            .await
+            .expect("a list")
+            .value
+            .remove(0);
+        let refund = hospital.client.acting_as(Caller::institution(HOSPITAL)).refund(payment.payment);
+        refund.send().await.expect("an answer").done().expect("refunded");
         assert_eq!(warning(&query().await), "");
+        let claim = json!({"begndate": paid.day(), "enddate": paid.day(), "acct_pay": "10.00"});
+        let arrived =
+            send(&gateway_for(&hospital.client, &echo().await), &message("3203", &hospital.msgid(), &claim))
+                .await;
+        assert!(arrived.contains(r#""acct_pay":"10.00""#), "the aid is still subtracted: {arrived}");
     });
 }
 
@@ -145,5 +161,21 @@ fn lengths_without_a_body_pass() {
         assert_eq!(gateway.answer(&head, Bytes::new()).await.status(), StatusCode::OK);
         head.method = Method::HEAD;
         assert_eq!(gateway.answer(&head, Bytes::new()).await.headers()[CONTENT_LENGTH], "6");
+    });
+}
+
+#[test]
+fn a_cancellation_whose_input_is_a_string_returns_the_aid() {
+    run(async |seed| {
+        let hospital = Hospital::open(seed).await;
+        let paid = hospital.settle("TEST-ID-1", "390", "11").await;
+        let plain = message("2208", &hospital.msgid(), &paid.cancellation_data());
+        let mut quoted: Value = serde_json::from_str(&plain).expect("JSON");
+        quoted["input"] = quoted["input"].to_string().into();
+        let platform = hospital.platform.clone();
+        let routes = Router::new().fallback(async move || platform.decide(plain.as_bytes()).await);
+        let gateway = gateway_for(&hospital.client, &listen(routes).await);
+        assert_eq!(Row::of(&json_of(post_to(&gateway, "/", &quoted.to_string()).await).await).aid(), -900);
+        assert_eq!(outstanding_aid(&hospital.client, paid.text("setl_id")).await, 0);
     });
 }

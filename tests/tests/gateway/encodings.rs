@@ -53,6 +53,16 @@ const ENCODINGS: &[Encoding] = &[
         encode: |plain| zstd::encode_all(&(GZIP.encode)(plain)[..], 1).expect("compressed"),
         decode: |body| (GZIP.decode)(&zstd::decode_all(body).expect("zstd")),
     },
+    Encoding {
+        header: "gzip",
+        encode: |plain| (GZIP.encode)(&all(ZlibEncoder::new(plain, Compression::fast()))),
+        decode: |body| all(ZlibDecoder::new(&(GZIP.decode)(body)[..])),
+    },
+    Encoding {
+        header: "",
+        encode: |plain| zstd::encode_all(plain, 1).expect("compressed"),
+        decode: |body| zstd::decode_all(body).expect("zstd"),
+    },
     // One uncompressed block, and the empty last one.
     Encoding {
         header: "br",

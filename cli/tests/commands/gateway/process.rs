@@ -182,7 +182,11 @@ pub struct GatewayProcess {
 
 impl GatewayProcess {
     pub async fn start(folder: &Path, ledger: &str) -> GatewayProcess {
-        let command = command(folder, &["--addr", ledger, "--log-format", "json"]);
+        GatewayProcess::start_with(folder, &["--addr", ledger]).await
+    }
+
+    pub async fn start_with(folder: &Path, flags: &[&str]) -> GatewayProcess {
+        let command = command(folder, &[flags, &["--log-format", "json"]].concat());
         let mut server = Server::start(command, &folder.join("log"), None).expect("the program runs");
         let line = server.ready(TIMEOUT).await.unwrap_or_else(|exit| panic!("{exit}"));
         let value =

@@ -1,0 +1,67 @@
+//! A gateway with another province's certificate, or with a wrong clock, moves no wrong money.
+
+use super::process::{GatewayProcess, configure, platform, post};
+use crate::family::{FATHER, HOSPITAL, bind, populate, yuan};
+use crate::program::Secured;
+use client::Caller;
+use node::host::clock::Clock;
+use serde_json::{Value, json};
+use std::path::Path;
+
+const BILL: &str = "S1";
+const HOUR_MS: i64 = 3_600_000;
+
+/// A ledger in which the bill has aid, and a gateway with a certificate of this name. Its platform accepts everything.
+async fn start(clock: Clock, name: &str) -> (Secured, GatewayProcess) {
+    let secured = Secured::with_clock(clock).await;
+    let cluster = &secured.cluster;
+    populate(cluster, yuan("500.00")).await;
+    bind(cluster, yuan("100.00")).await;
+    let settle = cluster.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan("10.00"));
+    cluster.done(settle.bill(BILL).reference("M1")).await;
+
+    secured.issue("gateway", name);
+    let folder = secured.path("");
+    configure(Path::new(&folder), &platform(None).await.0, "");
+    let flags = ["--addr", &cluster.node.api_address().to_string(), "--certs", &secured.path("gateway")];
+    let gateway = GatewayProcess::start_with(Path::new(&folder), &flags).await;
+    (secured, gateway)
+}
+
+/// The time in China by the ledger's clock, as in "2026-12-01T10:00:00".
+fn local_time(secured: &Secured) -> String {
+    let shifted = secured.cluster.clock.now().plus_ms(8 * HOUR_MS.unsigned_abs());
+    node::wire::stamp_to_proto(shifted).to_string()[..19].to_owned()
+}
+
+fn message(secured: &Secured, institution: &str, infno: &str, data: &Value) -> String {
+    let msgid = format!("{institution}{}{infno}", local_time(secured).replace(['-', 'T', ':'], ""));
+    post("", &json!({"infno": infno, "msgid": msgid, "input": {"data": data}}).to_string())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_payment_that_is_hidden_from_the_gateway_is_not_taken_for_none() {
+    let (secured, gateway) = start(Clock::default(), "gateway/32").await;
+    let day = &local_time(&secured)[..10];
+    for (infno, data, outcome) in [
+        ("2208", json!({"setl_id": BILL}), r#""infcode":-1"#),
+        ("2601", json!({"omsgid": "M1", "oinfno": "2207"}), r#""infcode":-1"#),
+        ("3203", json!({"begndate": day, "enddate": day, "acct_pay": 10}), "未扣除共济支付"),
+    ] {
+        gateway.assert_response(message(&secured, HOSPITAL, infno, &data), &[outcome, "证书"]).await;
+    }
+    // An institution that the ledger does not know has never had aid.
+    let unknown = message(&secured, "H41019999999", "2208", &json!({"setl_id": BILL}));
+    gateway.assert_response(unknown, super::DONE).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_gateway_whose_clock_is_ahead_finishes_a_cancellation() {
+    let clock = Clock::default();
+    clock.set_offset_ms(-2 * HOUR_MS);
+    let (secured, gateway) = start(clock, "gateway/41").await;
+    let cancellation = message(&secured, HOSPITAL, "2208", &json!({"setl_id": BILL}));
+    gateway.assert_response(cancellation, &[r#""infcode":0"#]).await;
+    let payments = secured.cluster.client.find_payment(HOSPITAL, BILL).await.expect("a list").value;
+    assert!(payments[0].cancellations[0].confirmed, "{payments:?}");
+}
