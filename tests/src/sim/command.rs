@@ -282,7 +282,7 @@ impl Totals {
             self.sum.autopilot.slowest.as_secs_f64()
         );
         let seeds: u64 = self.split_changes.values().sum();
-        println!("a voter has lost a payment after a membership change in a partition in {seeds} seeds");
+        println!("membership changes in a partition, followed by a loss of data: {seeds} seeds");
         for (SplitChange { fate, change, loss }, count) in &self.split_changes {
             println!("{count:>6} {fate:?} {change:?}, {loss:?}");
         }

@@ -187,6 +187,8 @@ struct Simulation {
     /// Nodes that go on although their log syncs fail.
     ignoring_sync_errors: Mutex<BTreeSet<NodeId>>,
     autopilot: Mutex<AutopilotReport>,
+    /// True once the simulation itself may replace voters. Until then, only the autopilot does.
+    replaces_voters: AtomicBool,
     stopped: AtomicBool,
 }
 
@@ -231,6 +233,7 @@ async fn simulate(
         streamed: Mutex::default(),
         ignoring_sync_errors: Mutex::default(),
         autopilot: Mutex::default(),
+        replaces_voters: AtomicBool::new(false),
         stopped: AtomicBool::new(false),
     });
 

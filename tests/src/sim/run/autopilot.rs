@@ -61,7 +61,7 @@ impl Simulation {
     /// Watches all leaders for replacements.
     async fn check_replacements(self: Arc<Self>) {
         let mut checker = Replacements::default();
-        while !self.stopped.load(Ordering::Relaxed) {
+        while !self.stopped.load(Ordering::Relaxed) && !self.replaces_voters.load(Ordering::Relaxed) {
             for id in self.nodes().up() {
                 let Some((node, _)) = self.nodes().node(id) else { continue };
                 checker.record_running(

@@ -19,6 +19,7 @@ use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -182,6 +183,7 @@ impl Simulation {
         let (leader, machine) = self.nodes().node(plan.leader)?;
         let consensus = leader.consensus().clone();
         let voters = plan.new_voters.clone();
+        self.replaces_voters.store(true, Ordering::Relaxed);
         // An uncommitted change never has a result.
         machine.spawn(async move { _ = consensus.set_voters(voters, &consensus.status()).await });
         let written = async {
