@@ -137,7 +137,7 @@ impl Journal {
     ) -> Result<Journal, Fault> {
         files::make_dir(dir)?;
         let mut torn_ends = Vec::new();
-        let opened = segment::open_all(dir, &mut torn_ends, notes)?;
+        let opened = segment::open_all(dir, applied, &mut torn_ends, notes)?;
         // Torn writes are normal after a process was killed.
         for message in torn_ends {
             tracing::info!("{message}");
@@ -146,8 +146,7 @@ impl Journal {
         // The state may be ahead of the journal, for example after a restore.
         let mut gaps = opened.mark.gaps;
         let mut covered = opened.covered;
-        let lags_state = applied > covered;
-        if lags_state {
+        if applied > covered {
             if covered > 0 || !opened.segments.is_empty() {
                 let folder = dir.display();
                 notes.push(format!("journal: entries {} to {applied} are missing in {folder}", covered + 1));
@@ -168,8 +167,8 @@ impl Journal {
             covered: AtomicU64::new(covered),
         });
         let mut writer = SegmentWriter::new(files.clone())?;
-        if lags_state {
-            // MARK must have the gap before later entries are written. Otherwise a crash would hide it.
+        if applied > opened.mark.covered {
+            // MARK must have the gaps before later entries are written. Otherwise a crash would hide them.
             writer.sync(covered)?;
         }
         let steps = settings.steps.clone();

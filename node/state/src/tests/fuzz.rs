@@ -197,7 +197,7 @@ fn fuzz_journals() {
     ::fuzz::run(&segment, |bytes| {
         std::fs::write(&path, bytes).expect("written");
         let mut notes = Vec::new();
-        read(segment::open_all(dir.path(), &mut notes, &mut Vec::new()), |opened| match notes.pop() {
+        read(segment::open_all(dir.path(), 0, &mut notes, &mut Vec::new()), |opened| match notes.pop() {
             // Nothing of it is synced, so whatever is wrong is a torn end.
             Some(note) => Decoded::Refused(note.replace(&*dir.path().to_string_lossy(), "")),
             None => Decoded::Equivalent(match opened.segments.is_empty() {

@@ -75,3 +75,25 @@ fn a_page_names_one_gap_and_ends_before_the_next() {
     let second = read(&journal, 9);
     assert_eq!((second.missing, indexes(&second), second.next), (Some((9, 12)), vec![13, 14, 15], 16));
 }
+
+#[test]
+fn a_missing_or_older_mark_hides_no_gap() {
+    for is_missing in [true, false] {
+        let root = temp_dir();
+        let mark = root.path().join("MARK");
+        let journal = open(root.path(), 0);
+        append(&journal, 1, 4);
+        journal.sync(4).expect("sync");
+        let older = std::fs::read(&mark).expect("read");
+        journal.mark_missing(8).expect("gap");
+        append(&journal, 9, 10);
+        journal.sync(10).expect("sync");
+        drop(journal);
+        if is_missing { std::fs::remove_file(&mark) } else { std::fs::write(&mark, older) }.expect("lost");
+        // At the second start, the state has lost its checkpoint.
+        for applied in [10, 0] {
+            let page = read(&open(root.path(), applied), 5);
+            assert_eq!((page.missing, indexes(&page)), (Some((5, 8)), vec![9, 10]));
+        }
+    }
+}

@@ -2,8 +2,8 @@
 
 use super::repair::{rebuild_mark, repair_head};
 use super::{
-    FIRST_RECORD_OFFSET, MARK_FILE, Mark, Segment, SegmentEnd, corrupt, first_index_of, read_head, read_mark,
-    scan, segment_path,
+    FIRST_RECORD_OFFSET, MARK_FILE, Mark, Segment, SegmentEnd, add_gap, corrupt, first_index_of, read_head,
+    read_mark, scan, segment_path,
 };
 use crate::files;
 use host::fault::Fault;
@@ -21,12 +21,16 @@ pub(crate) struct OpenedJournal {
 ///
 /// The records after MARK are verified now. Older segments are verified by their lengths, and by their content when they
 /// are read. A message is added to `torn_ends` for each torn write, and to `repairs` for each repair.
+///
+/// MARK is written before the checkpoint at `applied`. If it ends earlier, it may be an older copy or be missing, so each
+/// index in between that has no record counts as a gap.
 pub(crate) fn open_all(
     dir: &Path,
+    applied: u64,
     torn_ends: &mut Vec<String>,
     repairs: &mut Vec<String>,
 ) -> Result<OpenedJournal, Fault> {
-    let mark = match read_mark(dir) {
+    let mut mark = match read_mark(dir) {
         Err(damage @ Fault::Corrupt { .. }) => {
             repairs.push(format!("{}: written again from the segments", damage.without_hint()));
             rebuild_mark(dir)?
@@ -80,7 +84,14 @@ pub(crate) fn open_all(
             segments.push(Segment::new(path, first, length, None));
             continue;
         }
-        let scanned = scan(&path, durable.max(FIRST_RECORD_OFFSET), length, &mut |_| {})?;
+        let scanned = scan(&path, durable.max(FIRST_RECORD_OFFSET), length, &mut |index| {
+            // The first entry of a cluster has no transactions.
+            let unknown = covered.max(1) + 1..index.min(applied + 1);
+            if !unknown.is_empty() {
+                add_gap(&mut mark.gaps, unknown.start, unknown.end - 1);
+            }
+            covered = covered.max(index);
+        })?;
         if let Some(what) = scanned.damage {
             let offset = scanned.length;
             torn_ends
@@ -88,7 +99,6 @@ pub(crate) fn open_all(
             truncate(&path, offset)?;
             is_torn = true;
         }
-        covered = covered.max(scanned.last);
         previous = Some(SegmentEnd { first, length: scanned.length });
 
         // The seek points are complete only if the scan began at the first record.
