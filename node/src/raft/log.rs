@@ -294,9 +294,12 @@ fn fault_of(dir: &Path, source: io::Error) -> Fault {
     }
 }
 
-/// Only the last file can be empty after a crash. raft-log panics at another one, which would prevent its repair.
+/// Only the last file can be empty after a crash, and not the only one of a node that has voted. raft-log would panic at
+/// another one or begin anew, which prevents the repair.
 fn refuse_emptied_files(dir: &Path) -> Result<(), Fault> {
-    for file in salvage::log_files(dir)?.iter().rev().skip(1) {
+    let files = salvage::log_files(dir)?;
+    let may_end_empty = files.len() > 1 || !matches!(VoteCopy::next_to(dir).read(), Ok(Some(_)));
+    for file in files.iter().rev().skip(may_end_empty.into()) {
         if file.path.metadata().map_err(|source| fault_of(dir, source))?.len() == 0 {
             let what = format!("{} is empty", file.path.display());
             return Err(fault_of(dir, io::Error::new(io::ErrorKind::UnexpectedEof, what)));

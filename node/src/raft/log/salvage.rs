@@ -177,7 +177,9 @@ impl Salvage {
         for (number, LogFile { start, path }) in files.iter().enumerate() {
             let bytes = read_around_bad_sectors(path).map_err(|e| Fault::io("read the Raft log", path, e))?;
             // A gap between two files means that one is missing or cut short.
-            if previous_end.is_some_and(|end| end != *start) {
+            let has_gap = previous_end.is_some_and(|end| end != *start);
+            let is_emptied = files.len() == 1 && bytes.is_empty() && salvage.copied_vote.is_some();
+            if has_gap || is_emptied {
                 salvage.end_run();
             }
             previous_end = Some(start + bytes.len() as u64);
