@@ -84,6 +84,9 @@ fn translate_fault(fault: &Fault) -> Option<String> {
              acknowledged payments may be missing from the other nodes",
             index
         ),
+        Fault::Panicked { index, panic } => {
+            tr!("log entry {index} has met a bug in this version ({panic})", index, panic)
+        }
         Fault::Listen { whom, address, source } => {
             tr!(
                 "listen for {whom} at {address} failed: {source}",

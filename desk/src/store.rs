@@ -1,6 +1,8 @@
 //! Keeps the items. A change is on disk before anybody learns of it. The open items are in memory, too.
 
+mod database;
 mod file;
+mod mark;
 
 pub use file::{Page, Search};
 
@@ -48,9 +50,16 @@ impl Store {
             errors: AtomicU64::new(0),
         };
         let file = store.open_file().map_err(|error| {
+            let next = if error.is::<database::Lost>() {
+                tr!(
+                    "put back its backup; if there is none, move the whole folder away to begin without items"
+                )
+            } else {
+                tr!("give each desk a data_dir of its own, in which its user may write")
+            };
             CliError::new(Exit::InputOutput, tr!("cannot use {}", folder.join(FILE_NAME).display()))
                 .because(error)
-                .next(tr!("give each desk a data_dir of its own, in which its user may write"))
+                .next(next)
         })?;
         *store.file.lock() = Some(file);
         Ok(Arc::new(store))

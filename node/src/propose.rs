@@ -17,6 +17,7 @@
 mod admission;
 mod lanes;
 mod queue;
+pub(crate) mod screening;
 
 pub(crate) use admission::Admission;
 pub use admission::RETRY_AFTER;
@@ -34,6 +35,7 @@ use proto::counted::SHORT_MAX;
 use proto::status;
 use proto::v1::Reason;
 use queue::{Group, Queue, answer_waiters};
+use screening::Screening;
 use state::State;
 use state::batch::{Answers, Batch, SealedTransactions};
 use std::sync::Arc;
@@ -130,7 +132,8 @@ impl Proposer {
     ) -> Proposer {
         let commit_times = CommitTimes::default();
         let logs_senders = AtomicBool::new(false);
-        let forwarder = Arc::new(Forwarder { consensus, pool, commit_times, state, logs_senders });
+        let screening = Screening::new(state.clone());
+        let forwarder = Arc::new(Forwarder { consensus, pool, commit_times, state, screening, logs_senders });
         let admission = AdmissionControl::new();
         let queues = Lane::ALL.map(|lane| {
             let (queue, batcher) = Queue::new(lane);
@@ -148,6 +151,11 @@ impl Proposer {
     /// The commit latencies of the entries that this node has proposed.
     pub(crate) fn commit_times(&self) -> &CommitTimes {
         &self.forwarder.commit_times
+    }
+
+    /// The screening for panics, if this node must do it.
+    pub(crate) fn screening(&self) -> Option<&Screening> {
+        Some(&self.forwarder.screening).filter(|screening| screening.is_on())
     }
 
     /// Decides up to [`BATCH_MAX`] transactions in order. Returns their answers in the same order.
@@ -217,6 +225,15 @@ impl Proposer {
             return Err(ProposeError::Overloaded);
         }
 
+        // A peer's message is screened on a follower, too, which may lead by the time that it is proposed.
+        if let Some(screening) = self.screening().filter(|_| leads || submitter == Submitter::Peer) {
+            let panics = screening.find_panics(self.forwarder.consensus.time(), &content.transactions).await;
+            if !panics.is_ok_and(|panics| panics.is_empty()) {
+                // Every version understands this as "not proposed, try later".
+                return Err(ProposeError::Overloaded);
+            }
+        }
+
         // Only the leader splits a message. A seal covers its whole message, which must stay in one entry.
         let may_split = leads && content.seals.is_empty();
         let answers = if may_split && count > self.admission.max_entry_len(lane) {
@@ -260,6 +277,7 @@ struct Forwarder {
     /// The commit latencies of the entries that this node has proposed.
     commit_times: CommitTimes,
     state: State,
+    screening: Screening,
     /// True once this node has applied the rule level that brings senders.
     logs_senders: AtomicBool,
 }

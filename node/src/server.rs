@@ -218,7 +218,16 @@ impl Node {
         let clock = settings.clock.clone();
         let consensus =
             Consensus::start(node, &settings.raft, log, state.clone(), pool.clone(), clock, applied_sender)
-                .await?;
+                .await
+                // Consensus knows only the text of a fault in the replay.
+                .map_err(|fault| {
+                    state
+                        .fault()
+                        .borrow()
+                        .clone()
+                        .filter(|fault| matches!(fault, Fault::Panicked { .. }))
+                        .unwrap_or(fault)
+                })?;
         consensus.removed.send_replace(data_dir.is_removed());
         if data_dir.is_copy() {
             consensus.require_vote_floor();

@@ -1,6 +1,8 @@
 //! Runs the commands of `docs/backup.md`, word for word. They
 //! must lose no acknowledged payment.
 
+mod panic;
+
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,6 +20,7 @@ const CREDITS: &str = r#"{"caller":{"agency":"320500"},"credit_account":{"person
 {"caller":{"agency":"320500"},"credit_account":{"person":"PERSON","amount":"7.00","period":"2026-12"}}
 "#;
 const TIMEOUT: Duration = Duration::from_secs(60);
+const VOTERS: [&str; 3] = ["10.0.11.1", "10.0.32.1", "10.0.41.1"];
 /// A machine without a node.
 const OFFICE: &str = "10.0.90.1";
 
@@ -37,10 +40,13 @@ struct Machines {
     network: String,
     /// The running nodes by machine.
     nodes: BTreeMap<String, Server>,
+    /// The index that the page calls `$ENTRY`.
+    entry: u64,
 }
 
 impl Machines {
-    fn new() -> Machines {
+    /// Tests that run in one process need different numbers.
+    fn new(test: u32) -> Machines {
         let folder = tempfile::Builder::new().prefix("gongji-backup-").tempdir().expect("a folder");
         fs::create_dir_all(folder.path().join("srv/backup")).expect("a folder");
         let ids = [11, 32, 41, 44]
@@ -49,8 +55,21 @@ impl Machines {
         node::trust::issue::for_this_machine(&folder.path().join("certs"), &ids.collect::<Vec<u64>>(), &[])
             .expect("certificates");
         // Outgoing connections use 127.0.0.1, so these ports stay free.
-        let network = format!("127.{}.", 16 + std::process::id() % 200);
-        Machines { folder, network, nodes: BTreeMap::new() }
+        let network = format!("127.{}.", 16 + std::process::id() % 100 * 2 + test);
+        Machines { folder, network, nodes: BTreeMap::new(), entry: 0 }
+    }
+
+    /// Starts the voters, and forms a cluster.
+    async fn form(&mut self) {
+        let mut init = format!("cluster init --addr {}:7701", VOTERS[0]);
+        for machine in VOTERS {
+            let node = format!("{}000001", machine.split('.').nth(2).expect("a province"));
+            self.start(machine, &format!("gongji start --node {node} --data-dir /var/lib/gongji/1 --new"))
+                .await;
+            init += &format!(" --voter {node}={machine}:7700,{machine}:7701");
+        }
+        let formed = self.gongji(&init, "");
+        assert_eq!(formed.code, Some(0), "{}", formed.stderr);
     }
 
     /// Adapts text of the page to this machine: its folders and addresses.
@@ -78,7 +97,7 @@ impl Machines {
         command.env("GONGJI_CERTS", node.map_or(certs.clone(), |node| certs.join(node)));
         let listen = |port: u16| format!("{}:{port}", self.localise(machine, machine));
         command.env("GONGJI_LISTEN_PEER", listen(7700)).env("GONGJI_LISTEN_API", listen(7701));
-        command.env("GONGJI_LISTEN_CONSOLE", listen(7703));
+        command.env("GONGJI_LISTEN_CONSOLE", listen(7703)).env("ENTRY", self.entry.to_string());
         command
     }
 
@@ -211,18 +230,9 @@ fn line(text: &str) -> Value {
 #[ignore = "slow"]
 fn the_backup_page_restores_every_acknowledged_payment() {
     run(async |_| {
-        let mut machines = Machines::new();
-        let voters = ["10.0.11.1", "10.0.32.1", "10.0.41.1"];
-        let mut init = format!("cluster init --addr {}:7701", voters[0]);
-        for machine in voters {
-            let node = format!("{}000001", machine.split('.').nth(2).expect("a province"));
-            machines
-                .start(machine, &format!("gongji start --node {node} --data-dir /var/lib/gongji/1 --new"))
-                .await;
-            init += &format!(" --voter {node}={machine}:7700,{machine}:7701");
-        }
-        let formed = machines.gongji(&init, "");
-        assert_eq!(formed.code, Some(0), "{}", formed.stderr);
+        let mut machines = Machines::new(0);
+        let voters = VOTERS;
+        machines.form().await;
         let mut acknowledged = machines.submit(
             voters[0],
             &[

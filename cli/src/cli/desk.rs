@@ -64,6 +64,7 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
     let hang_up = signal(SignalKind::hangup())?;
     let mut terminate = signal(SignalKind::terminate())?;
 
+    log::init(filter, settings.log.format);
     let desk = Arc::new(Desk::open(nodes.client()?, &settings, key.clone(), console_files)?);
     let ports = Ports::open(settings.listen, settings.monitor.listen).await?;
     // The desk serves even if the ledger cannot be reached, so that its pages can say so.
@@ -71,7 +72,6 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
         eprintln!("{error}");
     }
 
-    log::init(filter, settings.log.format);
     if let Some(key) = key {
         report_person_key(&key.fingerprint(), settings.person_key_file.as_deref(), settings.log.format);
     }

@@ -34,6 +34,10 @@ pub struct Recover {
     /// flag, nothing is changed, and the command reports what may be missing
     #[arg(long)]
     accept_loss: bool,
+    /// The log entry at which all nodes have stopped because of a bug. The new cluster begins before it, and refuses
+    /// transactions that meet such a bug
+    #[arg(long, value_name = "INDEX")]
+    before_entry: Option<u64>,
 }
 
 /// The first node of the new cluster.
@@ -70,12 +74,19 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     check_owner(&args.first.data_dir)?;
     let founder = args.first.founder();
     let (remains, new_cluster) =
-        node::offline::backup::recover(&args.from, &founder, !args.accept_loss).map_err(from_fault)?;
-    show::line(describe_remains(&remains));
+        node::offline::backup::recover(&args.from, &founder, args.before_entry, !args.accept_loss)
+            .map_err(from_fault)?;
+    show::line(describe_remains(&remains, args.before_entry));
     let Some(new_cluster) = new_cluster else {
         let message = tr!("nothing was done: the loss was not accepted");
+        let better = match args.before_entry {
+            Some(_) => {
+                tr!("if any version can apply that entry, start all nodes with it: then nothing is lost")
+            }
+            None => tr!("if a majority of the voters can be started again, start them: then nothing is lost"),
+        };
         return Err(CliError::usage(message)
-            .because(tr!("if a majority of the voters can be started again, start them: then nothing is lost"))
+            .because(better)
             .because(tr!("give all data directories that are left: the newest log counts, and each mends the damage of the others"))
             .next(tr!("the same command with --accept-loss")));
     };
@@ -85,7 +96,7 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
 }
 
 /// Describes the surviving data, and what may be missing.
-fn describe_remains(remains: &RecoveryReport) -> String {
+fn describe_remains(remains: &RecoveryReport, panicked_entry: Option<u64>) -> String {
     let RecoveryReport { node, cluster, last, time, committed, truncated, history_gaps } = remains;
     let time = time.map(|time| tr!(", of {}", format_stamp(time))).unwrap_or_default();
     let index = last.index;
@@ -111,7 +122,10 @@ fn describe_remains(remains: &RecoveryReport) -> String {
     for gap in history_gaps {
         lines.push(tr!("MISSING FROM THE HISTORY: no journal has entries {first} to {last}. The balances include them, but feeds, receipts and exports do not", gap.first, gap.last));
     }
-    lines.push(tr!("MAY BE MISSING: everything that the other nodes decided and this one never received"));
+    lines.push(match panicked_entry {
+        Some(first) => tr!("LEFT OUT: the entries from {first} on. None of them was acknowledged, unless a node with another version has applied it", first),
+        None => tr!("MAY BE MISSING: everything that the other nodes decided and this one never received"),
+    });
     lines.join("\n  ")
 }
 

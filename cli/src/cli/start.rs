@@ -212,7 +212,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
 /// Reads the node's certificates.
 fn keyring(config: &Config) -> Result<Keyring, CliError> {
     let folder = Path::new(config.text("certs"));
-    Keyring::open(folder).map_err(|cause| {
+    Keyring::open_despite_bad_lists(folder).map_err(|cause| {
         let error = unusable_certificates(&cause).because(tr!(
             "every connection needs certificates, so that only members of the ledger can connect"
         ));

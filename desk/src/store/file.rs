@@ -1,10 +1,12 @@
 //! The file with the items, and its tables. Every commit is synced before it returns.
 
+use super::database;
+use super::mark::Mark;
 use crate::item::{Item, ItemId, State};
 use client::trust::Office;
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
-use std::fs::{DirBuilder, File, OpenOptions};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{DirBuilder, File};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
@@ -13,7 +15,6 @@ use uuid::Uuid;
 pub const FILE_NAME: &str = "items.redb";
 /// The format of the tables and their values.
 const FORMAT: u32 = 1;
-const CACHE_BYTES: usize = 32 << 20;
 /// The most items in a list.
 const MAX_LISTED_ITEMS: usize = 50;
 /// The number of transactions after which a list ends early.
@@ -25,6 +26,8 @@ const PURGE_BATCH: usize = 200;
 
 /// The format, and the office of the desk.
 const OWNER: TableDefinition<(), (u32, &str)> = TableDefinition::new("owner");
+/// The number of times that an item was stored.
+const CHANGES: TableDefinition<(), u64> = TableDefinition::new("changes");
 /// All items as JSON, by their ids.
 const ITEMS: TableDefinition<u128, &[u8]> = TableDefinition::new("items");
 const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
@@ -52,23 +55,36 @@ pub struct Page {
 
 pub type FileResult<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-pub struct ItemFile(Database);
+pub struct ItemFile {
+    database: Database,
+    mark: Mark,
+}
 
 impl ItemFile {
-    /// Opens or creates the file. It stays locked against other processes.
+    /// Opens the file, or creates it in a folder that has had none. It stays locked against other processes.
     pub fn open(folder: &Path, office: Office) -> FileResult<ItemFile> {
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
         let path = folder.join(FILE_NAME);
-        OpenOptions::new().append(true).create(true).mode(0o600).open(&path)?;
-        let file = ItemFile(Database::builder().set_cache_size(CACHE_BYTES).create(path)?);
-        file.claim(&office.to_string())?;
+        let mark = Mark::in_folder(folder);
+        let marked = mark.read()?;
+        if marked.is_none() && !path.try_exists()? {
+            database::create(&path)?;
+            File::open(folder)?.sync_all()?;
+            tracing::warn!(path = %path.display(), "the desk begins with a new store: unless this is its first start, stop it and restore the backup");
+        }
+        let file = ItemFile { database: database::open(&path)?, mark };
+        let changes = file.claim(&office.to_string())?;
+        if let Some(lost_changes @ 1..) = marked.and_then(|marked| marked.checked_sub(changes)) {
+            tracing::error!(path = %path.display(), lost_changes, "the store is an older copy: put back a newer one, or tell the approvers that later items are lost");
+        }
+        file.mark.write(changes)?;
         File::open(folder)?.sync_all()?;
         Ok(file)
     }
 
-    /// Creates the tables of a new file, and refuses that of another desk.
-    fn claim(&self, office: &str) -> FileResult<()> {
-        let transaction = self.0.begin_write()?;
+    /// Creates the tables of a new file, and refuses that of another desk. Returns the number of its changes.
+    fn claim(&self, office: &str) -> FileResult<u64> {
+        let transaction = self.database.begin_write()?;
         if let Some(owner) = transaction.open_table(OWNER)?.insert((), (FORMAT, office))? {
             let (format, owner) = owner.value();
             if format != FORMAT {
@@ -87,18 +103,20 @@ impl ItemFile {
                 add_to_lists(&transaction, &serde_json::from_slice(entry?.1.value())?)?;
             }
         }
-        Ok(transaction.commit()?)
+        let changes = changes_in(&transaction)?;
+        transaction.commit()?;
+        Ok(changes)
     }
 
     pub fn get(&self, id: ItemId) -> FileResult<Option<Item>> {
-        let items = self.0.begin_read()?.open_table(ITEMS)?;
+        let items = self.database.begin_read()?.open_table(ITEMS)?;
         let stored = items.get(id.as_u128())?;
         Ok(stored.map(|json| serde_json::from_slice(json.value())).transpose()?)
     }
 
     pub fn put(&self, item: &Item) -> FileResult<()> {
         let id = item.id.as_u128();
-        let transaction = self.0.begin_write()?;
+        let transaction = self.database.begin_write()?;
         transaction.open_table(ITEMS)?.insert(id, serde_json::to_vec(item)?.as_slice())?;
         for (index, is_member) in [(DRAFTS, item.state == State::Draft), (OPEN, item.is_open())] {
             let mut index = transaction.open_table(index)?;
@@ -109,12 +127,17 @@ impl ItemFile {
             }
         }
         add_to_lists(&transaction, item)?;
-        Ok(transaction.commit()?)
+        let changes = changes_in(&transaction)? + 1;
+        transaction.open_table(CHANGES)?.insert((), changes)?;
+        transaction.commit()?;
+        // After an error, the older mark is still true.
+        self.mark.write(changes).ok();
+        Ok(())
     }
 
     pub fn open_items(&self) -> FileResult<Vec<Item>> {
         let mut items = Vec::new();
-        for entry in self.0.begin_read()?.open_table(OPEN)?.iter()? {
+        for entry in self.database.begin_read()?.open_table(OPEN)?.iter()? {
             items.extend(self.get(Uuid::from_u128(entry?.0.value()))?);
         }
         Ok(items)
@@ -122,7 +145,7 @@ impl ItemFile {
 
     /// The latest items of a maker, the newest first.
     pub fn made_by(&self, login: &str) -> FileResult<Vec<Item>> {
-        let index = self.0.begin_read()?.open_table(BY_MAKER)?;
+        let index = self.database.begin_read()?.open_table(BY_MAKER)?;
         let mut items: Vec<Item> = Vec::new();
         for entry in index.range((login, 0)..=(login, u128::MAX))?.rev().take(MAX_LISTED_ITEMS) {
             let (_, id) = entry?.0.value();
@@ -137,7 +160,7 @@ impl ItemFile {
     pub fn search(&self, search: &Search, is_wanted: impl Fn(&Item) -> bool) -> FileResult<Page> {
         let end = search.before.map(|id| id.as_u128()).or(search.until.map(first_id_at)).unwrap_or(u128::MAX);
         let start = search.from.map_or(0, first_id_at).min(end);
-        let snapshot = self.0.begin_read()?;
+        let snapshot = self.database.begin_read()?;
         let by_term = snapshot.open_table(BY_TERM)?;
         let all = snapshot.open_table(ITEMS)?;
         let ids: Box<dyn Iterator<Item = FileResult<u128>>> = match search.term.as_deref() {
@@ -162,7 +185,7 @@ impl ItemFile {
 
     /// Removes some drafts and some finished items from before these times. Returns their number.
     pub fn purge(&self, drafts_before: SystemTime, finished_before: SystemTime) -> FileResult<usize> {
-        let transaction = self.0.begin_write()?;
+        let transaction = self.database.begin_write()?;
         let mut old = Vec::new();
         {
             let mut items = transaction.open_table(ITEMS)?;
@@ -192,6 +215,10 @@ impl ItemFile {
         transaction.commit()?;
         Ok(old.len())
     }
+}
+
+fn changes_in(transaction: &WriteTransaction) -> FileResult<u64> {
+    Ok(transaction.open_table(CHANGES)?.get(())?.map_or(0, |changes| changes.value()))
 }
 
 fn add_to_lists(transaction: &WriteTransaction, item: &Item) -> FileResult<()> {

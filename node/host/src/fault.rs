@@ -82,6 +82,14 @@ pub enum Fault {
         /// The first replaced entry.
         index: u64,
     },
+    /// A rule has panicked. The node must not go on without the entry, because a corrected program would decide it.
+    #[error("log entry {index} has met a bug in this version ({panic}); next: {}", self.hint())]
+    Panicked {
+        /// The entry.
+        index: u64,
+        /// The message of the panic.
+        panic: String,
+    },
     /// The node cannot listen at an address.
     #[error("listen for {whom} at {address} failed: {source}; next: {}", self.hint())]
     Listen {
@@ -132,6 +140,7 @@ impl Fault {
     /// The exit code of the process. 1 is reserved for bugs, and 2 for wrong usage.
     pub fn exit_code(&self) -> u8 {
         match self {
+            Fault::Panicked { .. } => 1,
             Fault::Config { .. } => 2,
             Fault::Corrupt { .. } | Fault::Diverged { .. } | Fault::Overruled { .. } => 8,
             Fault::WrongDirectory { .. } | Fault::Outdated { .. } | Fault::InUse { .. } => 9,
@@ -170,6 +179,11 @@ impl Fault {
                 let port = address.rsplit(':').next().unwrap_or(address);
                 return format!(
                     "ss -ltnp 'sport = :{port}' shows who listens there; stop it, or set another address"
+                );
+            }
+            Fault::Panicked { index, .. } => {
+                return format!(
+                    "start a version without this bug; if there is none: gongji recover --before-entry {index} (see docs/backup.md)"
                 );
             }
             Fault::Stopped { .. } => "read the log above for the step that failed, then start the node again",

@@ -57,9 +57,26 @@ pub fn forecast(state: &mut State, at: At, transaction: &Transaction) -> Outcome
     state.forecast(at, |state| decide(state, transaction).outcome)
 }
 
-/// Runs a query with the time and the policy that the next entry would have. Nothing changes.
-pub fn preview<T>(state: &mut State, at: At, query: impl FnOnce(&State) -> T) -> T {
-    state.forecast(at, |state| query(state))
+/// Runs some work in an entry that is rolled back afterwards. That also undoes a decision whose panic the work has caught.
+pub fn dry_run<T>(state: &mut State, at: At, work: impl FnOnce(&mut DryRun<'_>) -> T) -> T {
+    state.forecast(at, |state| work(&mut DryRun(state)))
+}
+
+/// An entry that will be rolled back.
+pub struct DryRun<'a>(&'a mut State);
+
+impl DryRun<'_> {
+    /// Decides the entry's next transaction.
+    pub fn decide(&mut self, transaction: &Transaction) -> Outcome {
+        let outcome = decide(self.0, transaction).outcome;
+        self.0.position.offset += 1;
+        outcome
+    }
+
+    /// The state with the changes so far.
+    pub fn state(&self) -> &State {
+        self.0
+    }
 }
 
 /// Decides one transaction. A repeated request gets its remembered answer. A new one is decided by its rule,

@@ -52,12 +52,13 @@ extern crate alloc;
 mod apply;
 pub mod audit;
 pub mod level;
+pub mod planted_panic;
 pub mod query;
 pub mod rules;
 pub mod state;
 mod types;
 
-pub use apply::{apply, apply_with_senders, forecast, needs_signature, preview};
+pub use apply::{DryRun, apply, apply_with_senders, dry_run, forecast, needs_signature};
 pub use audit::{Audit, audit};
 pub use command::{Caller, FundLevel, Policy};
 pub use decision::{Answer, Event, Hint, Outcome, Refusal};

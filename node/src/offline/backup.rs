@@ -51,9 +51,9 @@ pub use restores::Restore;
 
 use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
-use crate::raft::types::founding_membership;
+use crate::raft::types::{founding_membership, panicked_version};
 use crate::raft::{Member, NodeId};
-use crate::trust::certificate::{RECEIVED_LISTS, restore_lists};
+use crate::trust::revocations::{RECEIVED_LISTS, restore_lists};
 use bytes::Bytes;
 use host::clock;
 use host::fault::Fault;
@@ -311,7 +311,7 @@ pub fn restore(plan: &RestorePlan, founder: &Founder) -> Result<NewCluster, Faul
     let last = LogId { term: plan.backup.term, node: plan.backup.node, index: plan.until };
     let founded = rebuild(plan, &data_dir.path).and_then(|state| {
         Restore::write_earlier(Restore::of(&plan.backup.cluster).as_slice(), &data_dir.path)?;
-        bootstrap(founder, &data_dir, state, last)
+        bootstrap(founder, &data_dir, state, last, None)
     });
     founded.inspect_err(|_| clear(&data_dir.path))
 }
@@ -324,7 +324,7 @@ pub fn create<E: From<Fault>>(
 ) -> Result<NewCluster, E> {
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
     let state = State::open(&data_dir.path, StateSettings::offline())?;
-    let founded = fill(&state).and_then(|last| Ok(bootstrap(founder, &data_dir, state, last)?));
+    let founded = fill(&state).and_then(|last| Ok(bootstrap(founder, &data_dir, state, last, None)?));
     founded.inspect_err(|_| clear(&data_dir.path))
 }
 
@@ -338,8 +338,15 @@ fn clear(dir: &Path) {
     std::fs::remove_file(dir.join(restores::RESTORES)).ok();
 }
 
-/// Turns a directory with a state into the data directory of a new cluster's first node.
-fn bootstrap(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -> Result<NewCluster, Fault> {
+/// Turns a directory with a state into the data directory of a new cluster's first node. `panicked` is the version
+/// whose panic has stopped the old one.
+fn bootstrap(
+    founder: &Founder,
+    data_dir: &DataDir,
+    state: State,
+    last: LogId,
+    panicked: Option<&str>,
+) -> Result<NewCluster, Fault> {
     let now = clock::now();
     let node = founder.node;
     let cluster = restores::restored_cluster_id(now, last.index);
@@ -354,8 +361,9 @@ fn bootstrap(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -
         return Err(Fault::config(what, "--node with an id that no node has had"));
     }
     restore_lists(&restrictions.revocation_lists, &data_dir.path)?;
-    let membership =
-        Some(founding_membership(log, node, member, restrictions.removed_nodes.into_iter().collect()));
+    let removed = restrictions.removed_nodes.into_iter().collect();
+    let panicked = panicked.map(String::from).or_else(|| panicked_version(&state.applied().membership));
+    let membership = Some(founding_membership(log, node, member, removed, panicked));
     state.apply(Entry { log, membership, batch: None })?;
     state.set_cluster(cluster);
     let digest = hex::encode(state.build_snapshot()?.applied.digest);

@@ -378,7 +378,8 @@ fn missing_fault(path: &Path, node: u64) -> Fault {
 }
 
 fn copied_fault(path: &Path, node: u64) -> Fault {
-    let what = "it is a copy, and may lack what the node has acknowledged since it was made";
+    let what =
+        "it is a copy, as VERSION shows, and may lack what the node has acknowledged since it was made";
     let hint = format!(
         "{}; only if it was copied after the node's last stop: add --copied to this start",
         replacement_hint(node)

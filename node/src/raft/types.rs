@@ -184,6 +184,9 @@ impl MembershipBytes {
 pub(super) struct MembershipRecord {
     current: MembershipBytes,
     removed: BTreeSet<NodeId>,
+    /// The version of the program whose panic has stopped an earlier cluster of this ledger.
+    #[serde(with = "codec::later")]
+    panicked_version: Option<String>,
 }
 
 impl MembershipRecord {
@@ -194,9 +197,9 @@ impl MembershipRecord {
 
     /// Returns the record after a membership change.
     pub fn next(self, current: MembershipBytes) -> MembershipRecord {
-        let MembershipRecord { current: previous, mut removed } = self;
+        let MembershipRecord { current: previous, mut removed, panicked_version } = self;
         removed.extend(previous.members.into_keys().filter(|node| !current.members.contains_key(node)));
-        MembershipRecord { current, removed }
+        MembershipRecord { current, removed, panicked_version }
     }
 
     /// The ids that were removed.
@@ -211,13 +214,20 @@ pub(crate) fn founding_membership(
     node: NodeId,
     member: Member,
     removed: BTreeSet<NodeId>,
+    panicked_version: Option<String>,
 ) -> Vec<u8> {
     let configs = vec![BTreeSet::from([node])];
     let members = BTreeMap::from([(node, member)]);
     codec::encode(&MembershipRecord {
         current: MembershipBytes { log: Some(log), configs, members },
         removed,
+        panicked_version,
     })
+}
+
+/// Reads the version that has panicked from an encoded [`MembershipRecord`].
+pub(crate) fn panicked_version(bytes: &[u8]) -> Option<String> {
+    MembershipRecord::decode(bytes).ok()?.panicked_version
 }
 
 /// Reads the membership from an encoded [`MembershipRecord`].
@@ -235,7 +245,7 @@ mod tests {
         let eligible = Eligibility { lead_priority: 0, replace_after_ms: 600_000, steady_for_ms: 60_000 };
         for (eligibility, version) in [(None, codec::VERSION), (Some(eligible), codec::EXTENDED_VERSION)] {
             let member = Member { peer: "a:1".into(), api: "a:2".into(), instance: [7; 16], eligibility };
-            let bytes = founding_membership(log, 1, member.clone(), BTreeSet::new());
+            let bytes = founding_membership(log, 1, member.clone(), BTreeSet::new(), None);
             assert_eq!(bytes[0], version);
             assert_eq!(membership_from(&bytes).expect("a membership").get_node(&1), Some(&member));
         }

@@ -55,7 +55,7 @@ impl Shared {
                 refusals.push(None);
                 continue;
             }
-            let outcome = self.state.forecast(now, transaction).map_err(|_| Reason::NodeUnwell)?;
+            let outcome = self.state.forecast(now, transaction).ok().flatten().ok_or(Reason::NodeUnwell)?;
             if matches!(outcome, Outcome::Refused(..)) {
                 let answer = Answer::new(Position::default(), outcome);
                 refusals.push(Some(ActivationRefusal::Refused(Box::new(answer))));

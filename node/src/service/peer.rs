@@ -459,7 +459,7 @@ impl pb::peer_server::Peer for PeerService {
             clock_ms: self.shared.clock.now().0,
             term: self.shared.consensus.term(),
             promise: self.shared.consensus.durable_promise(),
-            revocations: certificate.map_or_else(Bytes::new, |certificate| certificate.lists_hash()),
+            revocations: certificate.map_or_else(Bytes::new, |certificate| certificate.revocations.hash()),
             unreachable: unreachable.unwrap_or_default(),
             led_ago_ms: led_ago.map(|ago| ago.as_millis() as u64),
             last_backup_ms: self.shared.last_backup.at().map_or(0, |at| at.0),
@@ -472,8 +472,11 @@ impl pb::peer_server::Peer for PeerService {
     ) -> Reply<pb::RevocationListsResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_header(&identity, request.header.as_ref())?;
-        let lists =
-            self.shared.pool.certificate().map_or_else(Bytes::new, |certificate| certificate.all_lists());
+        let lists = self
+            .shared
+            .pool
+            .certificate()
+            .map_or_else(Bytes::new, |certificate| certificate.revocations.lists());
         Ok(Response::new(pb::RevocationListsResponse { header: Some(sender.reply_header), lists }))
     }
 

@@ -14,11 +14,10 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_LISTS_BYTES: usize = 8 << 20;
 
 impl Shared {
-    /// Fetches the revocation lists of another node in the background, if their hash is new. Stores those
-    /// that are newer than this node's.
+    /// Fetches the revocation lists of another node in the background, if their hash is new. Adds them to this node's.
     pub(crate) fn fetch_revocation_lists(self: &Arc<Self>, node: NodeId, member: &Member, hash: &Bytes) {
         let Some(certificate) = self.pool.certificate().cloned() else { return };
-        if !certificate.should_fetch(node, hash) {
+        if !certificate.revocations.should_fetch(node, hash) {
             return;
         }
         let shared = self.clone();
@@ -33,12 +32,12 @@ impl Shared {
                 let response = response.map_err(|elapsed| elapsed.to_string())?;
                 let lists = response.map_err(|status| status.message().to_owned())?.into_inner().lists;
 
-                let stored = host::blocking(move || certificate.store_newer_lists(&lists)).await;
+                let stored = host::blocking(move || certificate.revocations.add(&lists)).await;
                 stored.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
             };
             match fetch.await {
-                Ok(0) => {}
-                Ok(_) => {
+                Ok(false) => {}
+                Ok(true) => {
                     if let Some(log) = shared.admin_log.get() {
                         let what = "give a newer revocation list to this node";
                         log.record(&format!("node/{node}"), what, "taken");
@@ -47,7 +46,7 @@ impl Shared {
                 Err(error) => {
                     tracing::warn!(node, error, "revocation lists cannot be fetched from another node");
                     if let Some(certificate) = shared.pool.certificate() {
-                        certificate.allow_refetch(node);
+                        certificate.revocations.allow_refetch(node);
                     }
                 }
             }

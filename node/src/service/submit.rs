@@ -9,6 +9,7 @@ use super::authorization::{authorize_transactions, unauthorized_transaction};
 use super::parse_client_transaction;
 use super::sender::sender_of;
 use crate::listener::{Origin, Permit};
+use crate::propose::screening::MEETS_BUG;
 use crate::propose::{Admission, RETRY_AFTER};
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
@@ -353,7 +354,25 @@ impl Submitter {
                 None => Ok(()),
             });
         }
+        self.screen_for_panics(submission).await?;
         Ok((permit, seal.unwrap_or_default()))
+    }
+
+    /// Removes the transactions whose rules would panic, if this version is known to have such a bug.
+    async fn screen_for_panics(&self, submission: &mut Submission) -> Result<(), Reason> {
+        let Some(screening) = self.shared.proposer.screening() else { return Ok(()) };
+        let fresh = self.shared.wait_until_fresh(None).await;
+        fresh.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
+        let panics = screening.find_panics(self.shared.consensus.time(), &submission.transactions).await;
+        let panics = panics.map_err(|_| Reason::NodeUnwell)?;
+        let mut positions = 0..;
+        submission.retain(|_, _| match positions.next() {
+            Some(position) if panics.contains(&position) => {
+                Err(wire::BadField::new("call", MEETS_BUG).into())
+            }
+            _ => Ok(()),
+        });
+        Ok(())
     }
 
     /// Verifies the seal of a message, if it has one.

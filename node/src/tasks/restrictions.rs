@@ -1,6 +1,6 @@
 //! Keeps the ledger's record of what the cluster refuses up to date, and follows it.
 //!
-//! The leader records its revocation lists, its setting `seals.from` and the removed nodes. A backup thus has them, and a
+//! The leader adds its revocations to it, and records its setting `seals.from` and the removed nodes. A backup thus has them, and a
 //! revocation has a place in the log, from which it counts for the signed history. Connections are refused as soon as a
 //! node has a list, with or without a quorum.
 
@@ -41,16 +41,16 @@ pub(crate) async fn record_changes(shared: &Arc<Shared>) {
 
 /// Hands the record to the checks of this node, and returns it. None below its rule level. It may block.
 pub(crate) fn follow(shared: &Shared) -> Option<RestrictionsRecord> {
-    let ledger = shared.state.reader().ok().filter(|ledger| ledger.rule_level() >= level::RESTRICTIONS)?;
-    let record = ledger.restrictions.get(()).cloned().unwrap_or_default();
-    drop(ledger);
+    let ledger = shared.state.reader().ok().filter(|ledger| ledger.rule_level() >= level::RESTRICTIONS);
+    let record = ledger.map(|ledger| ledger.restrictions.get(()).cloned().unwrap_or_default());
+    if let Some(certificate) = shared.pool.certificate() {
+        certificate.revocations.follow(record.as_ref().map_or(&[], |record| &record.revocation_lists));
+    }
 
+    let record = record?;
     let begins = first_index(shared.pool.cluster()?, shared.state.applied().index());
-    if let Some((seals, certificate)) = shared.seals.as_ref().zip(shared.pool.certificate())
-        && seals.follow(&record, begins)
-        && let Err(fault) = certificate.store_newer_lists(&record.revocation_lists)
-    {
-        tracing::warn!(%fault, "the revocation lists of the ledger are not stored");
+    if let Some(seals) = &shared.seals {
+        seals.follow(&record, begins);
     }
     Some(record)
 }
@@ -66,7 +66,7 @@ fn changes(shared: &Shared, record: &RestrictionsRecord) -> Option<SetRestrictio
     let lists = shared
         .pool
         .certificate()
-        .and_then(|certificate| certificate.lists_to_record(&recorded.revocation_lists));
+        .map(|certificate| certificate.revocations.follow(&recorded.revocation_lists));
     let present = SetRestrictions {
         seals_from: shared.seals.as_ref().map_or(seals_from, |seals| seals.demanded_from()),
         removed_nodes: removed_nodes(&shared.state.applied().membership).ok()?.into_iter().collect(),

@@ -33,6 +33,7 @@ impl Shared {
             (Warning::Backup, Vec::from_iter(self.backup_warning())),
             (Warning::Damage, Vec::from_iter(self.damage_warning())),
             (Warning::Repair, self.state.recovery_notes()),
+            (Warning::Repair, Vec::from_iter(self.screening_warning())),
             (Warning::History, self.history_warnings()),
             (Warning::NoCandidate, self.no_candidate_warnings()),
         ];
@@ -48,6 +49,11 @@ impl Shared {
         let ms = sync_time.as_millis();
         (sync_time >= SLOW_SYNC_TIME)
             .then(|| format!("its disk is slow, a sync takes {ms} ms: check the disk (iostat -x 5)"))
+    }
+
+    fn screening_warning(&self) -> Option<String> {
+        let text = "a bug in this version has stopped the ledger once, so each transaction gets a dry run first: upgrade (see docs/backup.md)";
+        self.proposer.screening().map(|_| text.into())
     }
 
     fn checkpoint_warning(&self) -> Option<String> {

@@ -186,7 +186,7 @@ impl Authority {
     pub fn revoke(&self, name: &Name, serial: Option<&str>) -> Result<usize, IssueError> {
         let issued = read(&self.folder.join("issued"))?;
         let mut lines: Vec<String> = issued.lines().map(str::to_owned).collect();
-        // Nodes keep the newest list. So the new one must be newer than the last one, even if the
+        // Nodes up to 0.5.0 keep the newest list. So the new one must be newer than the last one, even if the
         // clock has gone back.
         let last_revocation =
             lines.iter().filter_map(|line| line.split(' ').nth(3)?.parse().ok()).max().map(from_unix_seconds);

@@ -7,4 +7,6 @@
 pub(crate) mod certificate;
 pub mod identity;
 pub mod issue;
+mod revocation_set;
+pub(crate) mod revocations;
 pub(crate) mod seal;

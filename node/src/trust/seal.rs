@@ -10,7 +10,7 @@
 //!
 //! [`client::proof::check_seal`] describes the signed text.
 
-use super::certificate::split_lists;
+use super::revocation_set::split_lists;
 use client::proof::tree::TreeHash;
 use client::proof::{check_seal, may_sign, may_sign_call, transaction_hash};
 use client::trust::{Authorities, Holder, Keyring, Name, Purpose};
@@ -112,10 +112,10 @@ impl SealCheck {
         }
     }
 
-    /// Takes the restrictions from the ledger of a cluster whose log begins at an index. Returns true if they are new.
-    pub(crate) fn follow(&self, record: &RestrictionsRecord, first_index: u64) -> bool {
+    /// Takes the restrictions from the ledger of a cluster whose log begins at an index.
+    pub(crate) fn follow(&self, record: &RestrictionsRecord, first_index: u64) {
         *self.inherited_from.lock() = record.seals_from.filter(|_| record.seals_set_in < first_index);
-        self.recorded.lock().replace(record.clone()).as_ref() != Some(record)
+        *self.recorded.lock() = Some(record.clone());
     }
 
     /// The log index from which this node takes no message without a seal.

@@ -6,9 +6,11 @@ use crate::batch::{Answers, Batch};
 use crate::inner::Inner;
 use crate::settings::MemoryPressure;
 use crate::{Entry, JournalRecord, State};
+use host::TaskError;
 use host::fault::Fault;
 use ledger::rules::ActivateRules;
 use ledger::{At, Call, Transaction};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -74,7 +76,10 @@ impl Inner {
         let answers = self.poison.run("apply entry", &self.dir, || {
             let Some((stamp, sealed)) = content else { return Ok(Vec::new()) };
             let at = At { index, stamp: *stamp };
-            Ok(ledger::apply_with_senders(&mut memory.ledger, at, &sealed.transactions, &sealed.senders))
+            let apply =
+                || ledger::apply_with_senders(&mut memory.ledger, at, &sealed.transactions, &sealed.senders);
+            catch_unwind(AssertUnwindSafe(apply))
+                .map_err(|panic| Fault::Panicked { index, panic: TaskError::panicked(&*panic).to_string() })
         })?;
         *self.memory_pressure.lock() = self.settings.evict(&mut memory.ledger);
 

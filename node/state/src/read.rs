@@ -10,9 +10,10 @@ pub(crate) mod view;
 use crate::inner::Memory;
 use crate::{Applied, State};
 use host::fault::Fault;
-use ledger::{At, Outcome, Stamp, Transaction};
+use ledger::{At, DryRun, Outcome, Stamp, Transaction};
 use parking_lot::{RwLockReadGuard, RwLockWriteGuard};
 use std::ops::Deref;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// A read lock on the ledger at the applied index.
 ///
@@ -55,31 +56,30 @@ impl State {
         Ok(Reader(memory))
     }
 
-    /// Returns the outcome that a transaction would have as the next entry. Nothing changes. Fails if the state is
-    /// poisoned.
-    pub fn forecast(&self, stamp: Stamp, transaction: &Transaction) -> Result<Outcome, Fault> {
-        let inner = &*self.inner;
-        let mut memory = inner.memory.write();
-        inner.poison.check()?;
-        let at = At { index: memory.applied.index() + 1, stamp };
-        inner.poison.run("forecast", &inner.dir, || Ok(ledger::forecast(&mut memory.ledger, at, transaction)))
-    }
-
-    /// Runs a query on the ledger as it would be at this time. Returns the last applied index with the result. Fails if
-    /// the state is poisoned.
-    pub fn preview<T>(
+    /// Runs some work in an entry of this time, and rolls it back. Returns the last applied index, and the result. There is
+    /// none after a panic of the work, which leaves the state as it was. Fails if the state is poisoned.
+    pub fn dry_run<T>(
         &self,
         stamp: Stamp,
-        query: impl FnOnce(&ledger::State) -> T,
-    ) -> Result<(u64, T), Fault> {
+        work: impl FnOnce(&mut DryRun<'_>) -> T,
+    ) -> Result<(u64, Option<T>), Fault> {
         let inner = &*self.inner;
         let mut memory = inner.memory.write();
         inner.poison.check()?;
         let index = memory.applied.index();
         let at = At { index: index + 1, stamp };
+        let caught = |entry: &mut DryRun<'_>| catch_unwind(AssertUnwindSafe(|| work(entry))).ok();
         let result = inner
             .poison
-            .run("forecast", &inner.dir, || Ok(ledger::preview(&mut memory.ledger, at, query)))?;
+            .run("forecast", &inner.dir, || Ok(ledger::dry_run(&mut memory.ledger, at, caught)))?;
+        // A record that cannot be read unwinds the work, too.
+        inner.poison.check()?;
         Ok((index, result))
+    }
+
+    /// Returns the outcome that a transaction would have as the next entry, or none if its rule panics. Nothing changes.
+    /// Fails if the state is poisoned.
+    pub fn forecast(&self, stamp: Stamp, transaction: &Transaction) -> Result<Option<Outcome>, Fault> {
+        self.dry_run(stamp, |entry| entry.decide(transaction)).map(|(_, outcome)| outcome)
     }
 }

@@ -30,6 +30,7 @@ mod recovery;
 mod removed;
 mod renewal;
 mod restrictions;
+mod revocations;
 mod rights;
 mod robustness;
 mod seals;

@@ -127,13 +127,7 @@ impl Authorities {
                 }
             }
         } else if is_list {
-            // Authorities publish revocation lists in DER, which begins with a sequence. PEM begins
-            // with a dash.
-            let is_der = bytes.first() == Some(&0x30);
-            let der = is_der.then(|| Ok(CertificateRevocationListDer::from(bytes.to_vec())));
-            let pem = CertificateRevocationListDer::pem_slice_iter(if is_der { &[] } else { bytes });
-            for list in der.into_iter().chain(pem) {
-                let list = list?;
+            for list in lists_in(bytes)? {
                 self.revoked.push(OwnedCertRevocationList::from_der(&list)?.into());
                 self.lists.push(list);
             }
@@ -255,7 +249,13 @@ impl Authorities {
             verify(issuer, anchors, &intermediates, now, Some(list)).err() == Some(webpki::Error::CertRevoked)
                 && !is_excused(list, &end_entity)
         };
-        if self.revoked.iter().any(is_revoked) {
+        let issuers =
+            intermediates.iter().filter_map(|der| Some(EndEntityCert::try_from(der).ok()?.serial().to_vec()));
+        let serials: Vec<Vec<u8>> = issuers.chain([end_entity.serial().to_vec()]).collect();
+        let has_serial = |list: &&CertRevocationList<'_>| {
+            serials.iter().any(|serial| !matches!(list.find_serial(serial), Ok(None)))
+        };
+        if self.revoked.iter().filter(has_serial).any(is_revoked) {
             return Err(self.refusal(&webpki::Error::CertRevoked, &end_entity));
         }
 
@@ -333,6 +333,24 @@ impl Authorities {
             other => (other.to_string(), CertificateError::BadSignature),
         };
         CertificateRefused { message, kind }
+    }
+}
+
+/// The revocation lists in a file, of which there is at least one.
+pub(super) fn lists_in(file: &[u8]) -> Result<Vec<CertificateRevocationListDer<'static>>, &'static str> {
+    // Authorities publish revocation lists in DER, which begins with a sequence. PEM begins with a dash.
+    let lists: Vec<CertificateRevocationListDer<'static>> = match file.first() {
+        Some(0x30) => vec![file.to_vec().into()],
+        _ => CertificateRevocationListDer::pem_slice_iter(file)
+            .collect::<Result<_, _>>()
+            .map_err(|_| DAMAGED)?,
+    };
+    if lists.is_empty() {
+        Err("it is empty")
+    } else if lists.iter().all(|list| is_revocation_list(list)) {
+        Ok(lists)
+    } else {
+        Err("it is damaged, or no full list of version 2, for which OpenSSL needs the setting crlnumber")
     }
 }
 

@@ -11,7 +11,7 @@
 //! certificates take effect without a restart. If a file is damaged, does not match its key, or
 //! would lock its owner out, the previous one stays in force.
 
-use super::authorities::{CertificateRefused, DAMAGED, is_revocation_list, own_names};
+use super::authorities::{CertificateRefused, DAMAGED, is_revocation_list, lists_in, own_names};
 use super::crypto::provider;
 use super::{Authorities, Holder, Job, Name, Office};
 use crate::caller::Caller;
@@ -38,10 +38,13 @@ struct Inner {
     folder: PathBuf,
     /// A folder with further revocation lists.
     lists: Option<PathBuf>,
+    /// Revocation lists that count whatever happens to the files. It is locked during a reload.
+    pinned: Mutex<Files>,
     loaded: Mutex<Loaded>,
 }
 
 /// The files as they were last read.
+#[derive(Clone)]
 struct Loaded {
     checked_at: Instant,
     /// True while a thread reloads the files.
@@ -50,6 +53,8 @@ struct Loaded {
     keys: Arc<Keys>,
     /// The problem with a file that is ignored.
     problem: Option<String>,
+    /// The error of a file that could not be read.
+    read_error: Option<String>,
 }
 
 /// The contents of certificate and key files, by file name.
@@ -144,22 +149,43 @@ impl Keyring {
     /// # Errors
     /// The file that is missing or wrong.
     pub fn open(folder: impl Into<PathBuf>) -> Result<Keyring, Error> {
+        let keyring = Keyring::open_despite_bad_lists(folder)?;
+        match keyring.trouble() {
+            Some(problem) => Err(Error::Certificates { folder: keyring.0.folder.clone(), problem }),
+            None => Ok(keyring),
+        }
+    }
+
+    /// Reads a folder like [`open`](Keyring::open), but reports a revocation list that cannot be used only by
+    /// [`trouble`](Keyring::trouble). This is for a program that keeps earlier revocations itself.
+    ///
+    /// # Errors
+    /// Another file that is missing or wrong.
+    pub fn open_despite_bad_lists(folder: impl Into<PathBuf>) -> Result<Keyring, Error> {
         let folder = folder.into();
-        let read = files_in(&folder).map_err(|error| error.to_string()).and_then(|contents| {
-            if let Some(error) = contents.first_error() {
-                return Err(error);
+        let read = files_in(&folder).map_err(|error| error.to_string()).and_then(|mut contents| {
+            if let Some((name, error)) = contents.unreadable.iter().find(|(name, _)| !name.ends_with(".crl"))
+            {
+                return Err(format!("{name}: {error}"));
             }
-            Ok((Keys::of(&contents.files)?, contents.files))
+            contents.set_bad_lists_aside(&Files::new());
+            Ok(Loaded {
+                checked_at: Instant::now(),
+                is_reloading: false,
+                keys: Arc::new(Keys::of(&contents.files)?),
+                problem: None,
+                read_error: contents.first_error(),
+                files: contents.files,
+            })
         });
         match read {
-            Ok((keys, files)) => {
-                let checked_at = Instant::now();
-                let keys = Arc::new(keys);
-                let read = Mutex::new(Loaded { checked_at, is_reloading: false, files, keys, problem: None });
-                Ok(Keyring(Arc::new(Inner { folder, lists: None, loaded: read })))
-            }
+            Ok(loaded) => Ok(Keyring::new(folder, None, loaded)),
             Err(problem) => Err(Error::Certificates { folder, problem }),
         }
+    }
+
+    fn new(folder: PathBuf, lists: Option<PathBuf>, loaded: Loaded) -> Keyring {
+        Keyring(Arc::new(Inner { folder, lists, pinned: Mutex::default(), loaded: Mutex::new(loaded) }))
     }
 
     /// Reads the folder in the environment variable `GONGJI_CERTS`, or `~/.config/gongji`.
@@ -179,15 +205,19 @@ impl Keyring {
     /// Adds the revocation lists (DER) in another folder, which may be created later. Damaged files
     /// there are ignored.
     pub fn with_lists(&self, lists: PathBuf) -> Keyring {
-        let loaded = self.loaded();
-        let files = loaded.files.clone();
-        let keys = loaded.keys.clone();
-        let problem = loaded.problem.clone();
-        let loaded =
-            Mutex::new(Loaded { checked_at: loaded.checked_at, is_reloading: false, files, keys, problem });
-        let keyring = Keyring(Arc::new(Inner { folder: self.0.folder.clone(), lists: Some(lists), loaded }));
+        let keyring = Keyring::new(self.0.folder.clone(), Some(lists), self.loaded().clone());
         keyring.reload();
         keyring
+    }
+
+    /// Lets these revocation lists (DER) count from now on, whatever happens to the files. They replace those of the last
+    /// call. This reads the folder, so it may block.
+    pub fn pin_lists<'a>(&self, lists: impl IntoIterator<Item = &'a [u8]>) {
+        // No file has a slash in its name.
+        let named =
+            lists.into_iter().enumerate().map(|(number, list)| (format!("/{number}.crl"), list.to_vec()));
+        *self.0.pinned.lock().unwrap_or_else(PoisonError::into_inner) = named.collect();
+        self.reload();
     }
 
     /// The folder.
@@ -223,18 +253,15 @@ impl Keyring {
 
     /// Reads the files again, and replaces the certificates if the files have changed.
     fn reload(&self) {
-        // The files are read and parsed without the lock, so that no caller has to wait.
-        let mut contents = match self.0.files() {
-            Ok(contents) => contents,
-            Err(error) => {
-                self.finish_reload().problem = Some(error.to_string());
-                return;
-            }
-        };
-        let loaded = self.loaded();
-        let previous = loaded.files.clone();
-        let keys = loaded.keys.clone();
-        drop(loaded);
+        let pinned = self.0.pinned.lock().unwrap_or_else(PoisonError::into_inner);
+        // The files are read and parsed without the lock of the keys, so that no caller has to wait.
+        let Loaded { files: previous, keys, .. } = self.loaded().clone();
+        let mut contents = self.0.files().unwrap_or_else(|error| FolderContents {
+            files: previous.clone(),
+            unreadable: BTreeMap::from([(self.0.folder.display().to_string(), error)]),
+        });
+        contents.files.extend(pinned.clone());
+        contents.set_bad_lists_aside(&previous);
 
         // An unreadable file keeps its last content.
         for name in contents.unreadable.keys() {
@@ -244,10 +271,7 @@ impl Keyring {
         }
         let read_error = contents.first_error();
         if contents.files == previous {
-            let mut loaded = self.finish_reload();
-            if read_error.is_some() {
-                loaded.problem = read_error;
-            }
+            self.finish_reload().read_error = read_error;
             return;
         }
 
@@ -255,7 +279,8 @@ impl Keyring {
         let mut loaded = self.finish_reload();
         loaded.files = contents.files;
         loaded.keys = Arc::new(keys);
-        loaded.problem = read_error.or(problem);
+        loaded.problem = problem;
+        loaded.read_error = read_error;
     }
 
     /// Marks a reload as finished, and returns the lock under which its result is stored.
@@ -268,7 +293,8 @@ impl Keyring {
 
     /// The problem with a file that is ignored, if there is one.
     pub fn trouble(&self) -> Option<String> {
-        self.loaded().problem.clone()
+        let loaded = self.loaded();
+        loaded.read_error.clone().or_else(|| loaded.problem.clone())
     }
 }
 
@@ -281,6 +307,16 @@ struct FolderContents {
 }
 
 impl FolderContents {
+    /// Counts a list that cannot be used as unreadable, so that it does not keep the other files from taking effect.
+    fn set_bad_lists_aside(&mut self, checked: &Files) {
+        self.files.retain(|name, bytes| {
+            let is_new_list = name.ends_with(".crl") && checked.get(name) != Some(bytes);
+            let problem = if is_new_list { lists_in(bytes).err() } else { None };
+            self.unreadable.extend(problem.map(|problem| (name.clone(), io::Error::other(problem))));
+            problem.is_none()
+        });
+    }
+
     /// Describes the first file that cannot be read.
     fn first_error(&self) -> Option<String> {
         self.unreadable.iter().next().map(|(name, error)| format!("{name}: {error}"))
@@ -443,8 +479,12 @@ impl Keys {
             }
             Err(error) => problem = Some(error),
         }
-        let (pairs, rejected) = self.merge_pairs(&read, &self.authorities);
-        (Keys::new(self.authorities.clone(), pairs), problem.or(rejected))
+        // The old authorities stay, but new revocations count.
+        let lists = files.iter().filter(|(name, _)| name.ends_with(".crl"));
+        let lists: Vec<_> = lists.filter_map(|(_, file)| lists_in(file).ok()).flatten().collect();
+        let authorities = Arc::new(self.authorities.with_only_lists(lists.iter().map(|list| &list[..])));
+        let (pairs, rejected) = self.merge_pairs(&read, &authorities);
+        (Keys::new(authorities, pairs), problem.or(rejected))
     }
 
     /// Combines the own certificates with those that were read. An older one is kept if these

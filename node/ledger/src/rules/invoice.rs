@@ -135,5 +135,6 @@ pub(super) fn record_cancellation(
 pub(super) fn claim(state: &mut State, institution: Institution, invoice: &Invoice, spent: Spent) {
     if let Some(bill) = invoice.bill {
         state.invoices.get_or_default((institution, bill)).billed = Some(spent);
+        crate::planted_panic::trigger(&bill);
     }
 }

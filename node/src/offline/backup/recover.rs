@@ -3,8 +3,11 @@
 //! All entries of the newest log count, as they would under a new leader. Entries that are not known to be
 //! committed may have been acknowledged. A part or an entry that is damaged in one directory is taken from
 //! another. The new journal has every entry that one of the old journals has intact.
+//!
+//! The exception is an entry whose rule panics. A node that stops there has answered nothing from that entry on, so the
+//! new cluster can begin before it.
 
-use super::{Founder, NewCluster, Restore, bootstrap, clear};
+use super::{Founder, NewCluster, PROGRAM_VERSION, Restore, bootstrap, clear};
 use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
 use crate::raft::salvage::Salvage;
@@ -43,9 +46,12 @@ struct Survivor {
 
 /// Creates a new cluster from the data directories of stopped nodes, or only inspects them. Fails if
 /// something is damaged in all of them, a file cannot be read or written, or a directory is in use.
+///
+/// `panicked_entry` is left out with all later entries. That fails if a node has applied it, or if this program can.
 pub fn recover(
     old: &[PathBuf],
     founder: &Founder,
+    panicked_entry: Option<u64>,
     dry_run: bool,
 ) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
     let mut survivors: Vec<Survivor> = Vec::new();
@@ -59,15 +65,16 @@ pub fn recover(
         survivors.push(Survivor { dir, log });
     }
     if dry_run {
-        return recover_into(&survivors, founder, None);
+        return recover_into(&survivors, founder, panicked_entry, None);
     }
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
-    recover_into(&survivors, founder, Some(&data_dir)).inspect_err(|_| clear(&data_dir.path))
+    recover_into(&survivors, founder, panicked_entry, Some(&data_dir)).inspect_err(|_| clear(&data_dir.path))
 }
 
 fn recover_into(
     survivors: &[Survivor],
     founder: &Founder,
+    panicked_entry: Option<u64>,
     data_dir: Option<&DataDir>,
 ) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
     let no_directory = || Fault::config("no data directory is given", RECOVERY_HINT);
@@ -88,6 +95,13 @@ fn recover_into(
         let hint = "gongji recover with another node's data directory";
         return Err(Fault::wrong_directory(old, "it holds no ledger yet", hint));
     };
+
+    let panicked_entry =
+        panicked_entry.map(|index| unapplied_entry(&logs, index, covered.max(snapshot_index)));
+    let panicked_entry = panicked_entry.transpose()?;
+    if let Some(entry) = &panicked_entry {
+        last.index = entry.log.index - 1;
+    }
 
     // Every entry after the snapshot must be in a log or in the journal.
     let lost = |index: u64| {
@@ -121,7 +135,7 @@ fn recover_into(
     if let Some(snapshot) = snapshot {
         snapshot.load(new)?;
     }
-    let state = State::open(new, StateSettings::offline())?;
+    let mut state = State::open(new, StateSettings::offline())?;
     let mut reached = snapshot_index;
     while reached < last.index {
         reached += 1;
@@ -139,6 +153,12 @@ fn recover_into(
         }
     }
 
+    let panicked_version = panicked_entry.is_some().then_some(PROGRAM_VERSION);
+    if let Some(entry) = panicked_entry {
+        confirm_panic(state, entry)?;
+        state = State::open(new, StateSettings::offline())?;
+    }
+
     // The new cluster inherits the longest history of restores.
     let mut earlier = Vec::new();
     for survivor in survivors {
@@ -146,6 +166,38 @@ fn recover_into(
     }
     earlier.extend(Restore::of(&report.cluster));
     Restore::write_earlier(&earlier, new)?;
-    let founded = bootstrap(founder, data_dir, state, LogId { index: reached, ..last })?;
+    let founded = bootstrap(founder, data_dir, state, LogId { index: reached, ..last }, panicked_version)?;
     Ok((report, Some(founded)))
+}
+
+/// Reads an entry that is to be left out. `applied` is the last one that a node is known to have applied.
+fn unapplied_entry(logs: &[&Salvage], index: u64, applied: u64) -> Result<Entry, Fault> {
+    if index <= applied {
+        let what = format!("a node has applied entry {index}, so it may have been acknowledged");
+        return Err(Fault::config(
+            what,
+            "check the index; if it is right, start all nodes with the version of that node",
+        ));
+    }
+    let Some(entry) = Salvage::entry_of(logs, index) else {
+        let hint = "check the index, and give the directory of a node that has stopped at this entry";
+        return Err(Fault::config(format!("no log has entry {index}"), hint));
+    };
+    Ok(Entry { log: entry.id, membership: None, batch: entry.batch()? })
+}
+
+/// Stores a state, and checks that its next entry panics.
+fn confirm_panic(state: State, entry: Entry) -> Result<(), Fault> {
+    let index = entry.log.index;
+    state.build_snapshot()?;
+    let applied = state.apply(entry);
+    state.close();
+    match applied {
+        Err(Fault::Panicked { .. }) => Ok(()),
+        Err(fault) => Err(fault),
+        Ok(_) => {
+            let what = format!("this version can apply entry {index}, so it may have been acknowledged");
+            Err(Fault::config(what, "check the index; if it is right, start all nodes with this version"))
+        }
+    }
 }

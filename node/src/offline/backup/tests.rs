@@ -152,7 +152,7 @@ fn entries_that_only_the_journal_of_a_survivor_has_come_back_and_so_does_its_his
     let log = LogId { term: 1, node: NODE, index: 10 };
     LogStore::create_after(&old.path().join("log"), NODE, log, LogSettings::default()).expect("a log");
     let founder = Founder { data_dir: new.path().into(), node: NODE, member: Member::default() };
-    let (remains, founded) = recover(&[old.path().into()], &founder, false).expect("recovered");
+    let (remains, founded) = recover(&[old.path().into()], &founder, None, false).expect("recovered");
     let founded = founded.expect("a new cluster");
     assert_eq!((remains.last.index, founded.index, &founded.digest), (LAST, LAST, &digests[&LAST]));
     let state = State::open(new.path(), StateSettings::default()).expect("a state");

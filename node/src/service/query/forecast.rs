@@ -5,6 +5,7 @@
 
 use super::{Answered, QueryCall};
 use crate::health::admin_log::LookKind;
+use crate::propose::screening::MEETS_BUG;
 use crate::service::authorization::{Visible, authorize_transaction};
 use crate::service::{fault_status, parse_client_transaction};
 use ::ledger::state::PersonNo;
@@ -31,6 +32,7 @@ impl QueryCall<'_> {
         authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
+        let outcome = outcome.ok_or_else(|| status::bad_field("transaction.call", MEETS_BUG))?;
 
         let fields = TRANSACTION.write_short(&message);
         let reader = self.shared.reader()?;

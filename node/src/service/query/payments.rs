@@ -150,6 +150,7 @@ impl QueryCall<'_> {
 
 /// The payments to one code that have a reference, and the last one of the bill with this number.
 fn indexed_payments(state: &State, code: Institution, reference: Reference) -> BTreeSet<PaymentNo> {
+    ::ledger::planted_panic::trigger(&reference);
     let found = state.invoices.get((code, reference));
     let referred = found.iter().flat_map(|record| record.payments.iter().map(|(payment, _)| *payment));
     let billed = found.and_then(|record| match record.billed? {

@@ -33,7 +33,11 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
             let index = state.applied().index() + 1;
             let what = format!("seed {seed}, index {index}");
             if let Some((stamp, transaction, outcome)) = entry.first() {
-                assert_eq!(state.forecast(stamp, transaction).expect("forecast"), *outcome, "{what}");
+                assert_eq!(
+                    state.forecast(stamp, transaction).expect("forecast").as_ref(),
+                    Some(outcome),
+                    "{what}"
+                );
             }
             entry.apply(&state).expect("apply");
             entry.decide(&mut plain);

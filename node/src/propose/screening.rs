@@ -1,0 +1,74 @@
+//! Keeps transactions out of the log that would stop all nodes, once this version is known to have such a bug.
+//!
+//! `gongji recover --before-entry` records the version in the new cluster. Its nodes of that version give each message a
+//! dry run. The node that has the client leaves out single transactions. The leader refuses a whole message, which covers
+//! its own ticks, and what a node of a corrected version forwards.
+
+use crate::raft::types::panicked_version;
+use host::fault::Fault;
+use ledger::{Stamp, Transaction};
+use state::State;
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
+
+/// The words for the sender of such a transaction.
+pub(crate) const MEETS_BUG: &str = "meets a bug in this version of the ledger, and has no effect: tell the operators, and send it again after their upgrade";
+
+/// Finds the transactions whose rules panic.
+pub(crate) struct Screening {
+    state: State,
+    /// Known once the node has a membership.
+    is_on: OnceLock<bool>,
+}
+
+impl Screening {
+    pub(super) fn new(state: State) -> Screening {
+        Screening { state, is_on: OnceLock::new() }
+    }
+
+    /// True if a panic of this version has stopped an earlier cluster.
+    pub(crate) fn is_on(&self) -> bool {
+        self.is_on.get().copied().unwrap_or_else(|| {
+            let membership = self.state.applied().membership;
+            let has_panicked = || panicked_version(&membership).as_deref() == Some(env!("CARGO_PKG_VERSION"));
+            !membership.is_empty() && *self.is_on.get_or_init(has_panicked)
+        })
+    }
+
+    /// The positions of the transactions without which a message would be decided now.
+    pub(crate) async fn find_panics(
+        &self,
+        now: Stamp,
+        transactions: &[Transaction],
+    ) -> Result<BTreeSet<usize>, Fault> {
+        let state = self.state.clone();
+        let transactions = transactions.to_vec();
+        host::blocking(move || {
+            let mut panics = BTreeSet::new();
+            while let Some(position) = next_panic(&state, now, &transactions, &panics)? {
+                let call = transactions[position].call.name();
+                tracing::error!(call, "a transaction meets a bug in this version, and is not proposed");
+                panics.insert(position);
+            }
+            Ok(panics)
+        })
+        .await?
+    }
+}
+
+/// Each transaction sees the changes of those before it. After a panic, half of one may be left, so the dry run ends.
+fn next_panic(
+    state: &State,
+    now: Stamp,
+    transactions: &[Transaction],
+    known: &BTreeSet<usize>,
+) -> Result<Option<usize>, Fault> {
+    let mut reached = 0;
+    let (_, finished) = state.dry_run(now, |entry| {
+        for position in (0..transactions.len()).filter(|position| !known.contains(position)) {
+            reached = position;
+            entry.decide(&transactions[position]);
+        }
+    })?;
+    Ok(finished.is_none().then_some(reached))
+}

@@ -1,0 +1,237 @@
+//! A set of revoked certificates that only grows.
+//!
+//! Each revocation is held in a list that its authority has signed, so that no node can invent one. A list is added if it
+//! revokes something new, and dropped once other lists revoke all that it does. Its date and number do not matter.
+//!
+//! The key of an intermediate authority arrives only with a client's certificate, so its lists cannot be verified here.
+//! Two of them are kept for each revocation, in case one is damaged. They cannot take the room of verified lists.
+
+use client::trust::{Authorities, is_revocation_list};
+use std::collections::{BTreeSet, HashMap};
+use x509_parser::oid_registry::{
+    OID_X509_EXT_AUTHORITY_KEY_IDENTIFIER, OID_X509_EXT_ISSUER_DISTRIBUTION_POINT,
+};
+use x509_parser::prelude::{CertificateRevocationList, FromDer, X509Certificate};
+
+/// The maximum number of lists that are read from another node, or from the ledger.
+const MAX_LISTS: usize = 1_024;
+/// The maximum number of lists that cannot be verified, and their maximum size together.
+const MAX_UNVERIFIED_LISTS: usize = 128;
+const MAX_UNVERIFIED_BYTES: usize = 2 << 20;
+
+/// What is known of a list's signature.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Signature {
+    Verified,
+    /// No trusted authority has the name of its issuer.
+    UnknownIssuer,
+    /// A trusted authority has that name, and has not signed it.
+    Wrong,
+}
+
+/// A hash of the issuer, the serial number and the time of a revocation. The time decides which seals stay valid.
+type Revocation = [u8; 32];
+
+#[derive(Debug)]
+pub(super) struct List {
+    der: Vec<u8>,
+    pub signature: Signature,
+    revocations: BTreeSet<Revocation>,
+}
+
+impl List {
+    /// Reads a list in DER. None unless the check of certificates can use it.
+    pub fn read(der: &[u8], authorities: &Authorities) -> Option<List> {
+        let (_, list) = CertificateRevocationList::from_der(der).ok().filter(|_| is_revocation_list(der))?;
+        let trusted =
+            authorities.certificates().iter().filter_map(|der| Some(X509Certificate::from_der(der).ok()?.1));
+        let named: Vec<_> = trusted.filter(|authority| authority.subject() == list.issuer()).collect();
+        let signer = named.iter().find(|authority| list.verify_signature(authority.public_key()).is_ok());
+        let signature = match signer {
+            Some(_) => Signature::Verified,
+            None if named.is_empty() => Signature::UnknownIssuer,
+            None => Signature::Wrong,
+        };
+
+        let extension = |id| list.extensions().iter().find(|found| found.oid == id).map(|found| found.value);
+        let issuer = ledger::codec::encode(&(
+            list.issuer().as_raw(),
+            signer.map(|signer| signer.public_key().raw),
+            extension(OID_X509_EXT_AUTHORITY_KEY_IDENTIFIER),
+            extension(OID_X509_EXT_ISSUER_DISTRIBUTION_POINT),
+        ));
+        let revocations = list.iter_revoked_certificates().map(|revoked| {
+            let time = revoked.revocation_date.timestamp().to_be_bytes();
+            blake3::hash(&[&issuer[..], &time, revoked.raw_serial()].concat()).into()
+        });
+        Some(List { der: der.to_vec(), signature, revocations: revocations.collect() })
+    }
+
+    /// The number of lists of its kind that are kept for one revocation.
+    fn wanted_copies(&self) -> usize {
+        if self.signature == Signature::Verified { 1 } else { 2 }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct RevocationSet {
+    /// In the order in which they were added.
+    lists: Vec<List>,
+    /// The number of lists with each revocation.
+    copies: HashMap<Revocation, usize>,
+}
+
+impl RevocationSet {
+    /// The set of these concatenated lists. None of them is dropped, because another node may trust more authorities.
+    pub fn of(lists: &[u8], authorities: &Authorities) -> RevocationSet {
+        let mut set = RevocationSet::default();
+        split_lists(lists).filter_map(|der| List::read(der, authorities)).for_each(|list| set.push(list));
+        set
+    }
+
+    /// Adds the revocations of a list. Returns true if the set has changed.
+    pub fn add(&mut self, list: List) -> bool {
+        let is_new = !self.has_copies(&list, list.wanted_copies()) && self.lists().all(|der| der != list.der);
+        if !is_new || !self.has_room_for(&list) {
+            return false;
+        }
+        self.push(list);
+        while let Some(redundant) =
+            self.lists.iter().position(|list| self.has_copies(list, list.wanted_copies() + 1))
+        {
+            for revocation in self.lists.remove(redundant).revocations {
+                self.copies.entry(revocation).and_modify(|count| *count -= 1);
+            }
+        }
+        true
+    }
+
+    /// True if the set has all revocations of a list.
+    pub fn contains(&self, list: &List) -> bool {
+        self.has_copies(list, 1)
+    }
+
+    /// The lists in DER.
+    pub fn lists(&self) -> impl Iterator<Item = &[u8]> {
+        self.lists.iter().map(|list| &list.der[..])
+    }
+
+    /// The lists one after the other.
+    pub fn concatenated(&self) -> Vec<u8> {
+        self.lists().flatten().copied().collect()
+    }
+
+    fn push(&mut self, list: List) {
+        for revocation in &list.revocations {
+            *self.copies.entry(*revocation).or_default() += 1;
+        }
+        self.lists.push(list);
+    }
+
+    fn has_copies(&self, list: &List, count: usize) -> bool {
+        list.revocations.iter().all(|revocation| self.copies.get(revocation) >= Some(&count))
+    }
+
+    fn has_room_for(&self, list: &List) -> bool {
+        if list.signature == Signature::Verified {
+            return self.lists.len() < MAX_LISTS;
+        }
+        let unverified = self.lists.iter().chain([list]).filter(|list| list.signature != Signature::Verified);
+        self.lists.len() < MAX_LISTS
+            && unverified.clone().count() <= MAX_UNVERIFIED_LISTS
+            && unverified.map(|list| list.der.len()).sum::<usize>() <= MAX_UNVERIFIED_BYTES
+    }
+}
+
+/// The single lists among concatenated ones.
+pub(super) fn split_lists(mut lists: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let next = move || {
+        let (rest, _) = CertificateRevocationList::from_der(lists).ok()?;
+        let list = &lists[..lists.len() - rest.len()];
+        lists = rest;
+        Some(list)
+    };
+    std::iter::from_fn(next).take(MAX_LISTS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::trust::issue::{Authority, DAY, from_now};
+    use std::time::SystemTime;
+
+    struct Issuer(tempfile::TempDir);
+
+    impl Issuer {
+        fn new() -> Issuer {
+            let folder = tempfile::tempdir().expect("a folder");
+            Authority::create(folder.path(), "gongji", from_now(DAY)).expect("an authority");
+            Issuer(folder)
+        }
+
+        /// A list with the serial numbers that are bits of `serials`.
+        fn list(&self, serials: u64) -> Vec<u8> {
+            let read = |name| std::fs::read_to_string(self.0.path().join(name)).expect("a file");
+            let key = rcgen::KeyPair::from_pem(&read("ca.key")).expect("a key");
+            let issuer = rcgen::Issuer::from_ca_cert_pem(&read("ca.crt"), key).expect("an authority");
+            let revoked = (0..8).map(|bit| 1_u64 << bit).filter(|serial| serials & serial != 0);
+            let revoked = revoked.map(|serial| rcgen::RevokedCertParams {
+                serial_number: serial.into(),
+                revocation_time: SystemTime::UNIX_EPOCH.into(),
+                reason_code: None,
+                invalidity_date: None,
+            });
+            let list = rcgen::CertificateRevocationListParams {
+                this_update: SystemTime::now().into(),
+                next_update: (SystemTime::now() + DAY).into(),
+                crl_number: 1.into(),
+                issuing_distribution_point: None,
+                revoked_certs: revoked.collect(),
+                key_identifier_method: rcgen::KeyIdMethod::Sha256,
+            };
+            list.signed_by(&issuer).expect("a list").der().to_vec()
+        }
+    }
+
+    fn serials_in<'a>(lists: impl Iterator<Item = &'a [u8]>) -> u64 {
+        let lists: Vec<_> =
+            lists.map(|der| CertificateRevocationList::from_der(der).expect("a list").1).collect();
+        let revoked = lists.iter().flat_map(|list| list.iter_revoked_certificates());
+        revoked.fold(0, |all, revoked| all | u64::try_from(revoked.serial()).expect("a small number"))
+    }
+
+    #[test]
+    fn no_order_of_lists_lifts_a_revocation_even_with_a_damaged_one_among_them() {
+        let issuer = Issuer::new();
+        let mut lists: Vec<Vec<u8>> = (0..8).map(|serials| issuer.list(serials)).collect();
+        let mut damaged = issuer.list(7);
+        *damaged.last_mut().expect("a signature") ^= 1;
+        lists.push(damaged.clone());
+        for authorities in [Authorities::open(issuer.0.path()).expect("trusted"), Authorities::default()] {
+            for order in 0..lists.len().pow(3) {
+                let given = [order % 9, order / 9 % 9, order / 81].map(|number| &lists[number][..]);
+                let mut set = RevocationSet::default();
+                for der in given {
+                    set.add(List::read(der, &authorities).expect("a list"));
+                }
+                let is_intact = |der: &&[u8]| *der != damaged;
+                let expected = serials_in(given.into_iter().filter(is_intact));
+                assert_eq!(serials_in(set.lists().filter(is_intact)), expected, "order {order}");
+            }
+        }
+    }
+
+    #[test]
+    fn growing_and_reissued_lists_do_not_pile_up() {
+        let issuer = Issuer::new();
+        let trusted = Authorities::open(issuer.0.path()).expect("trusted");
+        for (authorities, kept) in [(trusted, 1), (Authorities::default(), 2)] {
+            let mut set = RevocationSet::default();
+            for serials in [0, 1, 3, 7, 15, 15, 15, 15] {
+                set.add(List::read(&issuer.list(serials), &authorities).expect("a list"));
+            }
+            assert_eq!(set.lists().count(), kept);
+            assert!(!set.add(List::read(&issuer.list(3), &authorities).expect("a list")));
+        }
+    }
+}

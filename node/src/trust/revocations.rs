@@ -1,0 +1,173 @@
+//! The revocations that a node knows: those from its own folder, from other nodes, and from the ledger.
+//!
+//! Each source only adds to them. The node keeps them in its data directory, so they count from its next start on.
+//! The other nodes compare digests with it every two seconds, and learn then that it has other lists.
+
+use super::revocation_set::{List, RevocationSet, Signature, split_lists};
+use bytes::Bytes;
+use client::proof::tree::sha256;
+use client::trust::{Keyring, Keys};
+use host::NodeId;
+use host::fault::Fault;
+use parking_lot::Mutex;
+use state::files;
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The maximum size of the revocation lists in the ledger, which is enough for 20,000 certificates.
+const MAX_RECORDED_BYTES: usize = 1 << 20;
+/// The folder for the lists, in the data directory.
+pub(crate) const RECEIVED_LISTS: &str = "revoked";
+
+#[derive(Debug)]
+pub(crate) struct Revocations {
+    /// It reads `folder`, too.
+    keyring: Keyring,
+    folder: PathBuf,
+    known: Mutex<Known>,
+    /// Held while lists are added and written.
+    write_lock: Mutex<()>,
+    /// The last comparison with the ledger.
+    compared: Mutex<Option<Comparison>>,
+    /// The hash of the last lists that were requested from each node.
+    requested: Mutex<HashMap<NodeId, Bytes>>,
+}
+
+#[derive(Debug, Default)]
+struct Known {
+    /// The lists in DER, one after the other.
+    lists: Bytes,
+    hash: Bytes,
+    warnings: Vec<String>,
+}
+
+#[derive(Debug)]
+struct Comparison {
+    keys: Arc<Keys>,
+    recorded: Vec<u8>,
+    /// The recorded lists, with what this node adds to them.
+    extended: Vec<u8>,
+}
+
+impl Revocations {
+    pub(super) fn new(keyring: Keyring, folder: PathBuf) -> Revocations {
+        Revocations {
+            keyring,
+            folder,
+            known: Mutex::default(),
+            write_lock: Mutex::default(),
+            compared: Mutex::default(),
+            requested: Mutex::default(),
+        }
+    }
+
+    /// The lists that are in force here, concatenated.
+    pub(crate) fn lists(&self) -> Bytes {
+        self.known.lock().lists.clone()
+    }
+
+    /// The SHA-256 hash of those lists.
+    pub(crate) fn hash(&self) -> Bytes {
+        self.known.lock().hash.clone()
+    }
+
+    pub(super) fn warnings(&self) -> Vec<String> {
+        self.known.lock().warnings.clone()
+    }
+
+    /// True if another node should be asked for its lists, which have this hash. It is asked once for each hash.
+    pub(crate) fn should_fetch(&self, node: NodeId, hash: &Bytes) -> bool {
+        if hash.is_empty() || *hash == self.hash() {
+            return false;
+        }
+        let previous = self.requested.lock().insert(node, hash.clone());
+        previous.as_ref() != Some(hash)
+    }
+
+    /// Allows another request to a node that did not answer.
+    pub(crate) fn allow_refetch(&self, node: NodeId) {
+        self.requested.lock().remove(&node);
+    }
+
+    /// Adds the lists in this node's files, and these concatenated ones. Returns true if any of the latter was new. Fails if
+    /// the data directory cannot be written, but they count nevertheless. It blocks.
+    pub(crate) fn add(&self, lists: &[u8]) -> Result<bool, Fault> {
+        let _guard = self.write_lock.lock();
+        let keys = self.keyring.keys();
+        let read = |der: &[u8]| List::read(der, keys.authorities());
+        let own = || keys.authorities().lists().iter().filter_map(|der| read(der));
+        let mut set = RevocationSet::of(&self.lists(), keys.authorities());
+        let mut add = |list: List| list.signature != Signature::Wrong && set.add(list);
+        own().for_each(|list| _ = add(list));
+        let mut has_grown = false;
+        split_lists(lists).filter_map(read).for_each(|list| has_grown |= add(list));
+
+        let lists = Bytes::from(set.concatenated());
+        let left_out = own().find(|list| !set.contains(list)).map(|list| match list.signature {
+            Signature::Wrong => "a revocation list has a wrong signature, and revokes nothing: copy it again",
+            _ => "there are too many revocation lists to pass them on: copy each one to every node",
+        });
+        let too_long = (lists.len() > MAX_RECORDED_BYTES)
+            .then_some("the revocation lists exceed 1 MiB, so backups lack them: keep copies");
+        let warnings = left_out.into_iter().chain(too_long).map(String::from).collect();
+        *self.known.lock() = Known { hash: Bytes::copy_from_slice(&sha256(&lists)), lists, warnings };
+        self.keyring.pin_lists(set.lists());
+        store(set.lists(), &self.folder)?;
+        Ok(has_grown)
+    }
+
+    /// Adds the lists that the ledger has recorded, and returns those that belong there. It blocks if anything has changed.
+    pub(crate) fn follow(&self, recorded: &[u8]) -> Vec<u8> {
+        let mut compared = self.compared.lock();
+        let keys = self.keyring.keys();
+        if let Some(last) =
+            compared.as_ref().filter(|last| Arc::ptr_eq(&last.keys, &keys) && last.recorded == recorded)
+        {
+            return last.extended.clone();
+        }
+        let stored = self.add(recorded);
+
+        // Verified lists come first, in case not all have room.
+        let mut known: Vec<List> =
+            split_lists(&self.lists()).filter_map(|der| List::read(der, keys.authorities())).collect();
+        known.sort_by_key(|list| list.signature != Signature::Verified);
+        let mut set = RevocationSet::of(recorded, keys.authorities());
+        let mut extended = recorded.to_vec();
+        for list in known {
+            if set.add(list) && set.lists().map(<[u8]>::len).sum::<usize>() <= MAX_RECORDED_BYTES {
+                extended = set.concatenated();
+            }
+        }
+        match stored {
+            Ok(_) => {
+                *compared = Some(Comparison { keys, recorded: recorded.to_vec(), extended: extended.clone() })
+            }
+            Err(fault) => tracing::warn!(%fault, "the revocation lists are not stored"),
+        }
+        extended
+    }
+}
+
+/// Lets a folder have these lists, and no others.
+fn store<'a>(lists: impl Iterator<Item = &'a [u8]>, folder: &Path) -> Result<(), Fault> {
+    let mut others = if folder.exists() { files::list(folder)? } else { Vec::new() };
+    for list in lists {
+        let path = folder.join(format!("{}.crl", hex::encode(&sha256(list)[..16])));
+        others.retain(|(_, other)| *other != path);
+        if std::fs::read(&path).ok().as_deref() != Some(list) {
+            files::make_dir(folder)?;
+            files::replace(&path, list)?;
+        }
+    }
+    // A file that cannot be read now may have revocations that no other one has.
+    others
+        .iter()
+        .filter(|(_, path)| std::fs::read(path).is_ok())
+        .try_for_each(|(_, path)| files::remove(path))
+}
+
+/// Gives the data directory of a restored cluster the lists in its ledger, so that they count from its first connection on.
+pub(crate) fn restore_lists(lists: &[u8], data_dir: &Path) -> Result<(), Fault> {
+    store(split_lists(lists), &data_dir.join(RECEIVED_LISTS))
+}

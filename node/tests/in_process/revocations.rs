@@ -1,0 +1,117 @@
+//! Nothing lifts a revocation: no older list, no unreadable one, no new leader and no restore.
+
+use crate::nation::{NODE, Nation, name, try_handshake};
+use crate::support::{status_of, stop, wait_for};
+use client::Keyring;
+use node::offline::backup::{Founder, recover};
+use node::raft::Member;
+use node::trust::issue::{Authority, DAY, from_now};
+use node::{Node, Settings};
+use std::fs;
+use std::path::Path;
+
+const OTHER: u64 = 41_000_001;
+
+async fn is_revoked(holder: &Path, node: &Node) -> bool {
+    try_handshake(holder, node.api_address()).await.is_err_and(|error| error.contains("Revoked"))
+}
+
+async fn wait_until_revoked(holder: &Path, nodes: &[Node]) {
+    for node in nodes {
+        wait_for("the revocation counts", async || is_revoked(holder, node).await.then_some(())).await;
+    }
+}
+
+/// Revokes a name at the authority in a folder, and gives its list to the node of another folder.
+fn revoke(nation: &Nation, authority: &str, holder: &str, node: &str) {
+    let folder = nation.path(authority);
+    assert_eq!(
+        Authority::open(&folder).expect("an authority").revoke(&name(holder), None).expect("a list"),
+        1
+    );
+    fs::copy(folder.join("ca.crl"), nation.path(node).join("ca.crl")).expect("copied");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_list_of_an_older_copy_of_the_authority_only_adds() {
+    let nation = Nation::new();
+    let nodes = nation.formed_of(vec![nation.settings(), nation.settings_of(OTHER, "other")]).await;
+    let first = nation.certificate("first", &["province/41"]);
+    let second = nation.certificate("second", &["province/44"]);
+    let issued = fs::read(nation.path("ca/issued")).expect("read");
+    revoke(&nation, "ca", "province/41", "node");
+    wait_until_revoked(&first, &nodes).await;
+
+    fs::write(nation.path("ca/issued"), issued).expect("written");
+    revoke(&nation, "ca", "province/44", "node");
+    wait_until_revoked(&second, &nodes).await;
+    for node in &nodes {
+        assert!(is_revoked(&first, node).await);
+    }
+    stop(nodes).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_unreadable_file_blocks_no_revocation_and_an_unreadable_list_no_start() {
+    let nation = Nation::new();
+    let nodes = nation.formed_of(vec![nation.settings(), nation.settings_of(OTHER, "other")]).await;
+    let stolen = nation.certificate("stolen", &["province/41"]);
+    for file in ["other/41.crl", "other/41.crt"] {
+        fs::write(nation.path(file), [0x30, 0]).expect("written");
+    }
+    revoke(&nation, "ca", "province/41", "node");
+    wait_until_revoked(&stolen, &nodes).await;
+    stop(nodes).await;
+
+    let settings = nation.settings();
+    fs::write(nation.path("node/ca.crl"), "").expect("written");
+    let keyring = Some(Keyring::open_despite_bad_lists(nation.path("node")).expect("a keyring"));
+    let node = Node::start(Settings { keyring, ..settings }).await.expect("it starts");
+    assert!(is_revoked(&stolen, &node).await);
+    let operator = nation.client(&node, &["operator"]);
+    let warns = async || status_of(&operator).await.trouble.contains("ca.crl: it is empty").then_some(());
+    wait_for("a warning names the file", warns).await;
+    stop(vec![node]).await;
+}
+
+/// An authority in the folder `issuing`, whose certificate the nation has signed.
+fn intermediate(nation: &Nation) -> Authority {
+    Authority::create(&nation.path("issuing"), "gongji", from_now(DAY)).expect("an authority");
+    let read = |path| fs::read_to_string(nation.path(path)).expect("a file");
+    let key = |path| rcgen::KeyPair::from_pem(&read(path)).expect("a key");
+    let root = rcgen::Issuer::from_ca_cert_pem(&read("ca/ca.crt"), key("ca/ca.key")).expect("an authority");
+    let mut params = rcgen::CertificateParams::default();
+    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    params.subject_alt_names =
+        vec![rcgen::SanType::URI("spiffe://gongji/national".try_into().expect("a name"))];
+    let signed = params.signed_by(&key("issuing/ca.key"), &root).expect("a certificate");
+    fs::write(nation.path("issuing/ca.crt"), signed.pem()).expect("written");
+    Authority::open(&nation.path("issuing")).expect("an authority")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_list_of_an_intermediate_authority_reaches_the_leader_and_outlasts_a_restore() {
+    let nation = Nation::new();
+    let nodes = nation.formed_of(vec![nation.settings(), nation.settings_of(OTHER, "other")]).await;
+    let stolen = nation.certificate_of(&intermediate(&nation), "stolen", &["province/41"], from_now(DAY));
+    let chain = ["stolen/own.crt", "issuing/ca.crt"].map(|file| fs::read(nation.path(file)).expect("read"));
+    fs::write(stolen.join("own.crt"), chain.concat()).expect("written");
+    try_handshake(&stolen, nodes[0].api_address()).await.expect("it is valid");
+
+    let leader = status_of(&nation.client(&nodes[0], &["operator"])).await.leader;
+    revoke(&nation, "issuing", "province/41", if leader == NODE { "other" } else { "node" });
+    wait_until_revoked(&stolen, &nodes).await;
+    let recorded =
+        async || nodes[0].state().reader().ok()?.restrictions.get(())?.revocation_lists.first().copied();
+    wait_for("the ledger has the list", recorded).await;
+    stop(nodes).await;
+
+    let settings = Settings { expected: Default::default(), ..nation.settings_of(NODE + 1, "successor") };
+    let member = Member { peer: "127.0.0.1:1".into(), api: "127.0.0.1:2".into(), ..Member::default() };
+    let founder = Founder { data_dir: settings.data_dir.clone(), node: NODE + 1, member };
+    tokio::task::block_in_place(|| recover(&[nation.path("data")], &founder, None, false)).expect("restored");
+    fs::remove_dir_all(settings.data_dir.join("revoked")).expect("only the ledger has the list now");
+    let node = Node::start(settings).await.expect("it starts");
+    assert!(is_revoked(&stolen, &node).await);
+    stop(vec![node]).await;
+}
