@@ -75,8 +75,11 @@ pub fn replay_command(seed: u64) -> String {
     let runs_ignored =
         std::env::args().any(|argument| argument == "--ignored" || argument == "--include-ignored");
     let ignored = if runs_ignored { " --include-ignored" } else { "" };
+    // Cargo names the file of a test program PROGRAM-HASH.
+    let file = std::env::args().next().unwrap_or_default();
+    let program = file.rsplit('/').next().and_then(|name| name.split('-').next()).unwrap_or_default();
     format!(
-        "replay: GONGJI_TEST_SEED={seed} {settings}cargo test{PROFILE_FLAG} --workspace --test system {name} -- --nocapture{ignored}"
+        "replay: GONGJI_TEST_SEED={seed} {settings}cargo test{PROFILE_FLAG} --workspace --test {program} {name} -- --nocapture{ignored}"
     )
 }
 

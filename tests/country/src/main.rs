@@ -9,12 +9,14 @@
 //! * [`expected`] derives what each step must bring about: who is insured where, who pays, and why anything is refused.
 //! * [`judge`] compares the parties' books with that, and with one another. It never asks for the ledger's audit.
 //! * [`story`] keeps what has happened, for the report of a failure and for the coverage.
+//! * [`damage`] is a test of its own, in which each file of a node, a bridge and a desk is lost.
 //! * [`benchmark`] measures how long a settlement takes in the same deployment.
 
 mod applications;
 mod benchmark;
 mod calendar;
 mod country;
+mod damage;
 mod deployment;
 mod expected;
 mod integration;

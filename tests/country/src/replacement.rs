@@ -62,7 +62,7 @@ async fn demand_aid(country: &mut Country, province: &str) {
 }
 
 /// Settles a bill of somebody who has a quota, or else lets a donor grant one. The till checks the aid to the fen.
-async fn serve_patient(country: &mut Country) {
+pub async fn serve_patient(country: &mut Country) {
     country.story.begin_step();
     if let Some((patient, _)) =
         country.pick_living(|country, person| total(&country.due_legs(person, 100)) > 0)

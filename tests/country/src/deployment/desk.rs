@@ -124,9 +124,20 @@ impl Desk {
 
     /// Kills it if it runs, and starts it by the country's clock.
     pub async fn restart(&self) {
+        self.try_restart().await.unwrap_or_else(|exit| panic!("desk {} has ended: {exit}", self.office));
+    }
+
+    /// The same for a desk that may refuse to start.
+    pub async fn try_restart(&self) -> Result<(), testbed::server::Exit> {
         self.kill();
-        let service = self.invocation.start(&self.clock, &self.log).await;
+        let service = self.invocation.try_start(&self.clock, &self.log).await?;
         self.running.replace(Some(service));
+        Ok(())
+    }
+
+    /// The log since its last start.
+    pub fn log(&self) -> String {
+        self.running.borrow().as_ref().expect("it runs").server.stderr()
     }
 
     pub async fn get(&self, clerk: Clerk, path: &str) -> Answer {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 use testbed::cluster::READY_TIMEOUT;
-use testbed::server::Server;
+use testbed::server::{Exit, Server};
 use tests::program;
 
 /// The built `clock.c`. Unlike libfaketime, it needs nothing but the C compiler, and leaves nothing behind after a kill.
@@ -63,11 +63,16 @@ impl Invocation {
 
     /// Starts a service, and waits until it is ready.
     pub async fn start(&self, clock: &Clock, log: &Path) -> Service {
-        let server = Server::start(self.command(clock), log, None).expect("the program is built");
-        let mut service = Service { server, ready_line: String::new() };
-        let ready = service.server.ready(READY_TIMEOUT).await;
-        service.ready_line = ready.unwrap_or_else(|exit| panic!("{:?} has ended: {exit}", self.arguments));
-        service
+        self.try_start(clock, log)
+            .await
+            .unwrap_or_else(|exit| panic!("{:?} has ended: {exit}", self.arguments))
+    }
+
+    /// The same for a service that may refuse to start.
+    pub async fn try_start(&self, clock: &Clock, log: &Path) -> Result<Service, Exit> {
+        let mut server = Server::start(self.command(clock), log, None).expect("the program is built");
+        let ready_line = server.ready(READY_TIMEOUT).await?;
+        Ok(Service { server, ready_line })
     }
 }
 
