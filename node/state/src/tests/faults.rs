@@ -92,7 +92,7 @@ fn a_panic_in_an_entry_ends_the_state_and_nobody_sees_half_of_it() {
     let next = LogId { index: last.index + 1, ..last };
     let fault = state.apply(Entry { log: next, membership: None, batch }).expect_err("too many");
     let text = fault.to_string();
-    assert!(text.contains("apply entry") && text.contains("it panicked"), "{text}");
+    assert!(matches!(fault, Fault::Panicked { index, .. } if index == next.index), "{text}");
     assert_eq!(state.applied(), log.at(30));
     assert_poisoned(&log, &state, root.path(), &fault, "panicked");
 }

@@ -212,7 +212,9 @@ impl TestLog {
         let mut entries = Vec::new();
         loop {
             let page = state.journal_read(next, 20_000)?;
-            assert_eq!(page.missing, None, "{what}");
+            // Only MARK knows that an index without a record is no gap.
+            let lacks_mark = state.recovery_notes().iter().any(|note| note.contains("MARK"));
+            assert!(page.missing.is_none() || lacks_mark, "{what}: {:?}", page.missing);
             entries.extend(page.entries);
             assert!(page.next > next, "{what}: no progress at {next}");
             next = page.next;

@@ -38,6 +38,7 @@ pub(crate) fn open_all(
         mark => mark?,
     };
 
+    let known_gaps = mark.gaps.clone();
     let mut segments = Vec::new();
     let mut covered = mark.covered;
     let mut previous: Option<SegmentEnd> = None;
@@ -104,6 +105,12 @@ pub(crate) fn open_all(
         // The seek points are complete only if the scan began at the first record.
         let seek_points = if durable <= FIRST_RECORD_OFFSET { Some(scanned.seek_points) } else { None };
         segments.push(Segment::new(path, first, scanned.length, seek_points));
+    }
+    if mark.gaps != known_gaps {
+        repairs.push(format!(
+            "journal: {} is missing or older than the state: written again from the segments",
+            dir.join(MARK_FILE).display()
+        ));
     }
     files::sync_dir(dir)?;
     Ok(OpenedJournal { mark, segments, covered })
