@@ -76,28 +76,30 @@ impl Chain {
         run.anchor.flatten().map_or(Ok(()), |anchor| self.confirm(anchor))
     }
 
-    /// The indexes without an entry, from the last to the first.
-    fn missing(&self) -> impl Iterator<Item = u64> {
+    /// The series of indexes without an entry, from the last to the first. That before the log of a restored cluster is far too
+    /// long to be walked through.
+    fn holes(&self) -> impl Iterator<Item = RangeInclusive<u64>> {
         let first = self.purged.map_or(0, |id| id.index + 1);
         let end = self.ids.keys().next_back().map_or(0, |last| last + 1);
-        (first..end).rev().filter(|index| !self.entries.contains_key(index))
+        let known = self.entries.range(first..).rev().map(|(index, _)| *index);
+        let starts = known.clone().map(|index| index + 1).chain([first]);
+        let ends = [end].into_iter().chain(known);
+        starts.zip(ends).filter(|(start, end)| start < end).map(|(start, end)| start..=end - 1)
     }
 
     /// The number of entries that are missing.
     pub fn missing_count(&self) -> usize {
-        self.missing().count()
+        self.holes().map(|hole| (hole.end() - hole.start() + 1) as usize).sum()
     }
 
     /// The last series of missing entries.
     pub fn last_hole(&self) -> Option<RangeInclusive<u64>> {
-        let last = self.missing().next()?;
-        let consecutive = self.missing().zip((0..=last).rev()).take_while(|(index, next)| index == next);
-        Some(consecutive.last().map_or(last, |(first, _)| first)..=last)
+        self.holes().next()
     }
 
     /// The log after the last hole, which the state must have passed.
     pub fn into_log(mut self) -> NewLog {
-        let after_hole = self.missing().next().and_then(|index| self.ids.range(index..).next());
+        let after_hole = self.last_hole().and_then(|hole| self.ids.range(*hole.end()..).next());
         let purged = after_hole.map(|(_, id)| *id).or(self.purged);
         let entries = self.entries.split_off(&purged.map_or(0, |id| id.index + 1));
         NewLog { purged, entries: entries.into_values().collect(), committed: self.committed }
