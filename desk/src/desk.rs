@@ -60,8 +60,9 @@ impl Desk {
         person_key: Option<PersonKey>,
         console_files: Option<PathBuf>,
     ) -> Result<Desk, CliError> {
-        let credentials = Credentials::read(settings)?;
+        let mut credentials = Credentials::read(settings)?;
         let store = Store::open(&settings.data_dir, settings.office)?;
+        store.merge_revocations(&mut credentials.revoked)?;
         Ok(Desk {
             settings: settings.clone(),
             workflow: Arc::new(Workflow::new(client.clone(), store, settings.approve_gifts_above)),
@@ -89,6 +90,9 @@ impl Desk {
         let mut warnings = Vec::new();
         if settings.staff.is_empty() {
             warnings.push(tr!("nobody can work at this desk, because it has no section [staff.LOGIN]"));
+        }
+        if credentials.personal.as_ref().is_some_and(|personal| personal.has_only_foreign_lists) {
+            warnings.push(tr!("certificates.crl_file has no list of the authorities in ca_file, so the certificates that they have issued themselves are refused"));
         }
         let Some(keyring) = keyring else { return Ok(warnings) };
 
@@ -124,6 +128,12 @@ impl Desk {
         match new {
             Ok((mut credentials, pending)) => {
                 credentials.staff.retain(|_, clerk| self.settings.office.contains(clerk.office));
+                credentials.revoked.extend(self.credentials().revoked.iter().cloned());
+                if let Err(error) =
+                    i18n::in_english(|| self.workflow.store.merge_revocations(&mut credentials.revoked))
+                {
+                    tracing::error!(why = %error.summary(), "the new revocations count, but are not stored");
+                }
                 let staff = credentials.staff.len();
                 *self.credentials.write() = Arc::new(credentials);
                 match pending {

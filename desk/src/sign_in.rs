@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, StatusCode};
 use i18n::tr;
 use runtime::CliError;
 use rustls::pki_types::CertificateDer;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tls::{ClientAuthority, Identity, ServerCertificate};
 
 /// The settings that a reload replaces, with the contents of their files.
@@ -23,6 +23,8 @@ pub struct Credentials {
     proxy: Option<Proxy>,
     /// The members of staff by their logins.
     pub staff: BTreeMap<String, Clerk>,
+    /// All that any list has ever revoked.
+    pub revoked: BTreeSet<Vec<u8>>,
 }
 
 #[derive(Clone)]
@@ -56,7 +58,8 @@ impl Credentials {
         let identity = Identity { cert_file: &settings.tls_cert_file, key_file: &settings.tls_key_file };
         let authorities: Vec<_> = personal.iter().chain(proxy.iter().map(|proxy| &proxy.authority)).collect();
         let certificate = ServerCertificate::read(identity, &authorities).map_err(invalid)?;
-        Ok(Credentials { certificate, personal, proxy, staff: settings.staff.clone() })
+        let revoked = authorities.iter().flat_map(|authority| authority.revoked.iter().cloned()).collect();
+        Ok(Credentials { certificate, personal, proxy, revoked, staff: settings.staff.clone() })
     }
 
     /// The person who has sent a request, on a connection whose client has shown this chain of certificates.
@@ -68,6 +71,9 @@ impl Credentials {
         let certificate = chain.first().ok_or(SignInFailure::NoCertificate)?;
         let refused = |cause: &str| SignInFailure::Certificate(cause.to_owned());
         let common_name = common_name(certificate).ok_or_else(|| refused("it has no common name"))?;
+        if tls::revocation_key(certificate).is_some_and(|key| self.revoked.contains(&key)) {
+            return Err(refused("invalid peer certificate: Revoked"));
+        }
 
         if let Some(proxy) = self.proxy.as_ref().filter(|proxy| proxy.settings.common_name == common_name) {
             proxy.authority.check(chain).map_err(|error| refused(&error.to_string()))?;

@@ -14,7 +14,7 @@ use file::{FILE_NAME, FileResult, ItemFile};
 use i18n::tr;
 use parking_lot::Mutex;
 use runtime::{CliError, Exit};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -63,6 +63,21 @@ impl Store {
         })?;
         *store.file.lock() = Some(file);
         Ok(Arc::new(store))
+    }
+
+    /// Stores revoked certificates, and adds those that were stored before. It blocks.
+    pub fn merge_revocations(&self, revoked: &mut BTreeSet<Vec<u8>>) -> std::result::Result<(), CliError> {
+        let mut slot = self.file.lock();
+        let merged = slot
+            .take()
+            .map_or_else(|| self.open_file(), Ok)
+            .and_then(|file| file.merge_revocations(revoked).map(|()| file));
+        let failed = |error| {
+            CliError::new(Exit::InputOutput, tr!("cannot use {}", self.folder.join(FILE_NAME).display()))
+                .because(error)
+        };
+        *slot = Some(merged.map_err(failed)?);
+        Ok(())
     }
 
     /// Opens the file, and reads the open items. A commit that has failed may be in it nevertheless.

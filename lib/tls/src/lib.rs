@@ -12,7 +12,7 @@ mod verifier;
 pub use config::{Identity, client_config};
 pub use connector::{Connector, Stream};
 pub use explain::{explain, no_tls};
-pub use server::{ClientAuthority, ServerCertificate};
+pub use server::{ClientAuthority, ServerCertificate, revocation_key};
 
 use rustls::crypto::CryptoProvider;
 use std::sync::Arc;

@@ -83,6 +83,16 @@ impl ServerCertificate {
 pub struct ClientAuthority {
     certificates: Vec<CertificateDer<'static>>,
     verifier: Arc<dyn ClientCertVerifier>,
+    /// What all its lists revoke, each as a [`revocation_key`]. The verifier reads only the first list of an issuer.
+    pub revoked: Vec<Vec<u8>>,
+    /// True if there are lists, and none has one of the authorities as its issuer.
+    pub has_only_foreign_lists: bool,
+}
+
+/// The issuer and the serial number of a certificate, by which a list revokes it.
+pub fn revocation_key(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
+    let (_, parsed) = parse_x509_certificate(certificate).ok()?;
+    Some([parsed.issuer().as_raw(), parsed.raw_serial()].concat())
 }
 
 impl ClientAuthority {
@@ -94,11 +104,22 @@ impl ClientAuthority {
             roots.add(certificate.clone()).map_err(|_| no_certificate(ca_file))?;
         }
         let lists = crl_file.map(revocation_lists).transpose()?.unwrap_or_default();
+        let parsed: Vec<_> =
+            lists.iter().filter_map(|list| Some(x509_parser::parse_x509_crl(list).ok()?.1)).collect();
+        let revoked = parsed.iter().flat_map(|list| {
+            list.iter_revoked_certificates()
+                .map(|entry| [list.issuer().as_raw(), entry.raw_serial()].concat())
+        });
+        let revoked = revoked.collect();
+        let mut own = certificates.iter().filter_map(|der| Some(parse_x509_certificate(der).ok()?.1));
+        let has_only_foreign_lists =
+            !parsed.is_empty() && !own.any(|own| parsed.iter().any(|list| list.issuer() == own.subject()));
+
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider());
         let verifier = builder.with_crls(lists).only_check_end_entity_revocation().build().map_err(|_| {
             message!("{} has no revocation list of X.509 version 2", crl_file.unwrap_or(ca_file).display())
         })?;
-        Ok(ClientAuthority { certificates, verifier })
+        Ok(ClientAuthority { certificates, verifier, revoked, has_only_foreign_lists })
     }
 
     /// Checks that a client's chain, its own certificate first, is from these authorities and valid now.

@@ -51,7 +51,7 @@ pub use restores::Restore;
 
 use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
-use crate::raft::types::{founding_membership, panicked_version};
+use crate::raft::types::founding_membership;
 use crate::raft::{Member, NodeId};
 use crate::trust::revocations::{RECEIVED_LISTS, restore_lists};
 use bytes::Bytes;
@@ -311,7 +311,7 @@ pub fn restore(plan: &RestorePlan, founder: &Founder) -> Result<NewCluster, Faul
     let last = LogId { term: plan.backup.term, node: plan.backup.node, index: plan.until };
     let founded = rebuild(plan, &data_dir.path).and_then(|state| {
         Restore::write_earlier(Restore::of(&plan.backup.cluster).as_slice(), &data_dir.path)?;
-        bootstrap(founder, &data_dir, state, last, None)
+        bootstrap(founder, &data_dir, state, last, plan.backup.panicked_version.clone())
     });
     founded.inspect_err(|_| clear(&data_dir.path))
 }
@@ -339,13 +339,13 @@ fn clear(dir: &Path) {
 }
 
 /// Turns a directory with a state into the data directory of a new cluster's first node. `panicked` is the version
-/// whose panic has stopped the old one.
+/// whose panic has stopped an earlier one.
 fn bootstrap(
     founder: &Founder,
     data_dir: &DataDir,
     state: State,
     last: LogId,
-    panicked: Option<&str>,
+    panicked: Option<String>,
 ) -> Result<NewCluster, Fault> {
     let now = clock::now();
     let node = founder.node;
@@ -362,7 +362,6 @@ fn bootstrap(
     }
     restore_lists(&restrictions.revocation_lists, &data_dir.path)?;
     let removed = restrictions.removed_nodes.into_iter().collect();
-    let panicked = panicked.map(String::from).or_else(|| panicked_version(&state.applied().membership));
     let membership = Some(founding_membership(log, node, member, removed, panicked));
     state.apply(Entry { log, membership, batch: None })?;
     state.set_cluster(cluster);

@@ -370,6 +370,13 @@ pub(crate) fn replacement_hint(node: u64) -> String {
 }
 
 fn missing_fault(path: &Path, node: u64) -> Fault {
+    if path.join(UNFINISHED).exists() {
+        return Fault::wrong_directory(
+            path,
+            "there is no VERSION file",
+            "repeat the interrupted command that was to fill it",
+        );
+    }
     let hint = format!(
         "check that its disk is mounted; if this node was never started before, add --new; if its data is lost: {}",
         replacement_hint(node)

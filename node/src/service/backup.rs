@@ -97,8 +97,9 @@ fn write_backup(
         .suspect_on_corruption(BackupStream::disk_bytes_needed(&snapshot, since))
         .map_err(fault_status)?;
     check_free_space(&snapshot.path, needed_bytes, 0)?;
+    let panicked = crate::raft::types::panicked_version(&snapshot.applied.membership);
     state
-        .suspect_on_corruption(BackupStream::open(&snapshot, since, cluster, node, clock::now()))
+        .suspect_on_corruption(BackupStream::open(&snapshot, since, cluster, node, clock::now(), panicked))
         .map_err(fault_status)
 }
 

@@ -153,12 +153,8 @@ impl Revocations {
 fn store<'a>(lists: impl Iterator<Item = &'a [u8]>, folder: &Path) -> Result<(), Fault> {
     let mut others = if folder.exists() { files::list(folder)? } else { Vec::new() };
     for list in lists {
-        let path = folder.join(format!("{}.crl", hex::encode(&sha256(list)[..16])));
+        let path = write_list(list, folder)?;
         others.retain(|(_, other)| *other != path);
-        if std::fs::read(&path).ok().as_deref() != Some(list) {
-            files::make_dir(folder)?;
-            files::replace(&path, list)?;
-        }
     }
     // A file that cannot be read now may have revocations that no other one has.
     others
@@ -167,7 +163,23 @@ fn store<'a>(lists: impl Iterator<Item = &'a [u8]>, folder: &Path) -> Result<(),
         .try_for_each(|(_, path)| files::remove(path))
 }
 
+fn write_list(list: &[u8], folder: &Path) -> Result<PathBuf, Fault> {
+    let path = folder.join(format!("{}.crl", hex::encode(&sha256(list)[..16])));
+    if std::fs::read(&path).ok().as_deref() != Some(list) {
+        files::make_dir(folder)?;
+        files::replace(&path, list)?;
+    }
+    Ok(path)
+}
+
+/// Gives the data directory of a recovered cluster the lists that an old node has known.
+pub(crate) fn inherit_lists(old_dir: &Path, data_dir: &Path) -> Result<(), Fault> {
+    let folder = old_dir.join(RECEIVED_LISTS);
+    let found = if folder.exists() { files::list(&folder)? } else { Vec::new() };
+    found.iter().try_for_each(|(_, path)| restore_lists(&files::read(path)?.unwrap_or_default(), data_dir))
+}
+
 /// Gives the data directory of a restored cluster the lists in its ledger, so that they count from its first connection on.
 pub(crate) fn restore_lists(lists: &[u8], data_dir: &Path) -> Result<(), Fault> {
-    store(split_lists(lists), &data_dir.join(RECEIVED_LISTS))
+    split_lists(lists).try_for_each(|list| write_list(list, &data_dir.join(RECEIVED_LISTS)).map(drop))
 }

@@ -58,6 +58,9 @@ pub struct BackupHead {
     /// The backup that has the other parts, if the file has only those that have changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base: Option<Base>,
+    /// The version of the program whose panic has stopped an earlier cluster of this ledger.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub panicked_version: Option<String>,
 }
 
 /// The backup that a file of changes continues.
@@ -135,6 +138,7 @@ impl BackupStream {
         cluster: String,
         node: u64,
         now: Stamp,
+        panicked_version: Option<String>,
     ) -> Result<BackupStream, Fault> {
         let head = BackupHead {
             cluster,
@@ -146,6 +150,7 @@ impl BackupStream {
             written: now.0,
             program: env!("CARGO_PKG_VERSION").into(),
             base: None,
+            panicked_version,
         };
         if !snapshot.path.is_dir() {
             return BackupStream::with_header(&snapshot.path, encode_header(BACKUP_MAGIC, &to_json(&head)));

@@ -106,12 +106,41 @@ async fn the_list_of_an_intermediate_authority_reaches_the_leader_and_outlasts_a
     wait_for("the ledger has the list", recorded).await;
     stop(nodes).await;
 
+    let settings = recovered(&nation, "data");
+    fs::remove_dir_all(settings.data_dir.join("revoked")).expect("only the ledger has the list now");
+    let node = Node::start(settings).await.expect("it starts");
+    assert!(is_revoked(&stolen, &node).await);
+    stop(vec![node]).await;
+}
+
+/// Recovers a node's directory. Returns the settings of the new node, which has no list of its own.
+fn recovered(nation: &Nation, data: &str) -> Settings {
     let settings = Settings { expected: Default::default(), ..nation.settings_of(NODE + 1, "successor") };
     let member = Member { peer: "127.0.0.1:1".into(), api: "127.0.0.1:2".into(), ..Member::default() };
     let founder = Founder { data_dir: settings.data_dir.clone(), node: NODE + 1, member };
-    tokio::task::block_in_place(|| recover(&[nation.path("data")], &founder, None, false)).expect("restored");
-    fs::remove_dir_all(settings.data_dir.join("revoked")).expect("only the ledger has the list now");
-    let node = Node::start(settings).await.expect("it starts");
+    tokio::task::block_in_place(|| recover(&[nation.path(data)], &founder, None, false)).expect("restored");
+    settings
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_revocation_without_a_quorum_outlasts_the_recovery() {
+    let nation = Nation::new();
+    let mut nodes = nation.formed_of(vec![nation.settings(), nation.settings_of(OTHER, "other")]).await;
+    // A leader would put the list into its own log.
+    let leader = status_of(&nation.client(&nodes[0], &["operator"])).await.leader;
+    stop(vec![nodes.remove(usize::from(leader != NODE))]).await;
+    let (follower, data) =
+        if leader == NODE { ("other", format!("data-{OTHER}")) } else { ("node", "data".into()) };
+    let stolen = nation.certificate("stolen", &["province/41"]);
+    revoke(&nation, "ca", "province/41", follower);
+    wait_for("the node has stored the list", async || {
+        fs::read_dir(nation.path(&data).join("revoked")).ok()?.next()
+    })
+    .await
+    .expect("a file");
+    stop(nodes).await;
+
+    let node = Node::start(recovered(&nation, &data)).await.expect("it starts");
     assert!(is_revoked(&stolen, &node).await);
     stop(vec![node]).await;
 }

@@ -59,6 +59,31 @@ async fn stopped_at(machines: &mut Machines) -> u64 {
     hint.split(' ').next().and_then(|index| index.parse().ok()).expect("an index")
 }
 
+/// The recovered cluster loses a log, whose indexes are very high. Those that follow it still know of the bug.
+async fn survive_further_faults(machines: &mut Machines) {
+    machines.kill(&[VOTERS[2]]);
+    for (file, _) in tests::corruption::files(&machines.path(VOTERS[2], "/var/lib/gongji/2/log")) {
+        std::fs::write(file, "").expect("emptied");
+    }
+    machines.start(VOTERS[2], "gongji start --node 41000002 --data-dir /var/lib/gongji/2").await;
+    wait_for_leader(machines, VOTERS[2]).await;
+    assert_balance(machines, VOTERS[2], "97.00");
+    machines.kill(&[VOTERS[2]]);
+
+    for (number, command) in
+        [(3, "restore --from /srv/backup"), (4, "recover --from /var/lib/gongji/2 --accept-loss")]
+    {
+        machines.kill(&[VOTERS[0]]);
+        let node = format!("--data-dir /var/lib/gongji/{number} --node 1100000{number}");
+        let line = format!("gongji {command} {node}=10.0.11.1:7700,10.0.11.1:7701");
+        assert_eq!(tests::program::finish(machines.shell(VOTERS[0], &line), b"").code, Some(0));
+        machines.start(VOTERS[0], &format!("gongji start {node}")).await;
+        wait_for_leader(machines, VOTERS[0]).await;
+        let sent = machines.gongji(&format!("submit --addr {}:7701", VOTERS[0]), &payment(BILL).to_string());
+        assert!(sent.stdout.contains("meets a bug"), "{sent:?}");
+    }
+}
+
 #[test]
 fn a_bug_in_a_rule_stops_payments_only_until_the_procedure_is_done() {
     if !IS_PLANTED {
@@ -114,5 +139,6 @@ fn a_bug_in_a_rule_stops_payments_only_until_the_procedure_is_done() {
             );
             assert_balance(&machines, machine, "97.00");
         }
+        survive_further_faults(&mut machines).await;
     });
 }

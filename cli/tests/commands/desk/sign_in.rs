@@ -87,6 +87,14 @@ async fn access_ends_on_an_open_connection() {
     li.request("GET /desk/me", "", "").await.expect("an answer").refused(403, "UNKNOWN_LOGIN");
     wang.request("GET /desk/me", "", "").await.expect("an answer").refused(401, "CERTIFICATE_REFUSED");
     desk.browser("chief").get("/desk/me").await.ok();
+
+    // A list that lacks the certificate does not make it valid again.
+    desk.staff_authority.revoke(&[]);
+    desk.reload().await;
+    wang.request("GET /desk/me", "", "").await.expect("an answer").refused(401, "CERTIFICATE_REFUSED");
+    desk.kill();
+    desk.start().await;
+    desk.browser("wang").get("/desk/me").await.refused(401, "CERTIFICATE_REFUSED");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -11,6 +11,8 @@ use super::{Founder, NewCluster, PROGRAM_VERSION, Restore, bootstrap, clear};
 use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
 use crate::raft::salvage::Salvage;
+use crate::raft::types::panicked_version;
+use crate::trust::revocations::inherit_lists;
 use host::fault::Fault;
 use ledger::Stamp;
 use state::salvage::SalvagedSnapshot;
@@ -131,6 +133,12 @@ fn recover_into(
     let Some(data_dir) = data_dir else { return Ok((report, None)) };
     let new = &data_dir.path;
 
+    let inherited = snapshot.as_ref().and_then(|snapshot| panicked_version(&snapshot.applied.membership));
+    let panicked_version =
+        if panicked_entry.is_some() { Some(PROGRAM_VERSION.to_owned()) } else { inherited };
+    // A revocation from the time of the outage is in no log.
+    dirs.iter().try_for_each(|old| inherit_lists(old, new))?;
+
     // Load the snapshot, and replay the remaining entries.
     if let Some(snapshot) = snapshot {
         snapshot.load(new)?;
@@ -153,7 +161,6 @@ fn recover_into(
         }
     }
 
-    let panicked_version = panicked_entry.is_some().then_some(PROGRAM_VERSION);
     if let Some(entry) = panicked_entry {
         confirm_panic(state, entry)?;
         state = State::open(new, StateSettings::offline())?;

@@ -52,8 +52,8 @@ fn write_backups_from(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
         digests.insert(index, hex::encode(state.applied().digest));
         if index == 3 || index == 10 {
             let snapshot = state.build_snapshot().expect("a snapshot");
-            let mut backup =
-                BackupStream::open(&snapshot, None, CLUSTER.into(), NODE, Stamp(index)).expect("a backup");
+            let mut backup = BackupStream::open(&snapshot, None, CLUSTER.into(), NODE, Stamp(index), None)
+                .expect("a backup");
             let length = backup.bytes();
             let mut bytes = Vec::new();
             while let Some(piece) = backup.next_chunk().expect("read") {

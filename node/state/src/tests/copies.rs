@@ -254,7 +254,8 @@ fn a_crash_while_parts_are_collected_and_installed_loses_nothing() {
 /// Saves a backup of a state, or its changes since an index. Returns the file and its length.
 fn save(state: &State, since: Option<u64>, folder: &Path) -> (PathBuf, u64) {
     let snapshot = state.build_snapshot().expect("snapshot");
-    let mut backup = BackupStream::open(&snapshot, since, "cluster".into(), 1, Stamp(0)).expect("a backup");
+    let mut backup =
+        BackupStream::open(&snapshot, since, "cluster".into(), 1, Stamp(0), None).expect("a backup");
     let bytes: Vec<u8> = std::iter::from_fn(|| backup.next_chunk().expect("read")).flatten().collect();
     let path = folder.join(format!("{}.{}", snapshot.id, if since.is_some() { "changes" } else { "backup" }));
     std::fs::write(&path, bytes).expect("written");
@@ -337,7 +338,7 @@ fn no_copy_of_the_ledger_stays_on_the_node() {
         let length = std::fs::read(&path).expect("a file").len();
         std::fs::write(&path, vec![0; length]).expect("corrupted");
     }
-    assert!(BackupStream::open(&snapshot, None, "cluster".into(), 1, Stamp(0)).is_err());
+    assert!(BackupStream::open(&snapshot, None, "cluster".into(), 1, Stamp(0), None).is_err());
     assert!(snapshot.as_single_file().is_err());
     assert!(copies().is_empty(), "{:?}", copies());
 }
