@@ -55,4 +55,5 @@ set -- configure
 /usr/share/fish/vendor_completions.d/gongji.fish
 /usr/share/zsh/site-functions/_gongji
 /usr/share/doc/gongji
+/usr/share/java/gongji-client.jar
 /usr/share/man/man1/*

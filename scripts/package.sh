@@ -23,7 +23,7 @@ case $processor in
 esac
 strip=strip run=()
 [ "$processor" = "$(uname -m)" ] || strip=$processor-linux-gnu-strip run=("qemu-$processor" -L "/usr/$processor-linux-gnu")
-for tool in dpkg-deb "$strip" "${run[0]:-true}"; do
+for tool in mvn dpkg-deb "$strip" "${run[0]:-true}"; do
   type "$tool" >/dev/null 2>&1 || { echo "$tool is missing: see docs/install.md" >&2; exit 1; }
 done
 
@@ -54,7 +54,12 @@ gongji completion zsh >"$share/zsh/vendor-completions/_gongji"
 gongji completion fish >"$share/fish/vendor_completions.d/gongji.fish"
 gongji man "$share/man/man1"
 # The pages link to each other, so they keep their places.
-git ls-files -z '*.md' docs bridge/sql bridge/example packaging/ansible | xargs -0 cp --parents --target-directory "$share/doc/gongji"
+git ls-files -z '*.md' docs bridge/sql bridge/example client/java/examples packaging/ansible | xargs -0 cp --parents --target-directory "$share/doc/gongji"
+# Debian's own libraries are used if they are installed. Otherwise, Maven downloads them.
+maven=(mvn --quiet --file client/java -DskipTests -Dmaven.javadoc.skip package)
+"${maven[@]}" --settings client/java/debian.xml >/dev/null 2>&1 || "${maven[@]}"
+library=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)
+install -D -m 644 "client/java/target/gongji-client-$library.jar" "$share/java/gongji-client.jar"
 gzip -9n "$share"/man/man1/*
 size=$(du -sk --apparent-size --exclude DEBIAN "$root" | cut -f 1)
 sed -i "s/@VERSION@/$version/; s/@ARCHITECTURE@/$architecture/; s/@SIZE@/$size/" "$root/DEBIAN/control"

@@ -5,13 +5,14 @@
 
 use crate::clock;
 use client::RequestId;
+use proto::reference::{HASH_PREFIX, resembles_identity_number};
 use ring::digest;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use uuid::Builder;
 
 /// The length of an institution's code at the beginning of a message's id.
 const INSTITUTION_CODE_LENGTH: usize = 12;
-/// The longest id of a message that the ledger keeps as it is. It is too short to hide an identity number.
+/// The longest id of a message that the ledger keeps as it is.
 const MAX_MSGID_LENGTH: usize = 30;
 /// The longest name in the ledger.
 const MAX_NAME_LENGTH: usize = 64;
@@ -92,10 +93,10 @@ pub fn has_hash(request_id: &str, hash: &MessageHash) -> bool {
 /// A text as the ledger can keep it: the text itself, or else its hash.
 fn name(text: &str, max_length: usize) -> String {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
-    if is_plain && text.len() <= max_length {
+    if is_plain && text.len() <= max_length && !resembles_identity_number(text) {
         return text.to_owned();
     }
-    format!("sha256:{}", hex::encode(&digest::digest(&digest::SHA256, text.as_bytes()).as_ref()[..16]))
+    format!("{HASH_PREFIX}{}", hex::encode(&digest::digest(&digest::SHA256, text.as_bytes()).as_ref()[..16]))
 }
 
 /// The reference in the ledger for a message's id.
@@ -174,7 +175,7 @@ mod tests {
     #[test]
     fn every_id_has_a_name_in_the_ledger() {
         assert_eq!(reference("H41010000001202611231015300001"), "H41010000001202611231015300001");
-        for malformed in ["9F86D081884C7D659A2FEAA0C55AD015", "测试 1", "{1}"] {
+        for malformed in ["9F86D081884C7D659A2FEAA0C55AD015", "测试 1", "{1}", "410100202701020001"] {
             let name = reference(malformed);
             assert!(name.starts_with("sha256:") && bill(&name) == name, "{name}");
         }

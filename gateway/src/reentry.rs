@@ -1,7 +1,11 @@
 //! Enters the payments and cancellations again that a restored ledger has lost, from the rows of the tills.
 //!
 //! Each gets the names that a gateway would give it, so that later messages find it. Whatever the ledger has a record of
-//! is left alone, so a second run changes nothing, even after the tills have gone on.
+//! is left alone, so a second run changes nothing, even after the tills have gone on. A bill that is in [`Doubt`] is only listed.
+
+mod doubt;
+
+pub use doubt::Doubt;
 
 use crate::error::GatewayError;
 use crate::ledger::{LedgerClient, Share, fen};
@@ -32,10 +36,14 @@ pub struct TillRow {
     pub person: String,
     /// The aid, without a sign.
     pub aid: Yuan,
+    /// True if it is certain that the platform's own family aid is no part of that.
+    pub is_aid_of_ledger: bool,
     /// `insutype`, `clr_type` and `clr_optins`.
     pub classes: [String; 3],
     /// The platform's day of it: "2026-10-03".
     pub day: String,
+    /// Its time of day, as far as the file has it: "09:15:00".
+    pub time: String,
 }
 
 /// A bill on which the till and the ledger still differ.
@@ -53,6 +61,8 @@ pub struct Difference {
     pub reason: Option<Reason>,
     /// True if the ledger has the payment, and has refunded it. A gateway will show its next cancellation as aid, not as cash.
     pub is_refunded: bool,
+    /// The reason why nothing of the bill was entered.
+    pub doubt: Option<Doubt>,
 }
 
 /// The result of a run.
@@ -153,6 +163,28 @@ impl TillRow {
     }
 }
 
+/// What the relatives have paid at first, in fen.
+fn first_aid(payment: &Payment) -> i64 {
+    payment.legs.iter().map(|leg| fen(&leg.amount)).sum()
+}
+
+/// The ledger's aid in the till's books, by the rows of a bill. Its settlement may be from before the file.
+fn aid_at_till(rows: &[&TillRow], payment: Option<&Payment>) -> i64 {
+    let paid = payment.map(first_aid);
+    let aid = |row: &&TillRow| match paid {
+        Some(paid) if !row.is_aid_of_ledger => paid.min(row.aid.fen().cast_signed()),
+        _ => row.aid.fen().cast_signed(),
+    };
+    if rows.iter().any(|row| row.is_void && row.cancels.is_none()) {
+        return 0;
+    }
+    let settled = rows.iter().find(|row| row.cancels.is_none()).map(aid).or(paid).unwrap_or(aid(&rows[0]));
+    // Files may overlap, so that a row comes twice.
+    let cancellations = rows.iter().filter(|row| row.cancels.is_some() && !row.is_void);
+    let cancellations: BTreeMap<&str, i64> = cancellations.map(|row| (&*row.setl_id, aid(row))).collect();
+    settled - cancellations.values().sum::<i64>()
+}
+
 /// No row has the time of its reversal. Those that free quota come first, and those that need quota come last.
 ///
 /// But a reversed cancellation comes right before the one that has replaced it. Otherwise the old refund would stay, and
@@ -181,13 +213,26 @@ pub async fn reenter(
     is_dry_run: bool,
 ) -> Result<Report, Interruption> {
     rows.retain(|row| row.aid != Yuan::ZERO);
-    let reversed: BTreeSet<String> =
-        rows.iter().filter(|row| row.is_void).map(|row| row.setl_id.clone()).collect();
-    rows.retain(|row| row.cancels.as_ref().is_none_or(|settlement| !reversed.contains(settlement)));
+    let reversed: BTreeSet<(String, String)> =
+        rows.iter().filter(|row| row.is_void).map(|row| (row.psn_no.clone(), row.setl_id.clone())).collect();
+    rows.retain(|row| {
+        row.cancels
+            .as_ref()
+            .is_none_or(|settlement| !reversed.contains(&(row.psn_no.clone(), settlement.clone())))
+    });
+
+    let mut bills: BTreeMap<_, Vec<&TillRow>> = BTreeMap::new();
+    rows.iter().for_each(|row| bills.entry(row.bill()).or_default().push(row));
+    let mut doubts = BTreeMap::new();
+    for (bill, rows) in &bills {
+        let doubt = doubt::about(client, rows).await.map_err(|error| rows[0].interruption(error))?;
+        doubts.extend(doubt.map(|doubt| (*bill, doubt)));
+    }
 
     let mut report = Report::default();
     let mut reasons = BTreeMap::new();
     let mut open: Vec<&TillRow> = if is_dry_run { Vec::new() } else { in_order_of_entry(&rows) };
+    open.retain(|row| !doubts.contains_key(&row.bill()));
     // A later cancellation may free the quota that a refused bill has lacked.
     loop {
         let entered_before = report.entered;
@@ -207,19 +252,17 @@ pub async fn reenter(
         open.retain(|row| reasons.contains_key(&row.bill()));
     }
 
-    let mut bills: BTreeMap<_, Vec<&TillRow>> = BTreeMap::new();
-    rows.iter().for_each(|row| bills.entry(row.bill()).or_default().push(row));
     for (bill, rows) in bills {
         let row = rows[0];
-        let is_undone = rows.iter().any(|row| row.is_void != row.cancels.is_some());
-        let till = if is_undone { 0 } else { row.aid.fen().cast_signed() };
         let payment = row.payment(&row.ledger(client)).await.map_err(|error| row.interruption(error))?;
+        let till = aid_at_till(&rows, payment.as_ref());
+        let doubt = doubts.get(&bill).copied();
         let ledger = payment
             .iter()
             .flat_map(|payment| &payment.legs)
             .map(|leg| fen(&leg.amount) - fen(&leg.refunded))
             .sum();
-        if till != ledger {
+        if till != ledger || doubt.is_some() {
             let reason = reasons.get(&bill).copied();
             report.differences.push(Difference {
                 institution: row.institution.clone(),
@@ -228,6 +271,7 @@ pub async fn reenter(
                 ledger,
                 reason,
                 is_refunded: payment.is_some() && ledger == 0,
+                doubt,
             });
         }
     }

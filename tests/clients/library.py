@@ -12,6 +12,7 @@ and else the machine's own.
 import contextlib
 import datetime
 import http.client
+import hashlib
 import json
 import os
 import platform
@@ -391,31 +392,40 @@ def check_platform(java: list[str], demo: dict[str, str]) -> None:
 
     def serve(*lines: str) -> tuple[set[str], list[str]]:
         said = run(*java, "Crashes", HOSPITAL, today(), text="\n".join(lines), **demo).splitlines()
-        assert said[: len(books)] == [f"{bill} {state}" for bill, state in sorted(books.items())], said
+        assert said[: len(books)] == [f"{bill} {aid} {aid}" for bill, aid in sorted(books.items())], said
         # The demo has paid other bills.
         return set(re.findall(r"PF-\w+", said[len(books)])), said[len(books) + 1 :]
 
-    states = {"settle": "SETTLED", "cancel": "CANCELLED", "uncancel": "SETTLED", "reverse": "REVERSED"}
-    for message, state in states.items():
+    # Only the third step commits. The next start takes back what the others have done.
+    for step in (1, 2, 3):
+        assert serve(f"settle PF-{step} {patient} 7.00 kill-{step}") == (set(), [])
+        books[f"PF-{step}"] = "7.00" if step == 3 else "0.00"
+    for aid in ("5.00", "0.00", "7.00"):
         for step in (1, 2, 3):
-            assert serve(f"{message} PF-{step} {patient} kill-{step}") == (set(), [])
-            books[f"PF-{step}"] = f"{state} 7.00"
+            assert serve(f"change PF-3 - {aid} kill-{step}") == (set(), [])
+        books["PF-3"] = aid
+    like_an_id = "410100202701020001"
     script = {
-        f"settle PF-4 {patient} lost-request": "unknown",
-        f"reverse PF-4 {patient} -": "answered after 5",
-        f"settle PF-5 {patient} lost-answer": "unknown",
-        f"settle PF-5 {patient} -": "answered after 2",
+        f"settle PF-4 {patient} 7.00 lost-request": "answered after 2",
+        f"settle PF-5 {patient} 7.00 lost-answer": "answered after 3",
+        f"settle PF-6 {patient} 7.00 timer": "overtaken",
+        "change PF-3 - 2.00 lost-request": "answered after 2",
+        "change PF-3 - 6.00 lost-answer": "refused after 2",
+        "change PF-3 - 900000.00 -": "refused after 2",
+        f"premium PF-7 {patient} 3.00 -": "answered after 3",
+        f"settle {like_an_id} {patient} 1.00 -": "answered after 3",
         # Without donors, the platform's own commit is the only step.
-        f"settle PF-6 {stranger} -": "answered after 1",
-        f"cancel PF-6 {stranger} -": "answered after 1",
+        f"settle PF-8 {stranger} 7.00 -": "answered after 1",
+        "change PF-8 - 0.00 -": "answered after 1",
     }
-    assert serve(*script) == (set(), list(script.values()))
-    books |= {"PF-4": "REVERSED 7.00", "PF-5": "SETTLED 7.00", "PF-6": "CANCELLED 0"}
+    assert (said := serve(*script)) == (set(), list(script.values())), said
+    books |= {f"PF-{number}": "0.00" for number in (4, 5, 6, 8)} | {"PF-3": "2.00", "PF-7": "3.00"}
+    books["sha256:" + hashlib.sha256(like_an_id.encode()).hexdigest()[:32]] = "1.00"
     assert serve() == (set(), [])
-    Path("settlements/PF-5").unlink()
-    del books["PF-5"]
-    assert serve() == ({"PF-5"}, [])
-    print("the example of a platform agrees with the ledger after 12 kills and two unknown outcomes", flush=True)
+    Path("settlements/PF-3").unlink()
+    del books["PF-3"]
+    assert serve() == ({"PF-3"}, [])
+    print("the example of a platform agrees with the ledger after 12 kills and four unknown outcomes", flush=True)
 
 
 def check_first_payment(java: list[str]) -> None:

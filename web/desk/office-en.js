@@ -8,7 +8,7 @@ export const en = {
   },
   will: {
     suspend: 'The party can make no new payments. Refunds and recoveries stay possible.', lift: 'The party can make payments again.',
-    recover: '{amount} yuan go back the way they came. If the donor has never given the quota, take it back or end the relation, too.',
+    recover: '{amount} yuan go back to those who have paid them. If the donor has never given the quota, take it back or end the relation, too.',
   },
   records: {
     more: "The work of your office at this desk. A search by an item's id, a bank's reference or a case number covers all days.",

@@ -17,6 +17,7 @@ pub mod debug;
 pub mod desk;
 mod executor;
 pub mod export;
+mod family_aid;
 pub mod feed;
 pub mod gateway;
 mod help;

@@ -4,6 +4,7 @@
 //! them row by row, like interface 3202.
 
 mod compare;
+mod held_rows;
 mod render;
 
 use crate::cli_error::{CliError, Exit};
@@ -75,6 +76,7 @@ ones. Amounts are in yuan, and below zero for a refund.
   acct_pay         the part from the person's own account
   acct_mulaid_pay  the part from mutual aid
   psn_cash_pay     the part in cash
+  family_aid_pay   the platform's own family aid in acct_mulaid_pay, if it pays any
 
 The exit code is 8 if anything differs.";
 

@@ -1,12 +1,13 @@
 //! `gongji reenter`: enters the payments and cancellations again that a restored ledger has lost.
 
+use super::family_aid;
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
-use client::Yuan;
 use client::trust::Purpose;
-use gateway::reentry::{Difference, Interruption, Report, TillRow, reenter};
+use client::{Reason, Yuan};
+use gateway::reentry::{Difference, Doubt, Interruption, Report, TillRow, reenter};
 use gateway::{IdentityDocument, OddNumbers, PersonKey};
 use serde_json::json;
 use spreadsheet::text::parse_day;
@@ -36,6 +37,9 @@ pub struct ReenterArgs {
     /// The file with the pseudonymisation key
     #[arg(long, value_name = "FILE")]
     person_key: PathBuf,
+    /// The platform pays no family aid of its own, so the file needs no column family_aid_pay
+    #[arg(long)]
+    no_family_aid: bool,
     /// Only list the bills that differ
     #[arg(long)]
     dry_run: bool,
@@ -48,7 +52,8 @@ pub struct ReenterArgs {
 
 pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let key = read_key(&args.person_key)?;
-    let rows = read_file(&args.file, |file| read_rows(file, &key))?;
+    let mut rows = read_file(&args.file, |file| read_rows(file, &key))?;
+    rows.iter_mut().for_each(|row| row.is_aid_of_ledger |= args.no_family_aid);
     connect(&args.nodes, Purpose::Read).await?;
     let report =
         reenter(&args.nodes.client()?, rows, args.dry_run).await.map_err(
@@ -62,24 +67,23 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
                 }
             },
         )?;
-    print(&report, args.output);
+    print(&report, &args);
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
 }
 
 /// Reads the rows with aid, and puts them in the order of time.
 fn read_rows(file: impl TableInput, key: &PersonKey) -> Result<Vec<TillRow>, String> {
-    let mut reader = TableReader::open(file, &[COLUMNS])?;
+    let mut reader = TableReader::open_export(file, &[COLUMNS, &[COLUMNS, &[family_aid::COLUMN]].concat()])?;
     let mut rows = Vec::new();
     while reader.advance_past_totals("setl_id")? {
-        if reader.fen("acct_mulaid_pay")? != 0 {
+        if family_aid::aid_of_ledger(&reader)? != 0 {
             let (day, time) =
                 reader.read("setl_time", &tr!("time such as 2026-10-03 09:15:00"), parse_time)?;
-            rows.push((time, read_row(&reader, key, day)?));
+            rows.push(read_row(&reader, key, day, time)?);
         }
     }
     // Within a second, the order is that of the file, but no cancellation comes before its settlement.
-    rows.sort_by_cached_key(|(time, row)| (row.day.clone(), time.clone()));
-    let mut rows: Vec<TillRow> = rows.into_iter().map(|(_, row)| row).collect();
+    rows.sort_by_cached_key(|row| (row.day.clone(), row.time.clone()));
     let mut cancellations = std::collections::HashMap::new();
     for index in 0..rows.len() {
         if let Some(bill) = &rows[index].cancels {
@@ -92,12 +96,21 @@ fn read_rows(file: impl TableInput, key: &PersonKey) -> Result<Vec<TillRow>, Str
 }
 
 /// Reads a day, and the hours, minutes and seconds that follow it.
-fn parse_time(text: &str) -> Option<(String, Vec<u32>)> {
+fn parse_time(text: &str) -> Option<(String, String)> {
     let (day, time) = text.split_once([' ', 'T']).unwrap_or((text, ""));
-    Some((parse_day(day)?, time.split([':', '.']).map_while(|part| part.trim().parse().ok()).collect()))
+    // With a word such as PM in it, only the day is certain.
+    let parts: Option<Vec<u32>> =
+        time.split([':', '.', '+']).take(3).map(|part| part.trim().parse().ok()).collect();
+    let parts: Vec<String> = parts.into_iter().flatten().map(|part| format!("{part:02}")).collect();
+    Some((parse_day(day)?, parts.join(":")))
 }
 
-fn read_row(reader: &TableReader<impl TableInput>, key: &PersonKey, day: String) -> Result<TillRow, String> {
+fn read_row(
+    reader: &TableReader<impl TableInput>,
+    key: &PersonKey,
+    day: String,
+    time: String,
+) -> Result<TillRow, String> {
     let problem =
         |column: &str, why: String| tr!("line {line}, column {column:?}: {why}", reader.line(), column, why);
     let required = |column: &str| {
@@ -106,7 +119,7 @@ fn read_row(reader: &TableReader<impl TableInput>, key: &PersonKey, day: String)
             .ok_or_else(|| problem(column, tr!("it is empty")))
     };
     let setl_id = required("setl_id")?;
-    let aid = reader.fen("acct_mulaid_pay")?;
+    let aid = family_aid::aid_of_ledger(reader)?;
     let original = if aid < 0 { required("init_setl_id")? } else { reader.id("init_setl_id")? };
     let cancels = Some(original).filter(|original| aid < 0 || !original.is_empty() && *original != setl_id);
     let flag = |text: &str| matches!(text, "0" | "1").then_some(text == "0");
@@ -136,26 +149,62 @@ fn read_row(reader: &TableReader<impl TableInput>, key: &PersonKey, day: String)
         is_void,
         person,
         day,
+        time,
+        is_aid_of_ledger: reader.has(family_aid::COLUMN),
     })
 }
 
-fn print(report: &Report, output: Output) {
-    if matches!(output, Output::Json) {
-        let row = |Difference { institution, setl_id, till, ledger, reason, is_refunded }: &Difference| {
-            let [till, ledger] = [till, ledger].map(|fen| yuan::text(i128::from(*fen)));
-            let reason = reason.map(|reason| reason.as_str_name());
-            json!({
-                "institution": institution, "setl_id": setl_id, "till": till, "ledger": ledger,
-                "reason": reason, "refunded": is_refunded,
-            })
-        };
+/// The name of a doubt for programs, and the words for people.
+fn describe(doubt: Doubt) -> (&'static str, String) {
+    match doubt {
+        Doubt::RowsDiffer => (
+            "rows_differ",
+            tr!("its rows contradict each other or the ledger's payment, as after a refund in part"),
+        ),
+        Doubt::OtherNumber => (
+            "other_number",
+            tr!("the ledger has its message under another setl_id; export that column as text"),
+        ),
+        Doubt::SettlementMissing => (
+            "settlement_missing",
+            tr!("neither the file nor the ledger has the settlement that is cancelled"),
+        ),
+        Doubt::NotLost => {
+            ("not_lost", tr!("the nodes know of no restore that can have lost a payment of that time"))
+        }
+        Doubt::FamilyAid => (
+            "family_aid",
+            tr!(
+                "the platform may have paid this aid itself; add the column family_aid_pay, or --no-family-aid"
+            ),
+        ),
+    }
+}
+
+fn print(report: &Report, args: &ReenterArgs) {
+    if matches!(args.output, Output::Json) {
+        let row =
+            |Difference { institution, setl_id, till, ledger, reason, is_refunded, doubt }: &Difference| {
+                let [till, ledger] = [till, ledger].map(|fen| yuan::text(i128::from(*fen)));
+                let reason = reason.map(|reason| reason.as_str_name());
+                json!({
+                    "institution": institution, "setl_id": setl_id, "till": till, "ledger": ledger,
+                    "reason": reason, "refunded": is_refunded, "doubt": doubt.map(|doubt| describe(doubt).0),
+                })
+            };
         let differences: Vec<_> = report.differences.iter().map(row).collect();
         return show::line(json!({"entered": report.entered.to_string(), "differences": differences}));
     }
 
-    for Difference { institution, setl_id, till, ledger, reason, is_refunded } in &report.differences {
+    for Difference { institution, setl_id, till, ledger, reason, is_refunded, doubt } in &report.differences {
         let amount = yuan::text(i128::from(till - ledger).abs());
-        let duty = if *is_refunded {
+        let duty = if let Some(doubt) = doubt {
+            tr!("nothing is entered: {}", describe(*doubt).1)
+        } else if args.dry_run {
+            tr!("it differs by {amount} yuan, and a run without --dry-run would try to enter it", amount)
+        } else if *reason == Some(Reason::PersonUnknown) {
+            tr!("the ledger does not know the patient: check the key, and repeat the lost bindings first")
+        } else if *is_refunded {
             tr!(
                 "the ledger has refunded {amount} yuan, so the institution cancels this settlement, and settles the bill anew",
                 amount

@@ -23,6 +23,7 @@ mod members;
 mod overview;
 mod person;
 mod program;
+mod reenter;
 mod restore;
 mod risks;
 mod send;

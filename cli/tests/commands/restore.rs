@@ -18,7 +18,7 @@ async fn create(node: &Settings, command: &[&str]) -> CommandOutput {
 }
 
 /// Creates a cluster in the folder with the name of its node, and starts it.
-async fn start(dir: &Path, node: u64, command: &[&str]) -> SingleNode {
+pub async fn start(dir: &Path, node: u64, command: &[&str]) -> SingleNode {
     let node = with_addresses(node, &dir.join(node.to_string()));
     create(&node, command).await.done("new cluster ");
     SingleNode::restart(node).await
@@ -34,7 +34,7 @@ async fn export(cluster: &SingleNode, from: u64, out: &Path) -> CommandOutput {
 }
 
 /// Saves a backup. Returns its file.
-async fn save(cluster: &SingleNode, dir: &Path) -> PathBuf {
+pub async fn save(cluster: &SingleNode, dir: &Path) -> PathBuf {
     let backup = dir.join("a.backup");
     cluster.gongji(["backup", "save", "--out", text(&backup)]).await.done("saved ");
     backup

@@ -93,7 +93,7 @@ async fn a_month_is_stated_closed_and_compared() {
             let report = ["statement", "build", "2026-10", "--province", province, "--out", &out];
             let report = gongji_json(&cluster, &report, 0).await;
             assert!(report["agrees"] == true && report["movements"] == "4", "{report}");
-            assert_eq!(report["checks"].as_array().map(Vec::len), Some(11), "{report}");
+            assert_eq!(report["checks"].as_array().map(Vec::len), Some(10), "{report}");
             assert_eq!(report["state_digest"].as_str().map(str::len), Some(64), "{report}");
             assert_eq!(report["state_digest_index"], report["read_to_index"], "{report}");
         }
@@ -104,7 +104,7 @@ async fn a_month_is_stated_closed_and_compared() {
         }
     }
     let built = cluster.gongji([&build[..], &[&folder("32")]].concat()).await;
-    built.done("payable 147.00 元").done("4 movements").done("11 of 11 checks agree");
+    built.done("payable 147.00 元").done("4 movements").done("10 of 10 checks agree");
 
     // Their receivable is our payable; until somebody changes a fen.
     let both = ["statement", "diff", &folder("32"), &folder("41")];
@@ -118,6 +118,41 @@ async fn a_month_is_stated_closed_and_compared() {
     let details = gongji([&both[..], &["-o", "json"]].concat()).await.json(8)["pages"][1].clone();
     assert!(details["equal"] == false && details["different"]["amount"] == "-1.00", "{details}");
     assert!(details["differences"][0]["ours"] == "50.00" && details["ours"]["rows"] == "4", "{details}");
+    cluster.node.shutdown().await;
+}
+
+/// The second payment is made by a clock that is ahead, and stays in November after the time is set back.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn payees_get_what_each_month_has_moved_less_recoveries() {
+    const HOUR: u64 = 3_600_000;
+    let midnight = NOVEMBER - 33 * HOUR;
+    let dir = tempfile::tempdir().expect("a folder");
+    let cluster = open(&dir.path().join("node")).await;
+    populate(&cluster, yuan("5000.00")).await;
+    bind(&cluster, yuan("2000.00")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    set(&cluster.clock, midnight - 3 * HOUR);
+    let first = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("10.00"))).await;
+    let payment = first.settled().expect("a settlement").payment.clone();
+    let recover = pb::Recover { payment, amount: Some("4.00".into()), file: "ZH-1".into() };
+    cluster.done(cluster.acting_as(Caller::agency(ZHENGZHOU)).call(recover)).await;
+    set(&cluster.clock, midnight + 5 * HOUR);
+    cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("100.00"))).await;
+    set(&cluster.clock, midnight - 2 * HOUR);
+    cluster.done(cluster.national().set_time_back()).await;
+
+    set(&cluster.clock, NOVEMBER + 31 * 24 * HOUR);
+    for (month, expected) in [
+        ("2026-10", ",2,6.00,6.00,0.00,6.00,0.00,4.00,ZH-1"),
+        ("2026-11", ",1,100.00,100.00,0.00,100.00,0.00,0.00,"),
+    ] {
+        cluster.done(cluster.national().close_period(month)).await;
+        let out = dir.path().join(month);
+        gongji_json(&cluster, &["statement", "build", month, "--province", "41", "--out", text(&out)], 0)
+            .await;
+        let payees = read(&out.join(format!("gongji-{month}-41-payees.csv"))).replace(['"', '\t'], "");
+        assert!(payees.lines().count() == 2 && payees.trim_end().ends_with(expected), "{payees}");
+    }
     cluster.node.shutdown().await;
 }
 

@@ -1,43 +1,40 @@
 import gongji.client.*;
 import gongji.v1.*;
 import java.io.IOException;
-import java.io.Serializable;
 import java.math.BigDecimal;
 import java.time.Instant;
 import java.util.*;
+import java.util.function.Consumer;
 
-/**
- * The part of a province's platform that calls the ledger. docs/platform.md explains it.
- *
- * <p>Each change is stored before it is sent, and is committed once the ledger has decided. An exception means that the outcome
- * is unknown. The caller holds the lock of the settlement's row, so that only one thread works on it.
- */
+/** The part of a province's platform that calls the ledger. docs/platform.md explains it. It needs no locks. */
 public class Platform {
-    public enum State { SETTLED, CANCELLED, REVERSED }
-
-    /** The columns that mutual aid adds to a settlement. */
-    public static class Settlement implements Serializable {
-        private static final long serialVersionUID = 1;
-        public String institution, setlId;
-        public State state = State.SETTLED;
-        /** acct_mulaid_pay. It stays as it is after a cancellation. */
+    /** A settlement or a premium, as its row has it. */
+    public static class Bill {
+        /** An institution's code, or the insuring area of a premium; {@code Bills.number(setl_id)}; and the person's id. */
+        public String issuer, number, person;
+        public String medType = "";
+        public Premium premium = Premium.PREMIUM_UNSPECIFIED;
+        public int year;
+        /** What relatives are paying, as the till was last told. */
         public BigDecimal aid = BigDecimal.ZERO;
-        /** The transaction whose outcome is not stored yet, or null, and the state to which it leads. */
-        public byte[] pending;
-        public State wanted;
+        public int revision;
+        /** True while the ledger may have another amount. */
+        public boolean unsent;
     }
 
     /** The platform's own database. */
     public interface Store {
-        /** Returns null for an unknown settlement. */
-        Settlement find(String setlId) throws IOException;
+        /** The institution is empty for a premium. Returns null for an unknown bill. */
+        Bill find(String institution, String number) throws IOException;
 
-        List<Settlement> pending() throws IOException;
+        /** The unsent bills that have not changed for a minute. */
+        List<Bill> unsent() throws IOException;
 
-        /** Stores it durably. Unless something is pending, the platform books its own part in the same transaction. */
-        void commit(Settlement settlement) throws IOException;
+        /** Stores a bill and the platform's own part in one transaction. Throws unless its stored revision is the one before. */
+        void commit(Bill bill, Runnable ownPart) throws IOException;
     }
 
+    private static final Runnable NOTHING = () -> {};
     private final LedgerClient ownNode, ledger;
     private final Store store;
     private volatile Instant lastFailure = Instant.EPOCH;
@@ -49,150 +46,125 @@ public class Platform {
         this.store = store;
     }
 
-    /** The aid that a settlement would get (2206). Treatment does not wait: without an answer, there is none. */
-    public BigDecimal dryRun(Settle share) {
-        if (hasNoDonors(share.getBeneficiary())) return BigDecimal.ZERO;
+    /** The aid that a new bill would get (2206). Treatment does not wait: without an answer, there is none. */
+    public BigDecimal dryRun(Bill bill, BigDecimal share) {
+        if (hasNoDonors(bill.person)) return BigDecimal.ZERO;
         try {
-            ForecastRequest request = ForecastRequest.newBuilder().setTransaction(prepare(share)).build();
-            return new Answer(as(share.getInstitution()).forecast(request).getResult()).getEvent(Settled.class)
-                .map(paid -> new BigDecimal(share.getAmount()).subtract(new BigDecimal(paid.getCash())))
-                .orElse(BigDecimal.ZERO);
+            Transaction next = issuer(bill).prepare(revision(bill, share).setRevision(bill.revision + 1).build());
+            Result result = issuer(bill).forecast(ForecastRequest.newBuilder().setTransaction(next).build()).getResult();
+            return aidIn(new Answer(result), bill.revision + 1).orElse(BigDecimal.ZERO);
         } catch (LedgerException failure) {
-            lastFailure = Instant.now();
-            System.err.println(share.getReference() + " gets no aid: " + failure.getMessage());
+            failed(bill, failure);
             return BigDecimal.ZERO;
         }
     }
 
-    private boolean hasNoDonors(String patient) {
+    /** Settles a new bill (2207). Its aid is set before the own part runs. Without an answer, the share is cash. */
+    public void settle(Bill bill, BigDecimal share, Runnable ownPart) throws IOException {
+        if (dryRun(bill, share).signum() > 0) send(bill, revision(bill, share));
+        commit(bill, ownPart);
+    }
+
+    /** Refunds, cancels or reverses: sets the aid that is to stand. Returns false if the message must be refused. */
+    public boolean change(Bill bill, BigDecimal aid, Runnable ownPart) throws IOException {
+        int direction = aid.compareTo(bill.aid);
+        if (direction != 0) {
+            Answer answer = send(bill, revision(bill, aid).setExact(true));
+            // Money can be given back later, but more is promised only by the ledger.
+            if (bill.unsent && (direction > 0 || answer.getOutcome() != Answer.Outcome.UNKNOWN)) return false;
+            bill.aid = aid;
+        }
+        commit(bill, ownPart);
+        return true;
+    }
+
+    /** Sends the unsent bills as they stand. Call it every minute. */
+    public void resend() throws IOException {
+        for (Bill bill : store.unsent()) resend(bill);
+    }
+
+    /** Compares a day with the bills whose aid has changed on it. Returns those that differ even after they were sent again. */
+    public Set<String> reconcile(String province, String day, List<Bill> changed, Consumer<ReconcileRow> premiums)
+        throws IOException, LedgerException {
+        Map<List<String>, BigDecimal> theirs = new HashMap<>();
+        for (Bill bill : changed) theirs.put(Arrays.asList(bill.year == 0 ? bill.issuer : "", bill.number), null);
+        ledger.reconcile(ReconcileRequest.newBuilder().setArea(province).setDay(day).build(), part -> {
+            for (ReconcileRow row : part.getRowsList()) {
+                if (row.getInstitution().isEmpty()) premiums.accept(row);
+                if (!row.getBill().isEmpty()) theirs.put(Arrays.asList(row.getInstitution(), row.getBill()), new BigDecimal(row.getStandingAid()));
+            }
+        });
+        Set<String> differing = new TreeSet<>();
+        for (List<String> key : theirs.keySet()) {
+            Bill bill = store.find(key.get(0), key.get(1));
+            boolean agrees = theirs.get(key) != null && theirs.get(key).compareTo(bill == null ? BigDecimal.ZERO : bill.aid) == 0;
+            if (!agrees && (bill == null || !resend(bill))) differing.add(String.join(" ", key));
+        }
+        return differing;
+    }
+
+    private boolean resend(Bill bill) {
         try {
-            CheckDonorsResponse found = ownNode.checkDonors(CheckDonorsRequest.newBuilder().setPerson(patient).build());
+            Answer answer = send(bill, revision(bill, bill.aid).setExact(true));
+            boolean agrees = !bill.unsent;
+            // A recovery stands, and finance deducts it.
+            if (answer.getResult().getReason() == Reason.REASON_BILL_RECOVERED) bill.unsent = false;
+            if (bill.unsent) System.err.println(bill.number + " stays unsent: " + answer);
+            else commit(bill, NOTHING);
+            return agrees;
+        } catch (IOException changedMeanwhile) {
+            System.err.println(bill.number + " is not stored: " + changedMeanwhile.getMessage());
+            return false;
+        }
+    }
+
+    /** Marks the bill before it is sent, so that the timer takes back whatever no commit confirms. */
+    private Answer send(Bill bill, ReviseBill.Builder wish) throws IOException {
+        bill.unsent = true;
+        commit(bill, NOTHING);
+        try {
+            Answer answer = issuer(bill).submit(issuer(bill).prepare(wish.setRevision(bill.revision).build()));
+            aidIn(answer, bill.revision).ifPresent(aid -> {
+                bill.aid = aid;
+                bill.unsent = false;
+            });
+            return answer;
+        } catch (LedgerException failure) {
+            failed(bill, failure);
+            return new Answer(Result.newBuilder().setOutcome(Outcome.OUTCOME_UNKNOWN).build());
+        }
+    }
+
+    private void commit(Bill bill, Runnable ownPart) throws IOException {
+        bill.revision++;
+        store.commit(bill, ownPart);
+    }
+
+    private boolean hasNoDonors(String person) {
+        try {
+            CheckDonorsResponse found = ownNode.checkDonors(CheckDonorsRequest.newBuilder().setPerson(person).build());
             // A node that is cut off does not know of new donors. Its answer counts only while the others fail, too.
-            boolean isCurrent = found.getHeader().getAgeMs() <= 2000;
-            return !found.getMayHaveAid() && (isCurrent || Instant.now().isBefore(lastFailure.plusSeconds(10)));
+            return found.getHasNoDonors() && (found.getHeader().getAgeMs() <= 2000 || Instant.now().isBefore(lastFailure.plusSeconds(10)));
         } catch (LedgerException downOrBehind) {
             return false;
         }
     }
 
-    /** Pays the aid of a settlement (2207). A repeated message gets the stored result. */
-    public Settlement settle(Settle share) throws IOException, LedgerException {
-        Settlement row = store.find(share.getBill());
-        if (row != null) return finish(row);
-        row = new Settlement();
-        row.institution = share.getInstitution();
-        row.setlId = share.getBill();
-        return change(row, State.SETTLED, dryRun(share).signum() > 0 ? prepare(share) : null);
+    private void failed(Bill bill, LedgerException failure) {
+        lastFailure = Instant.now();
+        System.err.println(bill.number + " has no answer from the ledger: " + failure.getMessage());
     }
 
-    /** Cancels a settlement (2208). The state stays SETTLED if the ledger refuses. */
-    public Settlement cancel(String setlId, String cancellationId) throws IOException, LedgerException {
-        Settlement row = finish(store.find(setlId));
-        if (row.state != State.SETTLED) return row;
-        if (row.aid.signum() == 0) return change(row, State.CANCELLED, null);
-        TrackCancellation step = TrackCancellation.newBuilder().setPayment(paid(row).getPayment())
-            .setStep(CancellationStep.CANCELLATION_STEP_CONFIRMED).setReference(cancellationId).setNumber(cancellationId).build();
-        return change(row, State.CANCELLED, as(row.institution).prepare(step));
+    private static Optional<BigDecimal> aidIn(Answer answer, int revision) {
+        return answer.getEvent(BillRevised.class).filter(event -> event.getRevision() == revision).map(event -> new BigDecimal(event.getAid()));
     }
 
-    /** Reverses a cancellation (2601 of 2208). The state stays CANCELLED if the money has paid another bill meanwhile. */
-    public Settlement reverseCancellation(String setlId, String cancellationId) throws IOException, LedgerException {
-        Settlement row = finish(store.find(setlId));
-        if (row.state != State.CANCELLED) return row;
-        if (row.aid.signum() == 0) return change(row, State.SETTLED, null);
-        Payment payment = paid(row);
-        for (Cancellation cancellation : payment.getCancellationsList()) {
-            if (!cancellation.getNumber().equals(cancellationId)) continue;
-            TrackCancellation step = TrackCancellation.newBuilder().setPayment(payment.getPayment())
-                .setStep(CancellationStep.CANCELLATION_STEP_WITHDRAWN).setReference(cancellation.getReference()).build();
-            return change(row, State.SETTLED, as(row.institution).prepare(step));
-        }
-        return row;
+    private static ReviseBill.Builder revision(Bill bill, BigDecimal amount) {
+        return ReviseBill.newBuilder().setBill(bill.number).setBeneficiary(bill.person).setAmount(amount.setScale(2).toPlainString())
+            .setMedType(bill.medType).setPremium(bill.premium).setYear(bill.year);
     }
 
-    /** Reverses a settlement (2601 of 2207). */
-    public Settlement reverseSettlement(String setlId) throws IOException, LedgerException {
-        Settlement row = finish(store.find(setlId));
-        if (row.state != State.SETTLED) return row;
-        if (row.aid.signum() == 0) return change(row, State.REVERSED, null);
-        ReversePayment reversal = ReversePayment.newBuilder().setReference(paid(row).getReference()).build();
-        return change(row, State.REVERSED, as(row.institution).prepare(reversal));
-    }
-
-    /** Finishes what a crash or a timeout has left. Call it at the start, and then every minute. */
-    public void recover() throws IOException, LedgerException {
-        for (Settlement row : store.pending()) finish(row);
-    }
-
-    /** Returns the settlements that differ, among those that the platform or the ledger has changed on a day. */
-    public Set<String> reconcile(String institution, String day, Set<String> changed) throws IOException, LedgerException {
-        Set<String> bills = new TreeSet<>(changed), differing = new TreeSet<>();
-        as(institution).reconcile(ReconcileRequest.newBuilder().setInstitution(institution).setDay(day).build(),
-            part -> part.getRowsList().forEach(row -> bills.add(row.getBill())));
-        bills.remove("");
-        for (String bill : bills) {
-            Settlement row = store.find(bill);
-            BigDecimal ours = row != null && row.state == State.SETTLED ? row.aid : BigDecimal.ZERO;
-            if (ours.compareTo(standingAid(institution, bill)) != 0) differing.add(bill);
-        }
-        return differing;
-    }
-
-    private Settlement change(Settlement row, State wanted, Transaction transaction) throws IOException, LedgerException {
-        if (transaction == null) {
-            row.state = wanted;
-        } else {
-            row.pending = transaction.toByteArray();
-            row.wanted = wanted;
-        }
-        store.commit(row);
-        return finish(row);
-    }
-
-    /** Sends the pending transaction, for the first time or again, and commits its outcome. */
-    private Settlement finish(Settlement row) throws IOException, LedgerException {
-        if (row.pending == null) return row;
-        Transaction transaction = Transaction.parseFrom(row.pending);
-        Answer answer = as(row.institution).submit(transaction);
-        boolean isExpired = answer.getResult().getReason() == Reason.REASON_REQUEST_EXPIRED;
-        if (answer.getOutcome() == Answer.Outcome.UNKNOWN || answer.getOutcome() == Answer.Outcome.CONFLICT && !isExpired) {
-            throw new IOException("the outcome is unknown: " + answer);
-        }
-        // After a day, the ledger has forgotten the request. The payment still shows what it has done.
-        if (transaction.hasSettle()) {
-            Optional<Settled> paid = answer.getEvent(Settled.class);
-            row.aid = paid.isPresent()
-                ? new BigDecimal(transaction.getSettle().getAmount()).subtract(new BigDecimal(paid.get().getCash()))
-                : standingAid(row.institution, row.setlId);
-        } else if (standingAid(row.institution, row.setlId).signum() > 0 == (row.wanted == State.SETTLED)) {
-            row.state = row.wanted;
-        }
-        row.pending = null;
-        store.commit(row);
-        return row;
-    }
-
-    private BigDecimal standingAid(String institution, String bill) throws LedgerException {
-        return payment(institution, bill).orElse(Payment.getDefaultInstance()).getLegsList().stream()
-            .map(leg -> new BigDecimal(leg.getAmount()).subtract(new BigDecimal(leg.getRefunded())))
-            .reduce(BigDecimal.ZERO, BigDecimal::add);
-    }
-
-    private Payment paid(Settlement row) throws IOException, LedgerException {
-        return payment(row.institution, row.setlId).orElseThrow(() -> new IOException("a restore has lost " + row.setlId));
-    }
-
-    private Optional<Payment> payment(String institution, String bill) throws LedgerException {
-        FindPaymentRequest request = FindPaymentRequest.newBuilder().setInstitution(institution).setReference(bill).build();
-        return as(institution).findPayment(request).getPaymentsList().stream().filter(paid -> paid.getBill().equals(bill)).findFirst();
-    }
-
-    /** The platform has used the patient's own account already. */
-    private Transaction prepare(Settle share) {
-        return as(share.getInstitution()).prepare(share.toBuilder().setUseOwnAccount(false).build());
-    }
-
-    private LedgerClient as(String institution) {
-        return ledger.actingAs(Callers.institution(institution));
+    private LedgerClient issuer(Bill bill) {
+        return ledger.actingAs(bill.year == 0 ? Callers.institution(bill.issuer) : Callers.agency(bill.issuer));
     }
 }

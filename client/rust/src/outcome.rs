@@ -183,6 +183,14 @@ impl Receipt {
         })
     }
 
+    /// What stands of a bill after a revision.
+    pub fn bill_revised(&self) -> Option<&pb::BillRevised> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::BillRevised(event) => Some(event),
+            _ => None,
+        })
+    }
+
     /// The reversal of a payment by its reference.
     pub fn payment_reversed(&self) -> Option<&pb::PaymentReversed> {
         self.kinds().find_map(|kind| match kind {

@@ -104,6 +104,21 @@ impl Client {
         Ok(ask!(self.find_payment(request) -> payments))
     }
 
+    /// If the ledger was restored, the time after which it may have lost payments. The institution must be registered.
+    pub async fn lost_after(
+        &self,
+        institution: impl Into<String>,
+    ) -> Result<Read<Option<std::time::SystemTime>>, Error> {
+        let institution = institution.into();
+        let request = pb::FindPaymentRequest {
+            institution,
+            reference: "-".into(),
+            consistency: self.consistency.into(),
+        };
+        let Read { value, index, age, node } = ask!(self.find_payment(request) -> lost_after);
+        Ok(Read { value: value.and_then(|time| time.try_into().ok()), index, age, node })
+    }
+
     /// The money that would pay a person's bill now, and the obstacles of the sources that would pay nothing.
     /// Without an institution, the bill is one of the person's own area.
     pub async fn spendable(

@@ -221,8 +221,12 @@ pub(super) fn payment_lost() -> GatewayError {
 impl Front {
     /// True if a settlement may have had aid, although the ledger has no payment for it.
     fn may_be_lost(&self, bill: &str, status: Option<AidStatus>) -> bool {
+        let had_no_aid = matches!(status, Some(AidStatus::Unaided | AidStatus::NoDonors));
         status == Some(AidStatus::Aided)
-            || self.hold_cancellations.iter().any(|held| held == "*" || ids::bill(held) == bill)
+            || self
+                .hold_cancellations
+                .iter()
+                .any(|held| held == "*" && !had_no_aid || ids::bill(held) == bill)
     }
 
     /// Refunds the aid, and cancels the settlement. If the platform refuses, the refund is undone.

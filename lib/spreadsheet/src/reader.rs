@@ -31,6 +31,8 @@ pub struct TableReader<R: Read> {
     record: ByteRecord,
     /// True if the previous row was a note.
     in_notes: bool,
+    /// The texts that stand for an empty cell.
+    nulls: &'static [&'static str],
 }
 
 /// The reason why the next row cannot be read.
@@ -67,11 +69,18 @@ impl<R: TableInput> TableReader<R> {
         TableReader::open_with(file, layouts, DEFAULT_NAMINGS)
     }
 
+    /// Opens a table that a database may have exported, with a word for each missing value.
+    pub fn open_export(file: R, layouts: &[&[&str]]) -> Result<TableReader<R>, String> {
+        let nulls = &["null", "\\N", "(null)", "<null>", "[null]", "none"];
+        Ok(TableReader { nulls, ..TableReader::open(file, layouts)? })
+    }
+
     /// Opens a table whose headings are turned into names in other ways.
     pub fn open_with(file: R, layouts: &[&[&str]], namings: &[Naming]) -> Result<TableReader<R>, String> {
         let OpenTable { csv, header, sheet } = source::open(file, layouts, namings)?;
         let rows = csv_reader(csv.chain(&b"\n"[..]), header.delimiter);
-        let mut reader = TableReader { rows, sheet, header, record: ByteRecord::new(), in_notes: false };
+        let mut reader =
+            TableReader { rows, sheet, header, record: ByteRecord::new(), in_notes: false, nulls: &[] };
         reader.skip_header()?;
         Ok(reader)
     }
@@ -326,8 +335,11 @@ impl<R: Read> TableReader<R> {
         let position = position.ok_or_else(|| tr!("there are two columns {heading:?}", self.label(name)))?;
         self.check_calculated(position)?;
 
-        match self.record.get(position) {
-            Some(cell) => Ok(RawCell::new(cell)),
+        match self.record.get(position).map(RawCell::new) {
+            Some(cell) if self.nulls.iter().any(|null| cell.text().trim().eq_ignore_ascii_case(null)) => {
+                Ok(RawCell::default())
+            }
+            Some(cell) => Ok(cell),
             // The rows of a sheet end with their last filled cell.
             None if self.sheet.is_some() => Ok(RawCell::default()),
             None => Err(tr!("line {line} ends before column {heading:?}", self.line(), self.label(name))),

@@ -102,13 +102,6 @@ pub fn items(
         }
     }
 
-    if let Some(payees) = &data.payees {
-        let own = || totals.payees.iter().filter(|(payee, _)| data.owner.contains(payee.area));
-        let listed = own().filter(|(payee, _)| payees.contains_key(payee)).map(|(_, fen)| fen).sum();
-        let name = "拨付表清算来源合计＝明细中本方收款合计 cleared for payees = movements to them";
-        items.push(CheckItem::amount(name, listed, own().map(|(_, fen)| fen).sum()));
-    }
-
     for file in files {
         items.push(CheckItem::plain(
             "文件校验码（SHA-256） sha-256 of a file",

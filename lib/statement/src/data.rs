@@ -2,8 +2,7 @@
 
 use crate::words::{self, Direction};
 use ledger::query::clearing::Obligation;
-use ledger::state::Use;
-use ledger::{Area, Institution, Month, Province, Stamp, Sum};
+use ledger::{Area, Month, Province, Stamp, Sum};
 use proto::v1;
 use spreadsheet::yuan;
 use std::collections::BTreeMap;
@@ -78,37 +77,8 @@ pub struct StatementData {
     pub is_consistent: bool,
     /// The position of the province, as the ledger reports it.
     pub position: CrossBorder,
-    /// What the ledger has paid to each payee of the owner. None if the nodes are too old to tell.
-    pub payees: Option<BTreeMap<Payee, PayeeTotal>>,
-}
-
-/// An institution of an area, or the area's fund for a kind of premium.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Payee {
-    pub area: Area,
-    pub premium: Option<Use>,
-    pub institution: Option<Institution>,
-}
-
-/// Payments less refunds, in fen.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct PayeeTotal {
-    pub rows: u64,
-    pub aid: i128,
-    /// The part from patients' own accounts that the ledger keeps.
-    pub own: i128,
-}
-
-impl PayeeTotal {
-    pub fn add(&mut self, other: PayeeTotal) {
-        self.rows += other.rows;
-        self.aid += other.aid;
-        self.own += other.own;
-    }
-
-    pub fn due(self) -> i128 {
-        self.aid + self.own
-    }
+    /// False if the nodes are too old to list the money inside an area, which the page of payees needs.
+    pub has_local_movements: bool,
 }
 
 /// The first and the last of some log indexes or transactions.

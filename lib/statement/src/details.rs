@@ -1,11 +1,11 @@
 //! The details page: one row for each movement of a month. There may be millions, so they are never
 //! all in memory.
 
-use crate::data::{LocalTime, Parties, Payee, Span, StatementData, Turnover};
+use crate::data::{LocalTime, Parties, Span, StatementData, Turnover};
 use crate::words;
 use client::{Reason, explain};
 use ledger::decision::Skipped;
-use ledger::query::movements::{Movement, MovementKind};
+use ledger::query::movements::Movement;
 use ledger::state::Use;
 use ledger::{Fen, Position, Reference};
 use spreadsheet::columns::DETAILS;
@@ -91,8 +91,6 @@ pub struct MovementTotals {
     pub range: Option<Span<Position>>,
     /// The sums for each obligation.
     pub obligations: BTreeMap<(Parties, Use), Turnover>,
-    /// What other areas have paid for each payee, less refunds.
-    pub payees: BTreeMap<Payee, i128>,
 }
 
 impl MovementTotals {
@@ -108,13 +106,6 @@ impl MovementTotals {
             turnover.refunded -= fen;
         } else {
             turnover.charged += fen;
-        }
-        if movement.kind != MovementKind::Portability {
-            let premium = movement.institution.is_none().then_some(movement.usage);
-            *self
-                .payees
-                .entry(Payee { area: movement.payee, premium, institution: movement.institution })
-                .or_default() += fen;
         }
     }
 }

@@ -67,6 +67,7 @@ pub struct StatementWriter {
     details: CsvWriter<Draft>,
     data: StatementData,
     totals: MovementTotals,
+    payees: payees::Payees,
 }
 
 /// The result of writing a statement.
@@ -105,11 +106,18 @@ impl StatementWriter {
             details,
             data,
             totals: MovementTotals::default(),
+            payees: payees::Payees::default(),
         })
     }
 
     /// Writes a movement. Movements must come in the order of the log.
     pub fn write_movement(&mut self, movement: &Movement) -> Result<(), CliError> {
+        if self.data.owner.contains(movement.payee) {
+            self.payees.add(movement);
+        }
+        if movement.is_local() {
+            return Ok(());
+        }
         self.totals.add(movement);
         let row = details::row(&self.data, movement);
         self.details.write_row(&row).map_err(|error| io_error("write", &self.dir, &error))
@@ -120,7 +128,7 @@ impl StatementWriter {
     /// # Errors
     /// A page cannot be written. Then no file has changed, except that some may already have their final names.
     pub fn finish(self) -> Result<Report, CliError> {
-        let StatementWriter { dir, max_detail_rows, details, data, totals } = self;
+        let StatementWriter { dir, max_detail_rows, details, data, totals, payees } = self;
         let mut details = details.finish().map_err(|error| io_error("write", &dir, &error))?;
         let pairs = summary::pairs(&data);
 
@@ -129,8 +137,8 @@ impl StatementWriter {
         let mut provinces = write_csv(&dir, &data, &summary::provinces(&data, &pairs))?;
         files.push(provinces.finish()?);
         files.push(details.finish()?);
-        let mut payees =
-            payees::sheet(&data, &totals).map(|sheet| write_csv(&dir, &data, &sheet)).transpose()?;
+        let payees_form = payees.form(&data);
+        let mut payees = payees.sheet(&data).map(|sheet| write_csv(&dir, &data, &sheet)).transpose()?;
         files.extend(payees.as_mut().map(Draft::finish).transpose()?);
 
         // The check page lists the hashes of the files before it.
@@ -144,7 +152,7 @@ impl StatementWriter {
         } else {
             workbook::Details::Rows(Box::new(reopen(&details)?))
         };
-        let mut workbook = write_workbook(&dir, &data, &pairs, &totals, check_sheet, detail_rows)?;
+        let mut workbook = write_workbook(&dir, &data, &pairs, payees_form, check_sheet, detail_rows)?;
         files.push(workbook.finish()?);
 
         // Programs may find a file by its place in the list, so the newest kind comes last.
@@ -192,7 +200,7 @@ fn write_workbook(
     dir: &Path,
     data: &StatementData,
     pairs: &[AreaPair],
-    totals: &MovementTotals,
+    payees: Option<forms::Form>,
     check: Sheet,
     details: workbook::Details<File>,
 ) -> Result<Draft, CliError> {
@@ -205,7 +213,7 @@ fn write_workbook(
         before_details.push(forms::lines(data, pairs));
         after_details.push(forms::order(data, pairs));
     }
-    after_details.extend(payees::form(data, totals));
+    after_details.extend(payees);
 
     catch_workbook_errors(&dir.join(&draft.name), || {
         workbook::write(&mut draft, dir, data, &before_details, details, &after_details)

@@ -1,11 +1,14 @@
 //! The page of payees: what each area owes its institutions for a month, and the premiums that it has collected.
 
-use crate::data::{Payee, PayeeTotal, StatementData};
-use crate::details::MovementTotals;
+use crate::data::StatementData;
 use crate::forms::Form;
 use crate::words;
+use ledger::query::movements::{Movement, MovementKind};
+use ledger::state::Use;
+use ledger::{Area, Institution, PaymentId, Position};
 use spreadsheet::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use spreadsheet::yuan;
+use std::collections::{BTreeMap, BTreeSet};
 
 const COLUMNS: &[Column] = &[
     column("月份", "month", ColumnType::Id, 9),
@@ -18,62 +21,127 @@ const COLUMNS: &[Column] = &[
     column("其中：本人账户", "own", ColumnType::Money, 16),
     column("来源：清算", "cleared", ColumnType::Money, 16),
     column("来源：本地账户", "local", ColumnType::Money, 16),
+    column("已扣追回", "recovered", ColumnType::Money, 14),
+    column("追回文号", "cases", ColumnType::Id, 20),
 ];
 
-/// The cells from `rows` on, for some payees together.
-fn amounts<'a>(
-    payees: impl Iterator<Item = (&'a Payee, &'a PayeeTotal)>,
-    movements: &MovementTotals,
-) -> [Cell; 6] {
-    let mut sum = PayeeTotal::default();
-    let mut cleared = 0;
-    for (payee, total) in payees {
-        sum.add(*total);
-        cleared += movements.payees.get(payee).unwrap_or(&0);
-    }
+/// The most case numbers that one cell lists.
+const MAX_CASES: usize = 100;
+
+/// An institution, or a kind of premium, in the area that was paid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Payee {
+    area: Area,
+    premium: Option<Use>,
+    institution: Option<Institution>,
+}
+
+/// Payments less refunds, in fen.
+#[derive(Debug, Default)]
+struct Total {
+    /// The number of payments and refunds. Each may have several movements.
+    rows: u64,
+    /// The last transaction, and those of its payments that are counted.
+    last: Option<(Position, BTreeSet<Option<PaymentId>>)>,
+    aid: i128,
+    /// The part from patients' own accounts that the ledger keeps.
+    own: i128,
+    cleared: i128,
+    local: i128,
+    /// The recoveries among the refunds, and their case numbers.
+    recovered: i128,
+    cases: BTreeSet<String>,
+}
+
+/// The totals of a month's movements for each payee.
+#[derive(Debug, Default)]
+pub struct Payees(BTreeMap<Payee, Total>);
+
+/// The cells from `rows` to `recovered`, for some payees together.
+fn amounts<'a>(totals: impl Iterator<Item = &'a Total> + Clone) -> [Cell; 7] {
+    let sum = |part: fn(&Total) -> i128| Cell::Money(totals.clone().map(part).sum());
     [
-        Cell::Count(sum.rows),
-        Cell::Money(sum.due()),
-        Cell::Money(sum.aid),
-        Cell::Money(sum.own),
-        Cell::Money(cleared),
-        Cell::Money(sum.due() - cleared),
+        Cell::Count(totals.clone().map(|total| total.rows).sum()),
+        sum(|total| total.aid + total.own),
+        sum(|total| total.aid),
+        sum(|total| total.own),
+        sum(|total| total.cleared),
+        sum(|total| total.local),
+        sum(|total| total.recovered),
     ]
 }
 
-/// Builds the page. None if the nodes are too old for it.
-pub fn sheet(data: &StatementData, movements: &MovementTotals) -> Option<Sheet> {
-    let rows = data.payees.as_ref()?.iter().map(|(payee, total)| {
-        let mut row = vec![
-            text(data.month_label()),
-            text(payee.area.to_string()),
-            payee.institution.map_or(Cell::Blank, |code| text(code.as_str().to_owned())),
-            payee.premium.map_or(Cell::Blank, |premium| text(words::usage(premium))),
-        ];
-        row.extend(amounts([(payee, total)].into_iter(), movements));
-        row
-    });
-    Some(Sheet { name: "payees", columns: COLUMNS, rows: rows.collect() })
+fn cases(total: &Total) -> Cell {
+    let more = (total.cases.len() > MAX_CASES).then_some("…");
+    let listed: Vec<&str> = total.cases.iter().map(String::as_str).take(MAX_CASES).chain(more).collect();
+    if listed.is_empty() { Cell::Blank } else { text(listed.join("；")) }
 }
 
-/// Builds the sheet that people sign, and by which they pay the institutions.
-pub fn form(data: &StatementData, movements: &MovementTotals) -> Option<Form> {
-    let payees = data.payees.as_ref()?;
-    let of_kind =
-        |is_premium: bool| payees.iter().filter(move |(payee, _)| payee.premium.is_some() == is_premium);
-    let total = |label: &'static str, is_premium: bool| {
-        let mut row = vec![text(label), Cell::Blank, Cell::Blank, Cell::Blank];
-        row.extend(amounts(of_kind(is_premium), movements));
-        row
-    };
-    let due = of_kind(false).map(|(_, total)| total.due()).sum();
-    Some(Form {
-        totals: vec![total("机构合计", false), total("保费合计", true)],
-        notes: vec![
-            format!("机构合计（大写）：{}", yuan::format_capitals(due)),
-            "医保平台直接调用账本的，共济支付已含在机构的月度申报中，本表仅供核对，不得再次拨付。".to_owned(),
-            "金额为负的，退费多于结算，应从该机构的其他款项中扣回。".to_owned(),
-        ],
-        ..Form::new("定点机构拨付表", Sheet { name: "拨付", ..sheet(data, movements)? })
-    })
+impl Payees {
+    /// Counts a movement to one of the owner's areas. Money that only follows an account has no payee.
+    pub fn add(&mut self, movement: &Movement) {
+        let &Movement { kind, position, payee: area, institution, usage, .. } = movement;
+        if kind == MovementKind::Portability {
+            return;
+        }
+        let total = self
+            .0
+            .entry(Payee { area, premium: institution.is_none().then_some(usage), institution })
+            .or_default();
+        total.last.take_if(|(last, _)| *last != position);
+        let (_, payments) = total.last.get_or_insert((position, BTreeSet::new()));
+        total.rows += u64::from(payments.insert(movement.payment));
+
+        let fen = i128::from(movement.fen);
+        let kind_of_money = if movement.relation.is_some() { &mut total.aid } else { &mut total.own };
+        *kind_of_money += fen;
+        let source = if movement.is_local() { &mut total.local } else { &mut total.cleared };
+        *source += fen;
+        if let Some(file) = movement.file {
+            total.recovered -= fen;
+            total.cases.insert(file.as_str().to_owned());
+        }
+    }
+
+    /// Builds the page. None if the nodes are too old for it.
+    pub fn sheet(&self, data: &StatementData) -> Option<Sheet> {
+        let rows = self.0.iter().map(|(payee, total)| {
+            let mut row = vec![
+                text(data.month_label()),
+                text(payee.area.to_string()),
+                payee.institution.map_or(Cell::Blank, |code| text(code.as_str().to_owned())),
+                payee.premium.map_or(Cell::Blank, |premium| text(words::usage(premium))),
+            ];
+            row.extend(amounts([total].into_iter()));
+            row.push(cases(total));
+            row
+        });
+        data.has_local_movements.then(|| Sheet { name: "payees", columns: COLUMNS, rows: rows.collect() })
+    }
+
+    /// Builds the sheet that people sign, and by which they pay the institutions.
+    pub fn form(&self, data: &StatementData) -> Option<Form> {
+        let of_kind = |is_premium: bool| {
+            self.0
+                .iter()
+                .filter(move |(payee, _)| payee.premium.is_some() == is_premium)
+                .map(|(_, total)| total)
+        };
+        let total = |label: &'static str, is_premium: bool| {
+            let mut row = vec![text(label), Cell::Blank, Cell::Blank, Cell::Blank];
+            row.extend(amounts(of_kind(is_premium)));
+            row.push(Cell::Blank);
+            row
+        };
+        let due = of_kind(false).map(|total| total.aid + total.own).sum();
+        Some(Form {
+            totals: vec![total("机构合计", false), total("保费合计", true)],
+            notes: vec![
+                format!("机构合计（大写）：{}", yuan::format_capitals(due)),
+                "医保平台直接调用账本的，共济支付已含在机构的月度申报中，本表仅供核对和扣除追回，不得再次拨付。".to_owned(),
+                "金额为负的，退费多于结算，应从该机构的其他款项中扣回。".to_owned(),
+            ],
+            ..Form::new("定点机构拨付表", Sheet { name: "拨付", ..self.sheet(data)? })
+        })
+    }
 }

@@ -1,11 +1,10 @@
 //! Reads a month from the nodes, and writes its statement. The command and the desk share this.
 
-use crate::data::{ClosedMonth, CrossBorder, Owner, Payee, PayeeTotal, Span, StateDigest, StatementData};
+use crate::data::{ClosedMonth, CrossBorder, Owner, Span, StateDigest, StatementData};
 use crate::{Report, StatementWriter};
 use client::{Client, PagedQuestion, Pages};
 use ledger::digest::Digest;
 use ledger::query::clearing::Obligation;
-use ledger::state::Use;
 use ledger::{Area, Month};
 use proto::v1::{self, Reason};
 use runtime::CliError;
@@ -21,8 +20,6 @@ use tonic::Code;
 const PAGE_ROWS: u32 = 1_000;
 /// The time that the nodes have for a page.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The time that the nodes have for the payments of a day.
-const DAY_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// What to do if the month is not closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,19 +121,6 @@ pub fn days_of(month: Month) -> Vec<String> {
     days.take_while(|day| day.month() == month).map(wire::format_day).collect()
 }
 
-/// The payee of a row, and what the row adds to its total.
-fn payee_of(row: &v1::ReconcileRow) -> Option<(Payee, PayeeTotal)> {
-    let area = wire::area_from_proto("area", &row.area).ok()?;
-    let (premium, institution) = match row.clearing_type() {
-        v1::ClearingType::ResidentPremium => (Some(Use::ResidentPremium), None),
-        v1::ClearingType::CarePremium => (Some(Use::CarePremium), None),
-        _ => (None, Some(wire::institution_from_proto("institution", &row.institution).ok()?)),
-    };
-    let parts = row.parts.as_ref()?;
-    let total = PayeeTotal { rows: 1, aid: yuan::parse(&parts.aid)?, own: yuan::parse(&parts.own)? };
-    Some((Payee { area, premium, institution }, total))
-}
-
 impl MonthReader {
     async fn data(&mut self, open_month: OpenMonth) -> Result<StatementData, BuildError> {
         let period = closed_period(self.period().await?, open_month)?;
@@ -158,36 +142,19 @@ impl MonthReader {
             obligations: obligations.own,
             is_consistent,
             position,
-            payees: self.payees().await?,
+            has_local_movements: self.has_local_movements().await?,
         })
     }
 
-    /// Adds up the payments and refunds of each payee, day by day. None from a node of 0.4.0, whose rows name no area.
-    async fn payees(&self) -> Result<Option<BTreeMap<Payee, PayeeTotal>>, BuildError> {
-        let client = self.client.within(DAY_TIMEOUT);
-        let last_index = self.read_indexes.unwrap_or_default().last;
-        let mut payees = BTreeMap::<Payee, PayeeTotal>::new();
-        for day in days_of(self.month) {
-            let rows = match client.reconcile(client::Payee::Area(self.owner.to_string()), day).await {
-                Ok(read) => read.value.rows,
-                // The day has not begun, or the owner is not registered.
-                Err(client::Error::Malformed { field, .. }) if field == "day" => break,
-                Err(client::Error::Absent { .. }) => break,
-                Err(client::Error::Malformed { field, .. }) if field == "area" => return Ok(None),
-                Err(error) => return Err(error.into()),
-            };
-            for row in rows {
-                if row.area.is_empty() {
-                    return Ok(None);
-                }
-                if wire::payment_from_proto("position", &row.position).map_err(invalid)?.0.index <= last_index
-                {
-                    let (payee, total) = payee_of(&row).ok_or_else(|| invalid("an invalid payment"))?;
-                    payees.entry(payee).or_default().add(total);
-                }
-            }
+    fn movements(&self) -> client::Pages<v1::ListMovementsRequest> {
+        self.client.movements(self.month()).province(self.province()).area(self.area())
+    }
+
+    async fn has_local_movements(&self) -> Result<bool, BuildError> {
+        match self.movements().with_local().page_size(1).next().await {
+            Err(client::Error::Malformed { field, .. }) if field == "with_local" => Ok(false),
+            read => Ok(read.map(|_| true)?),
         }
-        Ok(Some(payees))
     }
 
     async fn copy_movements(
@@ -195,7 +162,8 @@ impl MonthReader {
         data: &StatementData,
         statement: &mut StatementWriter,
     ) -> Result<(), BuildError> {
-        let movements = self.client.movements(self.month()).province(self.province()).area(self.area());
+        let movements =
+            if data.has_local_movements { self.movements().with_local() } else { self.movements() };
         let mut pages = movements.page_size(PAGE_ROWS);
         while let Some(page) = pages.next().await? {
             for message in &page.value {

@@ -24,7 +24,7 @@ pub const BEFORE_GENESIS: u16 = 0;
 pub const GENESIS: u16 = 1;
 
 /// The highest level that this program knows. The first change of a rule after a release raises it.
-pub const LATEST: u16 = 7;
+pub const LATEST: u16 = 8;
 
 // Level 2.
 
@@ -247,3 +247,16 @@ pub const CANCELLATION_CLAIMS_NO_BILL: u16 = 7;
 
 /// The ledger records revocations, the need for seals, and removed nodes (rule `request-restrictions`).
 pub const RESTRICTIONS: u16 = 7;
+
+// Level 8.
+
+/// The issuer of a bill says in numbered revisions what relatives should be paying (rules `bill-revision`, `bill-change` and
+/// `premium-bill`).
+pub const BILL_REVISIONS: u16 = 8;
+
+/// The app pays no premium while the insurance is provisional (rule `premium-bill`).
+pub const PREMIUM_NEEDS_INSURER: u16 = 8;
+
+/// Money that is recovered from an institution returns to the donor's balance, and the institution can no longer cancel or
+/// raise that bill (rule `correction-recovery`).
+pub const RECOVERIES_STAND: u16 = 8;

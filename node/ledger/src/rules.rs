@@ -134,6 +134,7 @@ mod replace_institution;
 mod return_payout;
 mod reverse;
 mod reverse_payment;
+mod revise_bill;
 mod revoke_death;
 mod send_transfer;
 mod set_account_keeping;
@@ -343,6 +344,7 @@ verbs! {
     FreeId in free_id,
     UndoJoin in undo_join,
     SetRestrictions in set_restrictions,
+    ReviseBill in revise_bill,
 }
 
 /// Refuses unless the condition holds.

@@ -50,6 +50,7 @@ mod relation;
 mod requests;
 mod restrictions;
 mod retention;
+mod revision;
 mod schema;
 mod scheme;
 mod submission;
@@ -83,6 +84,7 @@ pub use requests::{Identity, RequestRecord, Requests};
 pub use restrictions::RestrictionsRecord;
 pub use retention::Retention;
 pub(crate) use retention::is_cut_short;
+pub use revision::{Issuer, RevisionRecord};
 pub(crate) use scheme::add_version;
 pub use scheme::{
     AreaRecord, CalendarRecord, DirectSweep, InstitutionRecord, LedgerRecord, Lineage, PastRecord,
@@ -247,6 +249,8 @@ pub struct State {
     pub sender_keys: Table<SenderKey, SenderKeyRecord>,
     /// What the cluster refuses. There is one record at most.
     pub restrictions: Map<(), RestrictionsRecord>,
+    /// The highest revision of each bill that has any.
+    pub revisions: Table<(Issuer, Reference), RevisionRecord>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

@@ -175,6 +175,7 @@ fn retained_money_is_there_for_its_undoing() {
     // Other seeds may miss a rare case in so few transactions.
     if seed == SEED {
         let mut wanted = vec![(Verb::Tick, "RetentionEnded"), (Verb::TrackCancellation, "QuotaReduced")];
+        wanted.extend(["Settled", "Refunded", "RefundUndone"].map(|event| (Verb::ReviseBill, event)));
         wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
         assert_eq!(wanted, [], "never happened in the whole run");
     }

@@ -14,6 +14,7 @@ mod movements;
 mod reconcile;
 mod releases;
 mod report;
+mod revisions;
 mod rules;
 mod scripts;
 mod senders;

@@ -46,6 +46,7 @@ fn is_payment(call: &Call) -> bool {
             | Call::ConfirmSpend(_)
             | Call::VoidSpend(_)
             | Call::PayPremium(_)
+            | Call::ReviseBill(_)
             | Call::Refund(_)
             | Call::Reverse(_)
             | Call::ReversePayment(_)

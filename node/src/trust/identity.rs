@@ -193,6 +193,16 @@ fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<ledger::Ar
     }
 }
 
+/// True if a province's platform sends the bill of one of its insurers. It acts for them in nothing else.
+fn presents_premium(name: &Name, transaction: &Transaction) -> bool {
+    match (name, transaction.caller, &transaction.call) {
+        (Name::Job(Job::Gateway(own)), Caller::Agency(area), ledger::Call::ReviseBill(_)) => {
+            *own == area.province().code()
+        }
+        _ => false,
+    }
+}
+
 /// True if a job includes a transaction of a caller for whom it stands.
 fn is_part_of(job: &Job, transaction: &Transaction) -> bool {
     match job {
@@ -364,6 +374,11 @@ impl Identity {
         self.has_name(|name| IS_AGENCY_OR_STAFF(name) || IS_READER(name) || *name == Auditor)
     }
 
+    /// True for the platform or the gateway of a province.
+    pub(crate) fn is_gateway_of(&self, province: ledger::Province) -> bool {
+        self.has_name(|name| *name == Name::Job(Job::Gateway(province.code())))
+    }
+
     /// True if a message may name the members of staff for whom it is sent.
     pub(crate) fn may_name_staff(&self) -> bool {
         self.has_name(IS_AGENCY)
@@ -409,11 +424,12 @@ impl Identity {
         area: impl Fn() -> Option<ledger::Area>,
     ) -> bool {
         self.has_name(|name| {
-            stands_for(name, &transaction.caller, &area)
-                && match name {
-                    Name::Job(job) => is_part_of(job, transaction),
-                    _ => true,
-                }
+            presents_premium(name, transaction)
+                || stands_for(name, &transaction.caller, &area)
+                    && match name {
+                        Name::Job(job) => is_part_of(job, transaction),
+                        _ => true,
+                    }
         })
     }
 }

@@ -335,3 +335,44 @@ impl Write<pb::PayPremium> for PayPremium {
         .with_invoice(self.invoice.as_deref())
     }
 }
+
+impl Read<pb::ReviseBill> for ReviseBill {
+    fn read(message: &pb::ReviseBill) -> Result<ReviseBill, BadField> {
+        if message.revision == 0 {
+            return Err(BadField::new("revision", "is missing"));
+        }
+        let is_premium = message.premium != 0 || message.year != 0;
+        let has_med_type = !message.med_type.is_empty();
+        Ok(ReviseBill {
+            bill: read_field("bill", &message.bill)?,
+            revision: message.revision,
+            beneficiary: read_field("beneficiary", &message.beneficiary)?,
+            amount: read_field("amount", &message.amount)?,
+            exact: message.exact,
+            premium: is_premium.then(|| read_field("premium", &message.premium)).transpose()?,
+            year: if is_premium { year(&message.year).map_err(|error| error.within("year"))? } else { 0 },
+            med_type: has_med_type.then(|| read_field("med_type", &message.med_type)).transpose()?,
+            reference: read_field("reference", &message.reference)?,
+            total: read_field("total", &message.total)?,
+            fund: read_field("fund", &message.fund)?,
+        })
+    }
+}
+
+impl Write<pb::ReviseBill> for ReviseBill {
+    fn write(&self) -> pb::ReviseBill {
+        pb::ReviseBill {
+            bill: self.bill.write(),
+            revision: self.revision,
+            beneficiary: self.beneficiary.write(),
+            amount: self.amount.write(),
+            exact: self.exact,
+            premium: self.premium.map_or(0, |premium| premium.write()),
+            year: self.year.write(),
+            med_type: self.med_type.map_or_else(String::new, |med_type| med_type.write()),
+            reference: self.reference.write(),
+            total: self.total.write(),
+            fund: self.fund.write(),
+        }
+    }
+}

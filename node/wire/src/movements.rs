@@ -37,6 +37,7 @@ pub fn movement_to_proto(movement: &Movement) -> pb::Movement {
         relation: movement.relation.map(format_relation).unwrap_or_default(),
         institution: movement.institution.map(format_institution).unwrap_or_default(),
         skipped: skipped_to_proto(&movement.skipped),
+        file: movement.file.map(text::format_file),
         ..Default::default()
     }
     .with_invoice(movement.invoice.as_ref())
@@ -56,6 +57,7 @@ pub fn movement_from_proto(movement: &pb::Movement) -> Result<Movement, BadField
     let amount = movement.amount.strip_prefix('-').unwrap_or(&movement.amount);
     let fen = in_field("amount", text::parse_yuan(amount))?.get() as i64; // below 2^63
     Ok(Movement {
+        file: in_field("file", movement.file.as_deref().map(text::parse_file).transpose())?,
         position: in_field("position", text::parse_position(&movement.position))?,
         line,
         at: stamp_from_proto("at", required("at", &movement.at)?)?,

@@ -257,8 +257,13 @@ pub fn parse_reference(text: &str) -> Result<Option<Reference>, Problem> {
     if text.is_empty() {
         return Ok(None);
     }
-    if contains_identity_number(text) {
-        return Err("looks like an identity number; put a letter in front if it is a bill number");
+    // Up to 0.5.0, the advice was to put a letter in front. That is enough if the check digit rules an identity number out.
+    let after_letter = text.strip_prefix(|first: char| first.is_ascii_alphabetic());
+    let is_marked = after_letter.is_some_and(|number| number.len() == 18 && !is_identity_number(number));
+    if proto::reference::resembles_identity_number(text) && !is_marked {
+        return Err(
+            "looks like an identity number; if it is a bill number, send sha256: and the first 32 hex digits of its SHA-256",
+        );
     }
     let reference = Reference::new(text);
     reference.map(Some).ok_or("is not a reference: 1 to 64 letters, digits and any of -_./:")
@@ -267,23 +272,6 @@ pub fn parse_reference(text: &str) -> Result<Option<Reference>, Problem> {
 /// Writes an institution's own reference for a payment. Empty without one.
 pub fn format_reference(reference: Option<Reference>) -> String {
     reference.map_or_else(String::new, |reference| reference.as_str().to_owned())
-}
-
-/// True if a text has an identity number in it: 17 digits and a digit or X, with a valid area and
-/// date of birth.
-///
-/// The check digit is ignored. Otherwise, a system whose bill numbers look like this would have
-/// only some of them refused, seemingly at random.
-fn contains_identity_number(text: &str) -> bool {
-    let numbers = text.split(|letter: char| !letter.is_ascii_digit() && !matches!(letter, 'X' | 'x'));
-    numbers.filter(|number| number.len() == 18 && looks_like_identity_number(number)).any(|number| {
-        let part = |from: usize, until: usize| number[from..until].parse::<u16>().unwrap_or_default();
-        let province = u8::try_from(part(0, 2)).ok().and_then(Province::new);
-        let born = (1900..=2099).contains(&part(6, 10))
-            && (1..=12).contains(&part(10, 12))
-            && (1..=31).contains(&part(12, 14));
-        province.is_some() && born
-    })
 }
 
 /// True for an identity number with a correct check digit (GB 11643). Case numbers may have the

@@ -10,7 +10,7 @@ use prost_reflect::{DescriptorPool, MessageDescriptor};
 const ENROL_AND_PROPOSE: &str = "EnrolAndPropose";
 
 /// The verbs whose messages have another form than in the ledger. `node/wire/src/calls.rs` converts them.
-const BY_HAND: [&str; 13] = [
+const BY_HAND: [&str; 14] = [
     "ProposeRelation",
     ENROL_AND_PROPOSE,
     "BookCredit",
@@ -24,6 +24,7 @@ const BY_HAND: [&str; 13] = [
     "Settle",
     "AuthoriseSpend",
     "PayPremium",
+    "ReviseBill",
 ];
 
 /// The messages of a oneof.

@@ -270,6 +270,12 @@ pub enum Reason {
     PremiumPaid = 618,
     /// The amount differs from the tariff.
     PremiumDiffers = 619,
+    /// The app cannot pay a premium until the insurer has confirmed the insurance.
+    InsuranceProvisional = 640,
+    /// The bill is known with another person or premium, or this revision with another amount.
+    BillDiffers = 641,
+    /// The agency has recovered the bill or a part of it, so its issuer can neither cancel nor raise it.
+    BillRecovered = 642,
     /// The bill is already paid, or money is held for it. A bill that was cancelled or recovered stays taken.
     BillPaid = 630,
     /// The beneficiary's area has not opened quotas for payments like this one.
@@ -492,6 +498,9 @@ impl Reason {
             Self::PremiumNotOffered => "REASON_PREMIUM_NOT_OFFERED",
             Self::PremiumPaid => "REASON_PREMIUM_PAID",
             Self::PremiumDiffers => "REASON_PREMIUM_DIFFERS",
+            Self::InsuranceProvisional => "REASON_INSURANCE_PROVISIONAL",
+            Self::BillDiffers => "REASON_BILL_DIFFERS",
+            Self::BillRecovered => "REASON_BILL_RECOVERED",
             Self::BillPaid => "REASON_BILL_PAID",
             Self::QuotaClosed => "REASON_QUOTA_CLOSED",
             Self::NotCovered => "REASON_NOT_COVERED",
@@ -659,6 +668,9 @@ impl Reason {
             "REASON_PREMIUM_NOT_OFFERED" => Some(Self::PremiumNotOffered),
             "REASON_PREMIUM_PAID" => Some(Self::PremiumPaid),
             "REASON_PREMIUM_DIFFERS" => Some(Self::PremiumDiffers),
+            "REASON_INSURANCE_PROVISIONAL" => Some(Self::InsuranceProvisional),
+            "REASON_BILL_DIFFERS" => Some(Self::BillDiffers),
+            "REASON_BILL_RECOVERED" => Some(Self::BillRecovered),
             "REASON_BILL_PAID" => Some(Self::BillPaid),
             "REASON_QUOTA_CLOSED" => Some(Self::QuotaClosed),
             "REASON_NOT_COVERED" => Some(Self::NotCovered),
@@ -734,7 +746,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -997,6 +1009,9 @@ pub mod transaction {
         /// Records what the cluster refuses. Sent by the cluster itself.
         #[prost(message, tag = "93")]
         SetRestrictions(super::SetRestrictions),
+        /// Says what relatives should be paying of a bill.
+        #[prost(message, tag = "94")]
+        ReviseBill(super::ReviseBill),
     }
 }
 impl ::prost::Name for Transaction {
@@ -3411,6 +3426,55 @@ impl ::prost::Name for SetCoverage {
         "/gongji.v1.SetCoverage".into()
     }
 }
+/// Says what relatives should be paying of a bill. The highest revision counts, whenever and however often it arrives.
+/// The ledger pays or refunds the difference, and never uses the beneficiary's own account. The caller is the issuer of
+/// the bill: an institution, or for a premium the agency that insures. The last event is `BillRevised`. Needs rule level 8.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReviseBill {
+    /// The number of the bill, in the form of a reference. It is unique in its institution, or for a premium in its province.
+    #[prost(string, tag = "1")]
+    pub bill: ::prost::alloc::string::String,
+    /// The number of the revision, from 1 on. Numbers may be left out.
+    #[prost(uint32, tag = "2")]
+    pub revision: u32,
+    /// The patient or the insured person: a UUID.
+    #[prost(string, tag = "3")]
+    pub beneficiary: ::prost::alloc::string::String,
+    /// The most that relatives should pay, in yuan. Zero undoes the bill, also before it has arrived.
+    #[prost(string, tag = "4")]
+    pub amount: ::prost::alloc::string::String,
+    /// True if they must pay exactly that amount. A premium is always exact.
+    #[prost(bool, tag = "5")]
+    pub exact: bool,
+    /// The premium. Unspecified for a personal share.
+    #[prost(enumeration = "Premium", tag = "6")]
+    pub premium: i32,
+    /// The year of the premium.
+    #[prost(uint32, tag = "7")]
+    pub year: u32,
+    /// The kind of treatment (med_type). The default is 11 at a hospital and 41 at a pharmacy.
+    #[prost(string, tag = "8")]
+    pub med_type: ::prost::alloc::string::String,
+    /// The issuer's own reference. This field and the following ones are noted in a new payment, as in `Settle`.
+    #[prost(string, tag = "9")]
+    pub reference: ::prost::alloc::string::String,
+    /// The whole fee in yuan (medfee_sumamt).
+    #[prost(string, optional, tag = "10")]
+    pub total: ::core::option::Option<::prost::alloc::string::String>,
+    /// The part of the fee in yuan that the insurance fund paid (fund_pay_sumamt).
+    #[prost(string, optional, tag = "11")]
+    pub fund: ::core::option::Option<::prost::alloc::string::String>,
+}
+impl ::prost::Name for ReviseBill {
+    const NAME: &'static str = "ReviseBill";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReviseBill".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReviseBill".into()
+    }
+}
 /// The kinds of insurance (insutype) in the scheme.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -4179,7 +4243,7 @@ pub struct Event {
     /// Exactly one is set.
     #[prost(
         oneof = "event::Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89, 92, 93, 94"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89, 92, 93, 94, 95"
     )]
     pub kind: ::core::option::Option<event::Kind>,
 }
@@ -4464,6 +4528,9 @@ pub mod event {
         /// An account that is kept outside no longer retains the money of a refund.
         #[prost(message, tag = "94")]
         RetentionEnded(super::RetentionEnded),
+        /// What stands of a bill after a revision.
+        #[prost(message, tag = "95")]
+        BillRevised(super::BillRevised),
     }
 }
 impl ::prost::Name for Event {
@@ -6675,6 +6742,26 @@ impl ::prost::Name for EnrolledProvisionally {
         "/gongji.v1.EnrolledProvisionally".into()
     }
 }
+/// What stands of a bill after a revision. The events before this one have moved the money.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BillRevised {
+    /// The highest revision of the bill. If it is higher than the one that was sent, that one had no effect.
+    #[prost(uint32, tag = "1")]
+    pub revision: u32,
+    /// What relatives are paying of the bill now, in yuan.
+    #[prost(string, tag = "2")]
+    pub aid: ::prost::alloc::string::String,
+}
+impl ::prost::Name for BillRevised {
+    const NAME: &'static str = "BillRevised";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.BillRevised".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.BillRevised".into()
+    }
+}
 /// The outcome of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -8162,6 +8249,10 @@ pub struct FindPaymentResponse {
     /// The settlements, the newest first.
     #[prost(message, repeated, tag = "2")]
     pub payments: ::prost::alloc::vec::Vec<Payment>,
+    /// In a restored ledger, the time of the last payment that it has kept. Only later ones can be lost. Absent
+    /// if there was no restore, and from nodes up to 0.5.0.
+    #[prost(message, optional, tag = "3")]
+    pub lost_after: ::core::option::Option<::prost_types::Timestamp>,
 }
 impl ::prost::Name for FindPaymentResponse {
     const NAME: &'static str = "FindPaymentResponse";
@@ -8654,6 +8745,9 @@ pub struct ListMovementsRequest {
     /// area must name its own.
     #[prost(string, tag = "6")]
     pub area: ::prost::alloc::string::String,
+    /// True to list the money that stays inside one area, too. Such rows come last in their transaction.
+    #[prost(bool, tag = "7")]
+    pub with_local: bool,
 }
 impl ::prost::Name for ListMovementsRequest {
     const NAME: &'static str = "ListMovementsRequest";
@@ -8679,6 +8773,9 @@ pub struct ListMovementsResponse {
     /// The token for the next page. Empty on the last page.
     #[prost(string, tag = "3")]
     pub next_page_token: ::prost::alloc::string::String,
+    /// True if the money inside one area is listed. Nodes up to 0.5.0 never list it.
+    #[prost(bool, tag = "4")]
+    pub with_local: bool,
 }
 impl ::prost::Name for ListMovementsResponse {
     const NAME: &'static str = "ListMovementsResponse";
@@ -8745,6 +8842,9 @@ pub struct Movement {
     /// The relations that were skipped while something was left to pay, with the reasons.
     #[prost(message, repeated, tag = "17")]
     pub skipped: ::prost::alloc::vec::Vec<Skipped>,
+    /// The case number, if the payee's agency has made this refund (追回), or undoes its own. Only the payee sees it.
+    #[prost(string, optional, tag = "18")]
+    pub file: ::core::option::Option<::prost::alloc::string::String>,
 }
 impl ::prost::Name for Movement {
     const NAME: &'static str = "Movement";
@@ -10861,6 +10961,12 @@ pub struct ReconcileRow {
     /// The area that owes the money to the institution, or has collected the premium.
     #[prost(string, tag = "19")]
     pub area: ::prost::alloc::string::String,
+    /// The insured person of a premium: a UUID. Empty for a personal share.
+    #[prost(string, tag = "20")]
+    pub beneficiary: ::prost::alloc::string::String,
+    /// What relatives are paying of the row's bill now, in yuan, after all its payments and refunds of any day.
+    #[prost(string, tag = "21")]
+    pub standing_aid: ::prost::alloc::string::String,
 }
 impl ::prost::Name for ReconcileRow {
     const NAME: &'static str = "ReconcileRow";
@@ -11126,6 +11232,9 @@ pub struct CheckDonorsResponse {
     /// True if the ledger knows the patient.
     #[prost(bool, tag = "3")]
     pub is_enrolled: bool,
+    /// True if the person has no donor now, whatever was paid earlier. That is all a sender of `ReviseBill` needs to know.
+    #[prost(bool, tag = "4")]
+    pub has_no_donors: bool,
 }
 impl ::prost::Name for CheckDonorsResponse {
     const NAME: &'static str = "CheckDonorsResponse";

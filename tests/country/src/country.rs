@@ -11,6 +11,7 @@ use crate::parties::clerks::{self, Ending, SentItem, Team, Work};
 use crate::parties::hospital::{Hospital, Message};
 use crate::parties::people::{Person, id_of};
 use crate::parties::province::Province;
+use crate::parties::rows::Row;
 use crate::story::{Story, Subject};
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -206,6 +207,15 @@ impl Country {
 
     pub fn bill_mut(&mut self, number: &str) -> &mut Bill {
         self.bills.iter_mut().find(|bill| bill.number == number).expect("a bill")
+    }
+
+    /// Changes the rows of a bill at its till and at its platform.
+    pub fn change_both_rows(&mut self, province: &str, bill: &str, change: impl Fn(&mut Row)) {
+        let platform = self.province(province).systems.as_ref().expect("a platform").platform.clone();
+        let mut platform = platform.lock();
+        let rows =
+            self.hospitals.iter_mut().flat_map(|hospital| &mut hospital.rows).chain(&mut platform.rows);
+        rows.filter(|row| row.bill() == bill).for_each(change);
     }
 
     pub fn subject_of(&self, bill: &Bill) -> Subject {

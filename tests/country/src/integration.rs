@@ -1,17 +1,45 @@
-//! A platform that calls the ledger itself, with the calls of `docs/platform.md`. Its hospitals pass no gateway.
+//! A platform that calls the ledger itself, by the steps of `docs/platform.md`. Its hospitals pass no gateway.
 
 use crate::country::Country;
-use crate::deployment::ledger::{Ledger, Role};
-use crate::money::{Fen, items, sum, text, yuan};
+use crate::deployment::ledger::{Done, Role};
+use crate::money::{Fen, fen, yuan};
 use crate::parties::hospital::{Hospital, Message};
 use crate::parties::people::id_of;
 use crate::parties::platform::{self, Conduct, Platform, REVERSAL, TREATMENTS};
 use crate::parties::rows::Row;
 use bytes::Bytes;
-use parking_lot::Mutex;
+use parking_lot::MutexGuard;
 use serde_json::{Value, json};
 
+pub const RECOVERED: &str = "REASON_BILL_RECOVERED";
+
+/// A settlement or a premium, with the columns that the guide adds.
+#[derive(Clone, Debug)]
+pub struct AidRow {
+    pub issuer: Role,
+    pub person: usize,
+    /// The kind of treatment, or the premium and its year.
+    pub kind: Value,
+    pub aid: Fen,
+    pub revision: u32,
+    pub is_unsent: bool,
+    /// For the judge only: the payment that the last answer has named as new.
+    pub new_payment: Option<String>,
+}
+
+impl AidRow {
+    pub fn new(issuer: Role, person: usize, kind: Value) -> AidRow {
+        AidRow { issuer, person, kind, aid: 0, revision: 0, is_unsent: false, new_payment: None }
+    }
+}
+
 impl Country {
+    /// The platform that calls the ledger.
+    pub fn integrated(&self) -> MutexGuard<'_, Platform> {
+        let province = self.provinces.iter().find(|province| province.calls_ledger()).expect("one does");
+        province.systems.as_ref().expect("a platform").platform.lock()
+    }
+
     /// Sends a hospital's message once, on the route of its province. Returns none if the outcome is unknown.
     pub async fn post(&self, hospital: &Hospital, message: &Message) -> Option<Bytes> {
         let province = self.province(hospital.area);
@@ -22,83 +50,133 @@ impl Country {
         let (conduct, _) = platform.lock().script.get(&message.msgid).copied().unwrap_or_default();
         let is_silent = conduct == Conduct::FallsSilentAfter;
         if (conduct == Conduct::Answers || is_silent)
-            && let Err(reason) = self.undo_aid(&platform, message).await
+            && let Some((bill, aid)) = self.aid_after(message)
+            && let Err(reason) = self.change_aid(&bill, aid).await
         {
             return (!is_silent).then(|| json!({"infcode": -1, "err_msg": reason}).to_string().into());
         }
         let answer = platform::answer(platform.clone(), message.json(hospital.area)).await;
 
-        let Some(mut row) = find(&platform, |row| row.msgid == message.msgid && row.cancels.is_none()) else {
+        let Some(mut row) = self.find(|row| row.msgid == message.msgid && row.cancels.is_none()) else {
             return answer;
         };
-        let aid = pay(&self.ledger, &row, &id_of(text(&data(message)["mdtrt_cert_no"]))).await;
+        let new = AidRow::new(
+            Role::Platform(row.code.clone()),
+            platform::patient(&row.psn_no),
+            json!({"med_type": row.clr_type}),
+        );
+        let aid = self.settle_aid(&row.setl_id, new, row.cash).await;
         row = Row { account: row.account + aid, cash: row.cash - aid, aid, ..row };
         *platform.lock().rows.last_mut().expect("the settlement") = row.clone();
         answer.map(|_| json!({"infcode": 0, "output": {"setlinfo": row.setlinfo()}}).to_string().into())
     }
 
-    /// The ledger's part of a cancellation or a reversal, which comes before the platform's. Without aid, there is none.
-    async fn undo_aid(&self, platform: &Mutex<Platform>, message: &Message) -> Result<(), String> {
+    /// The bill of a cancellation or a reversal, and the aid that is to stand afterwards.
+    fn aid_after(&self, message: &Message) -> Option<(String, Fen)> {
+        let data = message.input.as_object()?.values().next()?;
         let is_cancellation = TREATMENTS.iter().any(|kind| kind.cancel == message.infno);
-        let data = data(message);
-        let is_named = |row: &Row| {
+        let row = self.find(|row| {
             is_cancellation && data["setl_id"] == row.setl_id
                 || message.infno == REVERSAL && data["omsgid"] == row.msgid
-        };
-        let Some(row) = find(platform, is_named).filter(|row| row.aid != 0) else { return Ok(()) };
-        let role = Role::Platform(message.code.clone());
-        let payment = self
-            .read(&role, &format!("/v1/institutions/{}/payments/{}", message.code, row.bill()))
-            .await["payments"][0]
-            .take();
-        let step = if is_cancellation {
-            json!({
-                "payment": payment["payment"], "step": "CANCELLATION_STEP_CONFIRMED", "reference": message.msgid,
-                "number": platform::setl_id(&message.msgid),
-            })
-        } else if let Some(cancellation) =
-            items(&payment["cancellations"]).iter().find(|known| known["number"] == row.setl_id)
-        {
-            json!({"payment": payment["payment"], "step": "CANCELLATION_STEP_WITHDRAWN", "reference": cancellation["reference"]})
-        } else {
-            return self
+        })?;
+        Some((row.bill().to_owned(), if row.cancels.is_some() { -row.aid } else { 0 }))
+    }
+
+    fn find(&self, fits: impl Fn(&Row) -> bool) -> Option<Row> {
+        self.integrated().rows.iter().find(|row| fits(row)).cloned()
+    }
+
+    /// Settles a new bill, and returns its aid.
+    pub async fn settle_aid(&self, bill: &str, mut row: AidRow, share: Fen) -> Fen {
+        let dry_run = self.revision(bill, &AidRow { revision: 1, ..row.clone() }, share, false);
+        let donors = self
+            .ledger
+            .post(&row.issuer, "/v1/donors:check", &json!({"person": dry_run["beneficiary"]}))
+            .await;
+        if donors["has_no_donors"] != true
+            && self
                 .ledger
-                .submit(&Role::Platform(row.code), "reverse_payment", &json!({"reference": row.msgid}))
+                .forecast(&row.issuer, "revise_bill", &dry_run)
                 .await
-                .map(drop);
-        };
-        self.ledger.submit(&role, "track_cancellation", &step).await.map(drop)
+                .is_ok_and(|done| aid_in(&done) > 0)
+        {
+            self.send(bill, &mut row, share, false).await;
+        }
+        self.commit(bill, &mut row);
+        row.aid
+    }
+
+    /// Sets the aid that is to stand. The error says why the message is refused.
+    pub async fn change_aid(&self, bill: &str, aid: Fen) -> Result<(), String> {
+        let mut row = self.integrated().bills[bill].clone();
+        if aid != row.aid {
+            let without_answer = if aid < row.aid { Ok(()) } else { Err("no answer".into()) };
+            self.send(bill, &mut row, aid, true).await.unwrap_or(without_answer)?;
+            row.aid = aid;
+        }
+        self.commit(bill, &mut row);
+        Ok(())
+    }
+
+    /// The timer's work for one bill. Returns true if its mark is gone.
+    pub async fn resend(&self, bill: &str) -> bool {
+        let mut row = self.integrated().bills[bill].clone();
+        let aid = row.aid;
+        if self.send(bill, &mut row, aid, true).await == Some(Err(RECOVERED.into())) {
+            row.is_unsent = false;
+        }
+        self.commit(bill, &mut row);
+        !row.is_unsent
+    }
+
+    /// Sends all unsent bills. None of them may stay so.
+    pub async fn run_timer(&self) {
+        let bills = self.integrated().bills.clone();
+        for (bill, row) in bills.iter().filter(|(_, row)| row.is_unsent) {
+            self.ensure(self.resend(bill).await, &format!("{bill} stays unsent: {row:?}"));
+        }
+    }
+
+    /// Marks a row, and sends a revision. None without an answer.
+    async fn send(
+        &self,
+        bill: &str,
+        row: &mut AidRow,
+        amount: Fen,
+        is_exact: bool,
+    ) -> Option<Result<(), String>> {
+        row.is_unsent = true;
+        self.commit(bill, row);
+        let fields = self.revision(bill, row, amount, is_exact);
+        if let Some(delayed) = &mut self.integrated().outage {
+            delayed.push((row.issuer.clone(), fields));
+            return None;
+        }
+        Some(self.ledger.submit(&row.issuer, "revise_bill", &fields).await.map(|done| {
+            assert_eq!(done.event("bill_revised")["revision"], row.revision);
+            row.aid = aid_in(&done);
+            row.is_unsent = false;
+            row.new_payment =
+                done.find("settled").and_then(|paid| paid["payment"].as_str()).map(String::from);
+        }))
+    }
+
+    fn commit(&self, bill: &str, row: &mut AidRow) {
+        row.revision += 1;
+        self.integrated().bills.insert(bill.to_owned(), row.clone());
+    }
+
+    fn revision(&self, bill: &str, row: &AidRow, amount: Fen, is_exact: bool) -> Value {
+        let mut fields = row.kind.clone();
+        fields["bill"] = bill.into();
+        fields["revision"] = row.revision.into();
+        fields["beneficiary"] = id_of(&self.people[row.person].number).into();
+        fields["amount"] = yuan(amount).into();
+        fields["exact"] = is_exact.into();
+        fields
     }
 }
 
-fn data(message: &Message) -> &Value {
-    message.input.as_object().and_then(|input| input.values().next()).expect("an input")
-}
-
-fn find(platform: &Mutex<Platform>, fits: impl Fn(&Row) -> bool) -> Option<Row> {
-    platform.lock().rows.iter().find(|row| fits(row)).cloned()
-}
-
-/// Pays what relatives give of a settlement's cash, and returns that.
-async fn pay(ledger: &Ledger, row: &Row, patient: &str) -> Fen {
-    let role = Role::Platform(row.code.clone());
-    if ledger.post(&role, "/v1/donors:check", &json!({"person": patient})).await["may_have_aid"] == false {
-        return 0;
-    }
-    let fields = json!({
-        "beneficiary": patient, "institution": row.code, "amount": yuan(row.cash), "use_own_account": false,
-        "reference": row.msgid, "bill": row.setl_id, "med_type": row.clr_type,
-    });
-    if ledger
-        .forecast(&role, "settle", &fields)
-        .await
-        .map_or(0, |done| sum(&done.event("settled")["legs"], "amount"))
-        == 0
-    {
-        return 0;
-    }
-    ledger
-        .submit(&role, "settle", &fields)
-        .await
-        .map_or(0, |done| sum(&done.event("settled")["legs"], "amount"))
+fn aid_in(done: &Done) -> Fen {
+    fen(&done.event("bill_revised")["aid"])
 }

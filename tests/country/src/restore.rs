@@ -2,27 +2,30 @@
 
 use crate::applications::read_answers;
 use crate::country::Country;
+use crate::deployment::ledger::Role;
 use crate::deployment::processes::Processes;
 use crate::deployment::programs::Invocation;
 use crate::expected::relation::total;
+use crate::integration::AidRow;
 use crate::judge;
-use crate::money::{items, text, yuan};
+use crate::money::{items, sum, text, yuan};
 use crate::parties::bill::Bill;
 use crate::parties::platform::patient;
 use crate::parties::rows::Row;
 use crate::steps::founding::OUTSIDE;
-use crate::steps::{STEPS, quotas, till};
+use crate::steps::{STEPS, quotas, revisions, till};
 use crate::story::Subject;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use tests::program;
 
 pub const REENTERED: &str = "a row that a restore has lost is entered again";
 pub const LISTED: &str = "a payment whose quota a restore has lost is listed";
+pub const RESENT: &str = "a bill that a restore has lost is sent again";
 const LOST_STEPS: usize = 14;
 const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_setl_id,psn_no,psn_cert_type,certno,\
-    acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time\n";
+    acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time,family_aid_pay\n";
 
 pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) {
     let senders = judge::compare_senders(country).await;
@@ -30,6 +33,7 @@ pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) 
     let rows = aided_rows(country);
     let (people, relations, mut bills) =
         (country.people.clone(), country.relations.clone(), country.bills.clone());
+    let revisions = country.integrated().bills.clone();
     work(country).await;
     judge::compare_books(country).await;
 
@@ -42,7 +46,11 @@ pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) 
 
     processes.start_daemons().await;
     for (province, _) in OUTSIDE {
-        reenter(country, province, &rows).await;
+        if country.province(province).calls_ledger() {
+            resend(country, province, &revisions).await;
+        } else {
+            reenter(country, province, &rows).await;
+        }
     }
     judge::compare_books(country).await;
 }
@@ -60,7 +68,10 @@ async fn work(country: &mut Country) {
             till::settle_for(country, patient).await;
         }
     }
-    let steps: Vec<_> = STEPS.iter().filter(|step| step.name.starts_with("till::")).collect();
+    let steps: Vec<_> = STEPS
+        .iter()
+        .filter(|step| step.name.starts_with("till::") || step.name == "revisions::refund_in_part")
+        .collect();
     for _ in 0..LOST_STEPS {
         country.story.begin_step();
         let step = steps.choose_weighted(&mut country.rng, |step| step.weight).expect("a step");
@@ -91,6 +102,39 @@ fn aided_rows(country: &Country) -> Vec<Row> {
     rows
 }
 
+/// The platform that calls the ledger sends the bills again that it has changed since the backup, those that free quota first.
+async fn resend(country: &mut Country, province: &str, before: &BTreeMap<String, AidRow>) {
+    let mut changed = Vec::from_iter(country.integrated().bills.clone());
+    changed.retain(|(number, row)| before.get(number).is_none_or(|old| old.revision != row.revision));
+    changed.sort_by_cached_key(|(number, row)| row.aid > country.bill_mut(number).aid);
+    for (number, row) in changed {
+        let bill = country.bill_mut(&number).clone();
+        country.story.subject = country.subject_of(&bill);
+        let is_open =
+            country.hospitals.iter().any(|hospital| row.issuer == Role::Platform(hospital.code().into()));
+        let is_covered = is_open && total(&country.due_legs(bill.patient, row.aid)) == row.aid;
+        let must_stand =
+            row.aid <= bill.aid || is_covered || revisions::is_undoable(country, &number, row.aid);
+        if !country.resend(&number).await {
+            country.ensure(!must_stand, &format!("{number} must get its aid again"));
+            collect_cash(country, province, &number);
+            country.change_aid(&number, 0).await.expect("a bill can always become cash");
+        } else if row.aid > bill.aid {
+            revisions::note_raise(country, &number, row.aid);
+            country.story.counts.add(RESENT);
+        } else {
+            country.note_aid(&number, row.aid);
+        }
+    }
+}
+
+/// True if the ledger pays a bill. The grants do not say whether a refund can be undone after its quota was reduced.
+async fn is_paid(country: &Country, row: &Row) -> bool {
+    let path = format!("/v1/institutions/{}/payments/{}", row.code, row.bill());
+    let found = country.read(&Role::Nation, &path).await;
+    items(&found["payments"]).iter().any(|payment| sum(&payment["legs"], "refunded") == 0)
+}
+
 /// A province enters the rows that its tills have made or reversed since the backup, which had the rows `before`.
 async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     let after = aided_rows(country);
@@ -114,7 +158,7 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     void.iter().filter(|row| row.cancels.is_none()).for_each(|row| country.note_aid(row.bill(), 0));
     let mut uncovered = note_rows(country, new.iter().collect());
     for row in void.iter().filter(|row| row.cancels.is_some() && stands(row.bill())) {
-        if country.can_undo(row.bill()) || !listed.contains(row.bill()) {
+        if country.can_undo(row.bill()) || is_paid(country, row).await {
             country.note_aid(row.bill(), -row.aid);
         } else {
             unpaid.insert(row.bill().to_owned());
@@ -163,21 +207,28 @@ fn note_rows<'a>(country: &mut Country, mut rows: Vec<&'a Row>) -> Vec<&'a Row> 
 
 /// The patient pays what no relative does, and the till and the platform book it as cash.
 fn collect_cash(country: &mut Country, province: &str, bill: &str) {
-    let platform = country.province(province).systems.as_ref().expect("a platform").platform.clone();
-    let mut platform = platform.lock();
-    let rows = country.hospitals.iter_mut().flat_map(|hospital| &mut hospital.rows).chain(&mut platform.rows);
-    rows.filter(|row| row.bill() == bill).for_each(|row| *row = row.without_aid());
+    country.change_both_rows(province, bill, |row| *row = row.without_aid());
 }
 
 fn command(country: &Country, province: &str, new: &[Row], void: &[Row]) -> Invocation {
     let mut table = HEADINGS.to_owned();
-    for (row, flag) in new.iter().map(|row| (row, 1)).chain(void.iter().map(|row| (row, 0))) {
+    let all = country
+        .hospitals
+        .iter()
+        .filter(|hospital| hospital.area.starts_with(province))
+        .flat_map(|hospital| &hospital.rows);
+    let of_families = all.filter(|row| row.aid == 0 && row.family_aid != 0);
+    for (row, flag) in
+        new.iter().chain(of_families).map(|row| (row, 1)).chain(void.iter().map(|row| (row, 0)))
+    {
         let Row { code, setl_id, msgid, psn_no, insutype, clr_type, setl_time, .. } = row;
         let original = row.cancels.as_deref().unwrap_or_default();
         let number = &country.people[patient(psn_no)].number;
-        table +=
-            &format!("{code},{setl_id},{original},{flag},{msgid},{psn_no},01,{number},{},", yuan(row.aid));
-        table += &format!("{insutype},{clr_type},{},{setl_time}\n", &code[1..7]);
+        table += &format!(
+            "{code},{setl_id},{original},{flag},{msgid},{psn_no},01,{number},{},",
+            yuan(row.aid + row.family_aid)
+        );
+        table += &format!("{insutype},{clr_type},{},{setl_time},{}\n", &code[1..7], yuan(row.family_aid));
     }
     let folder = country.folder.join(format!("province-{province}"));
     let file = folder.join("tills.csv");

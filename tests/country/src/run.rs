@@ -50,7 +50,7 @@ pub fn expected_kinds() -> Vec<String> {
         .chain(
             operator::MISHAPS
                 .into_iter()
-                .chain([operator::NEW_ACCOUNT, restore::REENTERED, restore::LISTED])
+                .chain([operator::NEW_ACCOUNT, restore::REENTERED, restore::LISTED, restore::RESENT])
                 .map(String::from),
         )
         .chain(steps::rare_outcomes())
@@ -191,6 +191,7 @@ impl Run {
             country.tell(format!("during this step, {}", kill_kind(victim)));
             country.story.counts.add(kill_kind(victim));
         }
+        country.run_timer().await;
         operator::attend(country, processes).await;
         if kills_nodes {
             judge::compare_books(country).await;

@@ -162,5 +162,38 @@ fn a_settlement_whose_payment_is_lost_is_held() {
             let answer = send(&gateway, &message("2208", &hospital.msgid(), &row.cancellation_data())).await;
             assert!(answer.contains(if is_done { r#""infcode":0"# } else { "尚未补记" }), "{held}: {answer}");
         }
+
+        // The gateway knows that this one has had no aid.
+        let mut holding = hospital;
+        holding.gateway = started(&client, &settings(&upstream, "hold_cancellations = ['*']"));
+        holding.cancel(&holding.settle("TEST-ID-9", "390", "11").await).await;
+    });
+}
+
+/// The platform would otherwise drop the bill, and the hospital could settle the visit anew.
+#[test]
+fn a_recovered_settlement_is_neither_cancelled_nor_reversed() {
+    run(async |seed| {
+        let hospital = Hospital::open(seed).await;
+        let original = hospital.msgid();
+        let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40});
+        let settled = send(&hospital.gateway, &message("2207", &original, &fee)).await;
+        let row = Row::of(&serde_json::from_str(&settled).expect("JSON"));
+        let found =
+            hospital.client.find_payment(&original[..12], row.text("setl_id")).await.expect("answered");
+        let payment = &found.value[0];
+        let recover = client::v1::Recover {
+            payment: payment.payment.clone(),
+            file: "ZH-1".into(),
+            amount: Some("1.00".into()),
+        };
+        let agency = hospital.client.acting_as(client::Caller::agency(&payment.area));
+        agency.call(recover).send().await.expect("answered").done().expect("recovered");
+
+        let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2207"});
+        for (infno, data) in [("2208", row.cancellation_data()), ("2601", reversal)] {
+            let answer = send(&hospital.gateway, &message(infno, &hospital.msgid(), &data)).await;
+            assert!(answer.contains(r#""infcode":-1"#) && answer.contains("追回"), "{infno}: {answer}");
+        }
     });
 }

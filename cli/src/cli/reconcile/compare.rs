@@ -1,5 +1,7 @@
 //! Reads the other side's records, and compares them with the ledger's.
 
+use super::held_rows::HeldRows;
+use crate::cli::family_aid;
 use spreadsheet::text::parse_day;
 use spreadsheet::yuan;
 use spreadsheet::{TableInput, TableReader};
@@ -167,6 +169,15 @@ struct TheirRow {
     line: u32,
     /// True once it was compared with a row of the ledger.
     is_matched: bool,
+    /// True if the file marks it as a refund.
+    is_flagged: bool,
+}
+
+/// The form in which an id is compared, if that is another: the ledger may have a number by its hash, and a sandbox may stand
+/// in for the platform.
+fn common_form(id: &str) -> Option<String> {
+    let hash = || proto::reference::resembles_identity_number(id).then(|| gateway::bill_in_ledger(id));
+    gateway::sandbox_position(id).or_else(hash)
 }
 
 impl TheirRow {
@@ -200,13 +211,17 @@ impl TheirRow {
         };
         let is_refund =
             reader.has(REFUND_COLUMN) && reader.read(REFUND_COLUMN, &tr!("1 for a refund, or 0"), flag)?;
-        let sign = if is_refund && parts[0] > 0 { -1 } else { 1 };
-        let parts = Parts::from_hospital(parts).to_array().map(|fen| sign * fen as i64); // checked above
+        let whole = Parts::from_hospital(parts);
+        let aid = family_aid::aid_of_ledger(reader)?;
+        // The ledger has seen only the share that the platform's own aid has left.
+        let parts = Parts { amount: whole.amount - (whole.aid - aid), aid, ..whole };
+        let parts = parts.to_array().map(|fen| fen as i64); // checked above
         Ok(TheirRow {
-            id: gateway::sandbox_position(&id).map_or_else(|| id.into(), Into::into),
+            id: common_form(&id).map_or_else(|| id.into(), Into::into),
             parts,
             line: reader.line().try_into().unwrap_or(u32::MAX),
             is_matched: false,
+            is_flagged: is_refund,
         })
     }
 }
@@ -216,8 +231,9 @@ impl TheirRows {
     pub fn from_reader(file: impl TableInput, max_rows: usize) -> Result<TheirRows, String> {
         let mut layouts = ID_COLUMNS.map(|name| [&[name], &AMOUNT_COLUMNS[..]].concat()).to_vec();
         // A Chinese heading is known only if one of the layouts has its column.
-        layouts.push([&layouts[0][..], &[REFUND_COLUMN]].concat());
-        let mut reader = TableReader::open(file, &layouts.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
+        layouts.push([&layouts[0][..], &[REFUND_COLUMN, family_aid::COLUMN]].concat());
+        let mut reader =
+            TableReader::open_export(file, &layouts.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
         let id_column = ID_COLUMNS.into_iter().find(|name| reader.has(name)).unwrap_or(ID_COLUMNS[0]);
         let mut rows = Vec::new();
         while reader.advance_past_totals(id_column)? {
@@ -231,6 +247,16 @@ impl TheirRows {
         }
         if rows.is_empty() {
             return Err(tr!("it has the headings, but no row below them"));
+        }
+        // Platforms flag the cancelled settlement, too. So in a file with signs, only a further row of a bill is a refund.
+        let has_signs = rows.iter().any(|row| row.is_flagged && row.parts[0] < 0);
+        rows.sort_unstable_by(|left, right| left.id.cmp(&right.id));
+        for bill in rows.chunk_by_mut(|left, right| left.id == right.id) {
+            if !has_signs || bill.iter().any(|row| !row.is_flagged && row.parts[0] > 0) {
+                for refund in bill.iter_mut().filter(|row| row.is_flagged && row.parts[0] > 0) {
+                    refund.parts = refund.parts.map(|fen| -fen);
+                }
+            }
         }
         rows.sort_unstable_by(|left, right| (left.key(), left.line).cmp(&(right.key(), right.line)));
         // Only a payment with an id of the ledger must be unique.
@@ -260,7 +286,7 @@ impl TheirRows {
         for row in &self.0 {
             compared.theirs.add(1, row.parts());
         }
-        Comparison { rows: self.0, max_listed, aid_only: false, compared }
+        Comparison { rows: self.0, max_listed, aid_only: false, compared, held: HeldRows::default() }
     }
 }
 
@@ -270,6 +296,7 @@ pub struct Comparison {
     max_listed: usize,
     aid_only: bool,
     compared: ComparisonResult,
+    held: HeldRows,
 }
 
 /// The result of a comparison.
@@ -294,8 +321,7 @@ impl Comparison {
 
     /// The index of an unmatched row with this id and the same sign. A row with the same amounts is preferred.
     fn find_by_id(&self, id: &str, parts: Parts) -> Option<usize> {
-        // A sandbox may stand in for the platform.
-        let position = gateway::sandbox_position(id);
+        let position = common_form(id);
         let key = (position.as_deref().unwrap_or(id), parts.amount < 0);
         let first = self.rows.partition_point(|row| row.key() < key);
         let with_key = (first..self.rows.len()).take_while(|index| self.rows[*index].key() == key);
@@ -317,11 +343,19 @@ impl Comparison {
             self.rows[index].is_matched = true;
             theirs = Some(self.rows[index].parts());
         }
-        self.record(Difference { row, centre: Some(parts), theirs });
+        let difference = Difference { row, centre: Some(parts), theirs };
+        if theirs.is_none() && self.held.cancel(&difference) {
+            self.compared.centre.rows -= 2;
+        } else if difference.result() == RowResult::Balanced {
+            self.record(difference);
+        } else if let Some(oldest) = self.held.push(difference) {
+            self.record(oldest);
+        }
     }
 
     /// Ends the comparison after the last row of the ledger.
     pub fn finish(mut self) -> ComparisonResult {
+        std::mem::take(&mut self.held).into_rows().for_each(|difference| self.record(difference));
         let mut unmatched = std::mem::take(&mut self.rows);
         unmatched.retain(|row| !row.is_matched);
         unmatched.sort_unstable_by(|left, right| {
@@ -459,6 +493,42 @@ mod tests {
         let differing: Vec<&str> =
             compared.differences.iter().map(|difference| difference.row.id.as_str()).collect();
         assert_eq!(differing, ["4-0"]);
+    }
+
+    /// The rows that differ. Each row of the ledger has an id, its payment and its aid in fen.
+    fn differing(rows: &str, ledger: &[(&str, &str, i128)]) -> Vec<String> {
+        let headings =
+            "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay,refd_setl_flag,family_aid_pay";
+        let mut comparison = read(format!("{headings}\n{rows}").as_bytes()).expect("rows").compare(9);
+        for &(id, payment, aid) in ledger {
+            comparison
+                .add_row(DayRow { payment: payment.into(), ..row(id) }, Parts::from_array([aid, 0, aid, 0]));
+        }
+        let compared = comparison.finish();
+        assert_eq!(compared.is_balanced(), compared.differences.is_empty());
+        compared.differences.into_iter().map(|difference| difference.row.id).collect()
+    }
+
+    #[test]
+    fn a_cancelled_settlement_may_have_the_refund_flag() {
+        let ledger = [("1-0", "1-0", 200), ("2-0", "1-0", -200)];
+        assert!(differing("1-0,2,0,2,0,1,0\n2-0,-2,0,-2,0,1,0\n", &ledger).is_empty());
+        assert!(differing("1-0,2,0,2,0,0,0\n2-0,2,0,2,0,1,0\n", &ledger).is_empty());
+    }
+
+    #[test]
+    fn a_reversed_bill_is_no_difference() {
+        let with =
+            |refund| differing("1-0,1,0,1,0,0,0\n", &[("1-0", "1-0", 100), ("2-0", "2-0", 200), refund]);
+        assert!(with(("3-0", "2-0", -200)).is_empty());
+        assert_eq!(with(("3-0", "2-0", -150)), ["2-0", "3-0"]);
+        assert_eq!(with(("3-0", "0-1", -200)), ["2-0", "3-0"]);
+    }
+
+    #[test]
+    fn family_aid_is_not_the_aid_of_the_ledger() {
+        assert!(differing("1-0,5,NULL,5,0,0,3\n", &[("1-0", "1-0", 200)]).is_empty());
+        assert_eq!(differing("1-0,5,0,5,0,0,0\n", &[("1-0", "1-0", 200)]), ["1-0"]);
     }
 
     #[test]

@@ -23,6 +23,7 @@ impl Reconciliation {
         }
         if let Some(rows) = &self.rows {
             lines.push(if rows.is_empty() { tr!("none") } else { rows_table(rows) });
+            lines.extend(premiums_table(rows));
         }
         if let Some(days) = self.days.as_ref().filter(|days| !days.is_empty()) {
             lines.push(days_table(days));
@@ -100,6 +101,20 @@ fn totals_table(totals: &[v1::ReconcileTotal]) -> String {
 /// The cells of the columns [`AMOUNT_COLUMNS`].
 fn amounts(parts: Parts) -> [Cell; 4] {
     parts.to_array().map(|fen| show::number(yuan::format_grouped(fen)))
+}
+
+/// Says whose premiums were paid and refunded. None if there are none.
+fn premiums_table(rows: &[v1::ReconcileRow]) -> Option<String> {
+    let mut premiums = rows.iter().filter(|row| !row.beneficiary.is_empty()).peekable();
+    premiums.peek()?;
+    let mut table = show::table(&[&["setl_id", "person", "premium", "year"][..], &AMOUNT_COLUMNS].concat());
+    for row in premiums {
+        let names =
+            [&row.position, &row.beneficiary, &clearing(row.clearing_type()), &row.premium_year.to_string()];
+        let parts = row.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
+        table.add_row(names.map(Cell::new).into_iter().chain(amounts(parts)));
+    }
+    Some(show::render(&table))
 }
 
 /// Formats payments and refunds, row by row.

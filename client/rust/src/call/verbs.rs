@@ -493,3 +493,9 @@ impl Verb for pb::SetRestrictions {
         PbCall::SetRestrictions(self)
     }
 }
+
+impl Verb for pb::ReviseBill {
+    fn into_call(self) -> PbCall {
+        PbCall::ReviseBill(self)
+    }
+}

@@ -121,6 +121,12 @@ impl Pages<pb::ListRelationsRequest> {
 }
 
 impl Pages<pb::ListMovementsRequest> {
+    /// Also lists the money that stays inside one area. With a node up to 0.5.0, the field `with_local` is then malformed.
+    pub fn with_local(mut self) -> Self {
+        self.question.with_local = true;
+        self
+    }
+
     /// Keeps only movements with a payer or a payee in this province.
     pub fn province(mut self, province: impl Into<String>) -> Self {
         self.question.province = province.into();
@@ -132,4 +138,11 @@ impl Pages<pb::ListMovementsRequest> {
         self.question.area = area.into();
         self
     }
+}
+
+fn check_with_local(is_wanted: bool, answer: &pb::ListMovementsResponse) -> Result<(), tonic::Status> {
+    if is_wanted && !answer.with_local {
+        return Err(proto::status::bad_field("with_local", "needs a node of version 0.6.0 or later"));
+    }
+    Ok(())
 }

@@ -25,7 +25,7 @@ pub enum Office {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum Job {
-    /// `gateway/32`: speaks for the institutions of a province, and reads their payments.
+    /// `gateway/32`: speaks for the institutions of a province, presents its premiums, and reads those payments.
     Gateway(u8),
     /// `bridge/32`: keeps a province's own book in step with the ledger.
     Bridge(u8),

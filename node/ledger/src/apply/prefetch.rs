@@ -36,6 +36,7 @@ pub(super) fn prefetch_from_disk(state: &mut State, transactions: &[Transaction]
             Some((spend.beneficiary, Some(spend)))
         }
         Call::PayPremium(premium) => Some((premium.beneficiary, None)),
+        Call::ReviseBill(revision) => Some((revision.beneficiary, None)),
         _ => None,
     });
     let persons = prefetch_persons(state, bills.clone().map(|(beneficiary, _)| beneficiary));

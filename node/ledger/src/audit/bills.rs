@@ -20,6 +20,24 @@ impl Auditor<'_, '_> {
         }
     }
 
+    /// Checks invariant 9 for a range of revised bills.
+    pub(super) fn check_revisions(&mut self, range: Range<usize>) {
+        for (number, key, record) in self.state.revisions.within(range) {
+            let (_, bill) = *key;
+            let is_found = self.state.revisions.find(*key) == Some(number);
+            let is_of_bill = record.payment.is_none_or(|payment| {
+                payment < self.state.payments.next_number()
+                    && self.state.payments[payment].bill() == Some(bill)
+            });
+            self.audit.check(
+                Invariant::OnePair,
+                &bill,
+                is_found && is_of_bill,
+                "a bill is not found by its number",
+            );
+        }
+    }
+
     /// Checks invariant 9 for a range of references and bills.
     pub(super) fn check_bills(&mut self, range: Range<usize>) {
         for (number, key, _) in self.state.invoices.within(range) {

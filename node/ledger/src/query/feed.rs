@@ -338,6 +338,11 @@ impl<'a> Resolver<'a> {
             Event::PaymentReversed { payment, .. } | Event::Recovered { payment, .. } => {
                 self.add_payment(payment)?;
             }
+            // The events before it tell everybody else.
+            Event::BillRevised { .. } => match self.context.caller {
+                Caller::Institution(institution) => self.found.institution = Some(institution),
+                caller => self.found.others.push(caller),
+            },
             // The event before says what was undone. Without one, nothing has happened to anybody else.
             Event::Reversed { .. } => match (previous, self.context.caller) {
                 (Some(undone), _) => self.found = Concerned { postings: Vec::new(), ..undone.clone() },

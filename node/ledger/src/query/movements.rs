@@ -8,7 +8,7 @@
 
 use crate::command::Invoice;
 use crate::decision::Skipped;
-use crate::id::{Area, CaseId, Institution, PaymentId, Position, Province, RefundId, RelationId};
+use crate::id::{Area, CaseId, FileNumber, Institution, PaymentId, Position, Province, RefundId, RelationId};
 use crate::money::Fen;
 use crate::stamp::{Day, Month, Stamp};
 use crate::state::{
@@ -67,9 +67,16 @@ pub struct Movement {
     pub invoice: Option<Invoice>,
     /// Relations that were skipped in this payment while something was left to pay.
     pub skipped: Option<Box<[Skipped]>>,
+    /// The case number, if the payee's agency has made this refund, or undoes its own.
+    pub file: Option<FileNumber>,
 }
 
 impl Movement {
+    /// True if the money stays inside one area, so that no debt changes.
+    pub fn is_local(&self) -> bool {
+        self.payer == self.payee
+    }
+
     /// True if one of the two areas lies in the province.
     pub fn concerns(&self, province: Province) -> bool {
         self.payer.province() == province || self.payee.province() == province
@@ -110,6 +117,23 @@ pub fn page(
     after: Option<Position>,
     limits: PageLimits,
 ) -> MovementPage {
+    page_of(
+        state,
+        month,
+        |row| !row.is_local() && province.is_none_or(|province| row.concerns(province)),
+        after,
+        limits,
+    )
+}
+
+/// The same for any choice of rows, which may include those inside one area.
+pub fn page_of(
+    state: &State,
+    month: Month,
+    is_wanted: impl Fn(&Movement) -> bool,
+    after: Option<Position>,
+    limits: PageLimits,
+) -> MovementPage {
     let Some((begin, end)) = position_range(state, month) else {
         return MovementPage { rows: Vec::new(), next: None };
     };
@@ -124,14 +148,18 @@ pub fn page(
     let ends: Vec<_> = ends.map(|(position, record)| (*position, Source::Portability(record))).collect();
 
     // If one kind reached its limit, the page ends there for all kinds. So the rows stay in order.
-    let kinds = [payments, refunds, ends];
+    let kinds = [refunds, payments, ends];
     let last_positions = kinds.iter().filter(|kind| kind.len() == limit).filter_map(|kind| kind.last());
     let page_end = last_positions.map(|(position, _)| *position).min();
-    let transactions: BTreeMap<Position, Source<'_>> = kinds.into_iter().flatten().collect();
+    // A revision may refund one payment and then make another.
+    let mut transactions: BTreeMap<Position, Vec<Source<'_>>> = BTreeMap::new();
+    for (position, source) in kinds.into_iter().flatten() {
+        transactions.entry(position).or_default().push(source);
+    }
 
     let mut rows = Vec::new();
     let mut last = None;
-    for (position, source) in transactions {
+    for (position, sources) in transactions {
         if page_end.is_some_and(|page_end| position > page_end) {
             break;
         }
@@ -139,14 +167,15 @@ pub fn page(
             return MovementPage { rows, next: last };
         }
         let mut collector = MovementCollector { state, position, at: Stamp(0), rows: Vec::new() };
-        match source {
-            Source::Payment(record) => collector.add_payment(record),
-            Source::Refund(record) => collector.add_refund(record),
-            Source::Portability(record) => collector.add_transfer(record),
+        for source in sources {
+            match source {
+                Source::Payment(record) => collector.add_payment(record),
+                Source::Refund(record) => collector.add_refund(record),
+                Source::Portability(record) => collector.add_transfer(record),
+            }
         }
         if collector.at.month() == month {
-            let is_wanted = |row: &Movement| province.is_none_or(|province| row.concerns(province));
-            rows.extend(collector.rows.into_iter().filter(is_wanted));
+            rows.extend(collector.numbered().filter(&is_wanted));
         }
         last = Some(position);
     }
@@ -164,7 +193,7 @@ pub fn shares(
     let mut count = |position, source: &dyn Fn(&mut MovementCollector<'_>)| {
         let mut collector = MovementCollector { state, position, at: Stamp(0), rows: Vec::new() };
         source(&mut collector);
-        for row in collector.rows {
+        for row in collector.rows.iter().filter(|row| !row.is_local()) {
             *shares.entry((row.at.month(), row.payer, row.payee)).or_insert(0) += i128::from(row.fen);
         }
     };
@@ -183,14 +212,15 @@ pub fn position_range(state: &State, month: Month) -> Option<(Position, Position
         let found = state.days.range(from..).next();
         found.map(|(day, index)| (*day, Position::first_of(*index)))
     };
-    let (_, begin) = first(month.start().day()).filter(|(day, _)| day.month() == month)?;
+    let begin =
+        first(month.start().day()).filter(|(day, _)| day.month() == month).map(|(_, position)| position);
 
     let end = first(month.next().start().day()).map_or(Position::MAX, |(_, position)| position);
     // While ledger time was ahead, decisions were booked to the month that it showed. They may precede
     // `begin`.
     let was_set_back = state.past.latest != Stamp(0) && month <= state.past.latest.month();
-    let begin = if was_set_back { begin.min(Position::first_of(state.past.since)) } else { begin };
-    Some((begin, end))
+    let begin = begin.into_iter().chain(was_set_back.then(|| Position::first_of(state.past.since))).min()?;
+    (begin <= end).then_some((begin, end))
 }
 
 /// Collects the movements of one transaction.
@@ -202,6 +232,13 @@ struct MovementCollector<'a> {
 }
 
 impl MovementCollector<'_> {
+    /// The rows with their numbers. Local ones come last, so that the others have the same numbers without them.
+    fn numbered(mut self) -> impl Iterator<Item = Movement> {
+        self.rows.sort_by_key(Movement::is_local);
+        // There are at most three for each leg, or one for each area and use.
+        self.rows.into_iter().zip(0..).map(|(row, line)| Movement { line, ..row })
+    }
+
     fn add_payment(&mut self, record: &PaymentRecord) {
         self.at = record.at;
         let payment = PaymentId(self.position);
@@ -223,6 +260,7 @@ impl MovementCollector<'_> {
     fn add_refund(&mut self, record: &RefundRecord) {
         self.at = record.at;
         let payment = &self.state.payments[record.payment];
+        let original = record.undoes.map_or(record, |undone| &self.state.refunds[undone]);
         let (kind, sign) = match record.undoes {
             None => (MovementKind::Refund, -1),
             Some(_) => (MovementKind::Undoing, 1),
@@ -237,6 +275,7 @@ impl MovementCollector<'_> {
             let row = Movement {
                 payment: Some(self.state.payments.key(record.payment)),
                 institution: payee(payment),
+                file: original.recovery.as_ref().map(|recovery| recovery.file),
                 invoice: payment.invoice.as_deref().map(Invoice::without_sums),
                 relation: relation.map(|relation| self.state.relations.key(relation)),
                 ..self.row(kind, payer, payment.area, payment.usage, fen)
@@ -273,17 +312,16 @@ impl MovementCollector<'_> {
             institution: None,
             invoice: None,
             skipped: None,
+            file: None,
         }
     }
 
-    /// Adds a row, unless it would move nothing or stay inside one area. Areas count as in the month of the
-    /// row.
+    /// Adds a row, unless it would move nothing. Areas count as in the month of the row.
     fn add(&mut self, row: Movement) {
         let [payer, payee] =
             [row.payer, row.payee].map(|area| self.state.effective_area_in(area, row.at.month()));
-        if payer != payee && row.fen != 0 {
-            let line = self.rows.len() as u16; // at most two for each leg, or one for each area and use
-            self.rows.push(Movement { line, payer, payee, ..row });
+        if row.fen != 0 && (payer != payee || row.kind != MovementKind::Portability) {
+            self.rows.push(Movement { payer, payee, ..row });
         }
     }
 }

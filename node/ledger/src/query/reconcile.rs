@@ -6,10 +6,10 @@
 
 use crate::command::{Insurance, Invoice, Premium};
 use crate::decision::Skipped;
-use crate::id::{Area, FileNumber, Institution, MedType, PaymentId, Position, Province, RefundId};
+use crate::id::{Area, FileNumber, Institution, MedType, PaymentId, Person, Position, Province, RefundId};
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Stamp};
-use crate::state::{Payee, PaymentRecord, RefundRecord, State};
+use crate::state::{Payee, PaymentNo, PaymentRecord, RefundRecord, State};
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -141,6 +141,10 @@ pub struct ReconcileRow {
     pub skipped: Option<Box<[Skipped]>>,
     /// The case number, if the payee's agency has made this refund, or undoes its own.
     pub file: Option<FileNumber>,
+    /// The insured person of a premium.
+    pub insured: Option<Person>,
+    /// What relatives are paying of the bill now.
+    pub standing_aid: Fen,
 }
 
 /// A page of a day's rows.
@@ -192,12 +196,13 @@ pub fn page(
     let from = after.map_or(begin, |after| after.next().max(begin));
     let limit = limit.max(1);
 
+    // A revision may refund one payment and then make another, so the key says which kind a row is.
     let mut rows = BTreeMap::new();
     let mut last_positions = Vec::new();
     let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(limit);
     for (examined, (&PaymentId(position), record)) in (1..).zip(payments) {
         let is_wanted = is_payee(state, reconciler, record, record.at);
-        rows.insert(position, is_wanted.then(|| payment_row(state, position, record)));
+        rows.insert((position, 1), is_wanted.then(|| payment_row(state, position, record)));
         if examined == limit {
             last_positions.push(position);
         }
@@ -205,7 +210,7 @@ pub fn page(
     let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(limit);
     for (examined, (&RefundId(position), record)) in (1..).zip(refunds) {
         let is_wanted = is_payee(state, reconciler, &state.payments[record.payment], record.at);
-        rows.insert(position, is_wanted.then(|| refund_row(state, position, record)));
+        rows.insert((position, 0), is_wanted.then(|| refund_row(state, position, record)));
         if examined == limit {
             last_positions.push(position);
         }
@@ -213,7 +218,7 @@ pub fn page(
 
     // If one kind reached its limit, the page ends there for both kinds. So the rows stay in order.
     let next = last_positions.into_iter().min();
-    let rows = rows.into_iter().filter(|(position, _)| next.is_none_or(|next| *position <= next));
+    let rows = rows.into_iter().filter(|((position, _), _)| next.is_none_or(|next| *position <= next));
     DayPage { rows: rows.filter_map(|(_, row)| row).collect(), next }
 }
 
@@ -251,6 +256,11 @@ fn payment_row(state: &State, position: Position, record: &PaymentRecord) -> Rec
         invoice: record.invoice.as_deref().copied(),
         skipped: record.skipped.clone(),
         file: None,
+        insured: insured_of(state, record),
+        standing_aid: state
+            .payments
+            .find(PaymentId(position))
+            .map_or(Fen::ZERO, |payment| standing_aid(state, payment)),
     }
 }
 
@@ -280,7 +290,17 @@ fn refund_row(state: &State, position: Position, record: &RefundRecord) -> Recon
         invoice: payment.invoice.as_deref().map(Invoice::without_sums),
         skipped: None,
         file: original.recovery.as_ref().map(|recovery| recovery.file),
+        insured: insured_of(state, payment),
+        standing_aid: standing_aid(state, record.payment),
     }
+}
+
+fn insured_of(state: &State, payment: &PaymentRecord) -> Option<Person> {
+    matches!(payment.payee, Payee::Premium(..)).then(|| state.current_id(payment.beneficiary))
+}
+
+fn standing_aid(state: &State, payment: PaymentNo) -> Fen {
+    state.payments[state.last_of_same_bill(payment).unwrap_or(payment)].standing_aid()
 }
 
 fn signed(amount: Fen) -> i128 {

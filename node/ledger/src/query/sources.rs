@@ -100,6 +100,7 @@ fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution
     // A plan depends on the area of an institution, and not on its code.
     let any = Institution::new("H00000000000").expect("the literal is a well-formed institution code");
     Ok(Bill {
+        replaces: None,
         beneficiary: pay::require_spender(state, id)?,
         payee: Payee::Institution(any, MedType::OUTPATIENT),
         area: state.home_area(person),

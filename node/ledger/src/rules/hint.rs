@@ -83,6 +83,10 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             let bill = pay::Bill { all_or_nothing: false, ..premium.bill(state, caller).ok()? };
             missing_hint(state, &bill)
         }
+        (Refusal::NotCovered, Call::ReviseBill(revision)) => missing_hint(
+            state,
+            &pay::Bill { all_or_nothing: false, ..revision.new_bill(state, caller).ok()? },
+        ),
         (Refusal::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let area = state.home_area(state.find_person(*beneficiary)?);
             match pay_premium::tariff(state, area, *premium, *year) {

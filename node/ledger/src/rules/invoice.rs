@@ -1,7 +1,7 @@
 //! Finds payments and holds by the references and bill numbers of their institutions, so that a bill is paid
 //! once (rules `payment-bill-once` and `payment-reference`).
 //!
-//! This file has no verb. `AuthoriseSpend`, `ConfirmSpend` and `TrackCancellation` share it, as do the
+//! This file has no verb. `AuthoriseSpend`, `ConfirmSpend`, `ReviseBill` and `TrackCancellation` share it, as do the
 //! steps `pay` and `undo_refund`.
 
 use super::{RuleResult, ensure};
@@ -10,12 +10,16 @@ use crate::decision::Refusal;
 use crate::id::{Institution, Position, Reference};
 use crate::level;
 use crate::limits::{MAX_REFERENCES, MAX_REFUNDS_EXAMINED};
-use crate::state::{Payee, PaymentNo, Spent, State};
+use crate::state::{Issuer, Payee, PaymentNo, RefundNo, Spent, State};
 use core::iter::successors;
 
-/// Refuses a bill that is already paid, or for which money is held.
+/// Refuses a bill that is already paid, for which money is held, or which has revisions.
 pub(super) fn ensure_unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
-    ensure(earlier_claim(state, spend).is_none(), Refusal::BillPaid)
+    let bill =
+        spend.invoice.as_ref().and_then(|invoice| invoice.bill).filter(|_| !state.revisions.is_empty());
+    let is_revised = bill
+        .is_some_and(|bill| state.revisions.get((Issuer::Institution(spend.institution), bill)).is_some());
+    ensure(!is_revised && earlier_claim(state, spend).is_none(), Refusal::BillPaid)
 }
 
 /// The payment or hold that claims the same bill, or else the payment of that bill that is cancelled at a
@@ -25,12 +29,32 @@ pub(super) fn earlier_claim(state: &State, spend: &Spend) -> Option<Position> {
 }
 
 fn taken_by(state: &State, institution: Institution, invoice: Option<&Invoice>) -> Option<Position> {
-    claims(state, institution, invoice).next().or_else(|| {
-        // A late retry of a cancelled settlement must not pay the bill again (rule `reversal-cancellation`).
-        let payment = last_payments(state, institution, invoice)
-            .find(|payment| state.payments[*payment].is_cancelled() || is_recovered(state, *payment))?;
-        Some(state.payments.key(payment).0)
-    })
+    claims(state, institution, invoice).next().or_else(|| barred_by(state, institution, invoice))
+}
+
+/// The cancelled or recovered payment of a bill. A late retry must not pay that bill again (rule `reversal-cancellation`).
+pub(super) fn barred_by(
+    state: &State,
+    institution: Institution,
+    invoice: Option<&Invoice>,
+) -> Option<Position> {
+    let payment = last_payments(state, institution, invoice)
+        .find(|payment| state.payments[*payment].is_cancelled() || is_recovered(state, *payment))?;
+    Some(state.payments.key(payment).0)
+}
+
+/// The last refunds and undoings of a payment, the newest first.
+pub(super) fn recent_refunds(state: &State, payment: PaymentNo) -> impl Iterator<Item = RefundNo> {
+    successors(state.payments[payment].last_refund, |refund| state.refunds[*refund].previous)
+        .take(MAX_REFUNDS_EXAMINED)
+}
+
+/// Refuses to cancel or raise a payment of which the agency has taken back any part (rule `correction-recovery`).
+pub(super) fn ensure_not_recovered(state: &State, payment: PaymentNo) -> RuleResult<()> {
+    let stands = |refund: RefundNo| state.refunds[refund].recovery.is_some() && !state.refunds[refund].undone;
+    let is_refused =
+        state.rule_level() >= level::RECOVERIES_STAND && recent_refunds(state, payment).any(stands);
+    ensure(!is_refused, Refusal::BillRecovered)
 }
 
 /// True if another payment of the same bill was recovered (rule `correction-recovery`).

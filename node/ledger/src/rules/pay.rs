@@ -8,10 +8,10 @@
 //! 3. [`pay`] takes the money from the account and the quotas.
 //! 4. [`book`] posts the obligations between areas, updates the statistics, and stores the payment.
 //!
-//! This file has no verb. `Settle` and `PayPremium` pay with it at once. `AuthoriseSpend` and
+//! This file has no verb. `Settle`, `PayPremium` and `ReviseBill` pay with it at once. `AuthoriseSpend` and
 //! `ConfirmSpend` take the steps in two requests.
 
-use super::{RuleResult, ensure, invoice, post, tally};
+use super::{RuleResult, ensure, invoice, post, refunding, tally};
 use crate::command::{InstitutionKind, InsuranceStatus, Invoice, Spend};
 use crate::decision::{Event, LegPaid, Legs, Refusal, Skipped};
 use crate::id::{Area, HoldId, MedType, PaymentId, Person};
@@ -19,8 +19,8 @@ use crate::level;
 use crate::money::{Fen, Sum};
 use crate::stamp::Day;
 use crate::state::{
-    HeldLeg, Leg, OwnPart, Payee, PaymentRecord, PersonNo, PersonRecord, RelationNo, RelationRecord, State,
-    Use,
+    HeldLeg, Leg, OwnPart, Payee, PaymentNo, PaymentRecord, PersonNo, PersonRecord, RelationNo,
+    RelationRecord, State, Use,
 };
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -49,6 +49,8 @@ pub(crate) struct Bill {
     pub quota_first: bool,
     /// The invoice, for the institution's own bookkeeping.
     pub invoice: Option<Box<Invoice>>,
+    /// A payment that is refunded just before this one, so that the quotas have its money again.
+    pub replaces: Option<PaymentNo>,
 }
 
 /// The parts of a payment, before any money is taken.
@@ -102,6 +104,7 @@ pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
         all_or_nothing: spend.all_or_nothing,
         quota_first: spend.quota_first,
         invoice: spend.invoice.clone(),
+        replaces: None,
     })
 }
 
@@ -236,7 +239,11 @@ fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -
         let record = &state.relations[relation];
         let donor = &state.persons[record.donor];
         let area = state.effective_area(donor.paying_area());
-        let spendable = spendable(state, relation);
+        let mut spendable = spendable(state, relation);
+        if let Some(replaced) = bill.replaces {
+            let returning = refunding::returning_to_quota(state, replaced, relation);
+            spendable = spendable.checked_add(returning).expect("no more than the quota has had");
+        }
         let amount = spendable.min(*remaining);
         let is_direct = record.direct.is_some();
 

@@ -84,11 +84,7 @@ impl PayPremium {
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let beneficiary = pay::require_spender(state, self.beneficiary)?;
         let person = &state.persons[beneficiary];
-        let usage = match (premium, person.insurance) {
-            (Premium::Resident, Insurance::Resident) => Use::ResidentPremium,
-            (Premium::Resident, Insurance::Employee) => return Err(Refusal::PremiumNotEligible),
-            (Premium::Care, Insurance::Employee | Insurance::Resident) => Use::CarePremium,
-        };
+        let usage = usage(premium, person.insurance)?;
         let area = state.home_area(beneficiary);
         let is_near = year.checked_sub(state.month.year).is_some_and(|years_ahead| years_ahead <= 1);
         let is_open = state.rule_level() < level::PREMIUM_YEARS
@@ -101,6 +97,12 @@ impl PayPremium {
         if let Tariff::Exactly(price) = tariff {
             ensure(amount == price, Refusal::PremiumDiffers)?;
         }
+        // The binding may have named the wrong area, which would get the money.
+        let is_unconfirmed = person.is_provisional() && matches!(caller, Caller::Person(_));
+        ensure(
+            !is_unconfirmed || state.rule_level() < level::PREMIUM_NEEDS_INSURER,
+            Refusal::InsuranceProvisional,
+        )?;
         let only_relation = self.relation_of(state, caller);
         // Nobody collects cash in the app.
         let must_cover = only_relation.is_some() && state.rule_level() >= level::DONOR_PAYS_WHOLE_PREMIUM;
@@ -115,7 +117,17 @@ impl PayPremium {
             all_or_nothing: self.all_or_nothing || must_cover,
             quota_first: self.quota_first,
             invoice: self.invoice.clone(),
+            replaces: None,
         })
+    }
+}
+
+/// The purpose of a premium's money. Refuses a premium that is not for this kind of insurance.
+pub(super) fn usage(premium: Premium, insurance: Insurance) -> RuleResult<Use> {
+    match (premium, insurance) {
+        (Premium::Resident, Insurance::Resident) => Ok(Use::ResidentPremium),
+        (Premium::Resident, Insurance::Employee) => Err(Refusal::PremiumNotEligible),
+        (Premium::Care, Insurance::Employee | Insurance::Resident) => Ok(Use::CarePremium),
     }
 }
 

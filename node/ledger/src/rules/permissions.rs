@@ -80,8 +80,14 @@ pub(super) fn owns_hold_or_payment(state: &State, caller: &Caller, position: Pos
             Payee::Institution(institution, _) => {
                 state.succession(institution).any(|heir| *caller == Caller::Institution(heir))
             }
+            // Only its insurer changes a premium that it has presented (rule `premium-bill`).
+            Payee::Premium(..) if is_presented(state, PaymentId(position)) => false,
             Payee::Premium(..) => is_person(state, caller, state.current_id(payment.beneficiary)),
         },
         None => state.is_in_future(position),
     }
+}
+
+fn is_presented(state: &State, premium: PaymentId) -> bool {
+    state.payments.find(premium).is_some_and(|payment| state.last_of_same_bill(payment) == Some(payment))
 }

@@ -1,13 +1,13 @@
 //! The payee's agency takes a payment back (追回).
 
-use super::refunding::{RefundWindow, refund_payment};
+use super::refunding::{Receiver, RefundWindow, refund_to};
 use super::{RuleResult, Verb, ensure, insures_now, is_agency, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, PaymentId};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{Recovery, State};
+use crate::state::{Payee, Recovery, State};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
@@ -45,7 +45,12 @@ impl Verb for Recover {
         ensure(amount != Some(Fen::ZERO), Refusal::AmountZero)?;
         let payment = state.payments.find(id).ok_or(Refusal::PaymentUnknown)?;
         let refund = state.refunds.next_number();
-        let refunded = refund_payment(state, payment, amount, RefundWindow::Ignored)?;
+        // From the quota, whoever has misused the money could spend it again.
+        let receiver = match state.payments[payment].payee {
+            Payee::Institution(..) if state.rule_level() >= level::RECOVERIES_STAND => Receiver::Balance,
+            _ => Receiver::Quota,
+        };
+        let refunded = refund_to(state, payment, amount, RefundWindow::Ignored, receiver)?;
         retention::begin_for_request(state);
         state.refunds[refund].recovery = Some(Box::new(Recovery { by: *caller, file }));
         Ok([refunded, Event::Recovered { payment: id, file }].into_iter().collect())

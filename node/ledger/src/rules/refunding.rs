@@ -4,8 +4,8 @@
 //! Cash is refunded first, and then the part that was deducted last (rule `refund-order`). So a smaller payment
 //! remains, with the same order of deduction.
 //!
-//! This file has no verb. `Refund`, `Reverse`, `ReversePayment`, `Recover` and `TrackCancellation` share
-//! it.
+//! This file has no verb. `Refund`, `Reverse`, `ReversePayment`, `Recover`, `ReviseBill` and `TrackCancellation`
+//! share it.
 
 use super::{RuleResult, ensure, post, tally, transfer};
 use crate::decision::{Event, LegRefunded, Refusal};
@@ -14,8 +14,8 @@ use crate::level;
 use crate::money::Fen;
 use crate::stamp::DAY_MS;
 use crate::state::{
-    Destination, Leg, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, RefundPart, RefundRecord, State,
-    Use,
+    Destination, Leg, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, RefundPart, RefundRecord,
+    RelationNo, State, Use,
 };
 use alloc::vec::Vec;
 use smallvec::SmallVec;
@@ -34,6 +34,25 @@ pub(super) fn refund_payment(
     amount: Option<Fen>,
     window: RefundWindow,
 ) -> RuleResult<Event> {
+    refund_to(state, payment, amount, window, Receiver::Quota)
+}
+
+/// Where a donor's part of a refund goes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Receiver {
+    /// The quota, if it can take the money.
+    Quota,
+    Balance,
+}
+
+/// Refunds like [`refund_payment`].
+pub(super) fn refund_to(
+    state: &mut State,
+    payment: PaymentNo,
+    amount: Option<Fen>,
+    window: RefundWindow,
+    receiver: Receiver,
+) -> RuleResult<Event> {
     let record = &state.payments[payment];
     let days = u64::from(state.policy.refund_days);
     let is_too_late = days > 0 && state.now > record.at.plus_ms(days * DAY_MS);
@@ -51,7 +70,7 @@ pub(super) fn refund_payment(
     let mut legs = Vec::with_capacity(split.legs.len());
     for &LegShare { index, amount } in &split.legs {
         let leg = &record.legs[index];
-        let to = refund_leg(state, &record, leg, amount);
+        let to = refund_leg(state, &record, leg, amount, receiver);
         post_refund(state, &record, leg.area, amount, to);
         legs.push(RefundPart { place: index as u16, amount, to }); // a payment has at most 256 legs
     }
@@ -174,14 +193,29 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
     Split { cash, legs, own }
 }
 
+/// True if a refund of this amount returns to a quota. The used quota may be too small: a leg that an undoing has taken from
+/// the account is not a part of it (rule `reversal-of-refund`).
+fn quota_takes(state: &State, relation: RelationNo, amount: Fen) -> bool {
+    state.accepts_refunds(relation) && state.relations[relation].used >= amount
+}
+
+/// What the refund of a whole payment would return to a quota.
+pub(super) fn returning_to_quota(state: &State, payment: PaymentNo, relation: RelationNo) -> Fen {
+    let leg = state.payments[payment].legs.iter().find(|leg| leg.relation == relation);
+    leg.map(Leg::unrefunded).filter(|amount| quota_takes(state, relation, *amount)).unwrap_or_default()
+}
+
 /// Returns money to the quota if it can take it, and otherwise to the donor's account. In that
 /// case, the relation's figures stay as they were (rule `refund-destination`).
-fn refund_leg(state: &mut State, record: &PaymentRecord, leg: &Leg, amount: Fen) -> Destination {
-    let quota = &state.relations[leg.relation];
-    let donor = quota.donor;
-    // The used quota may be too small: a leg that an undoing has taken from the account is not a part of it
-    // (rule `reversal-of-refund`).
-    if !state.accepts_refunds(leg.relation) || quota.used < amount {
+fn refund_leg(
+    state: &mut State,
+    record: &PaymentRecord,
+    leg: &Leg,
+    amount: Fen,
+    receiver: Receiver,
+) -> Destination {
+    let donor = state.relations[leg.relation].donor;
+    if receiver == Receiver::Balance || !quota_takes(state, leg.relation, amount) {
         state.relations[leg.relation].uncount_direct_use(amount, record.authorised.month());
         return refund_to_account(state, record.usage, leg.area, donor, amount);
     }

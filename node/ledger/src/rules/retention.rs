@@ -1,7 +1,7 @@
 //! Retains the money of a refund while that may be undone (rules `retention-time` and `retention-unanswered`).
 //! Otherwise a province would debit it within moments, and the undoing would find nothing to take.
 //!
-//! This file has no verb. `Refund`, `Recover` and `TrackCancellation` begin retentions. `Tick` and the step
+//! This file has no verb. `Refund`, `Recover`, `ReviseBill` and `TrackCancellation` begin retentions. `Tick` and the step
 //! `undo_refund` end them. Whatever returns unused quota to its donor calls [`follow_release`].
 
 use super::{RuleResult, ensure};
@@ -26,7 +26,7 @@ pub(super) fn begin_for_request(state: &mut State) {
     begin(state, until, State::is_outside);
 }
 
-/// Retains the refund that a cancellation has made in this transaction.
+/// Retains the refund that a cancellation or a revision has made in this transaction.
 pub(super) fn begin_for_cancellation(state: &mut State) {
     begin(state, state.now.plus_ms(MAX_RETENTION_MS), |_, _| true);
 }

@@ -4,13 +4,13 @@ use super::hold::resolve;
 use super::refund::ensure_insured_may_refund;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::undo_refund;
-use super::{RuleResult, Verb, done, ensure, retention};
+use super::{RuleResult, Verb, done, ensure, invoice, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Original, Outcome, Refusal};
 use crate::id::{HoldId, PaymentId, RefundId, RequestId};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{HoldState, PaymentNo, RequestRecord, State};
+use crate::state::{HoldState, Payee, PaymentNo, RequestRecord, State};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
@@ -55,6 +55,9 @@ impl Verb for Reverse {
                 Reversible::Held(hold) => reverse_hold(state, hold)?.into_iter().collect(),
                 Reversible::Refunded(refund) => {
                     let refund = state.refunds.find(refund).expect("refunds are never deleted");
+                    if matches!(caller, Caller::Institution(_)) && !state.refunds[refund].undone {
+                        invoice::ensure_not_recovered(state, state.refunds[refund].payment)?;
+                    }
                     let undone = if state.payments[state.refunds[refund].payment].is_cancelled() {
                         Events::new()
                     } else {
@@ -107,6 +110,10 @@ pub(super) fn reverse_payment(
     payment: PaymentNo,
     window: RefundWindow,
 ) -> RuleResult<Option<Event>> {
+    let record = &state.payments[payment];
+    if matches!(record.payee, Payee::Institution(..)) && !record.reversed {
+        invoice::ensure_not_recovered(state, payment)?;
+    }
     let undone = if state.payments[payment].unrefunded().is_zero() {
         None
     } else {
@@ -138,9 +145,12 @@ enum Reversible {
     Refunded(RefundId),
 }
 
-/// The reversible effect among the events of a request. There is none if the request was itself a reversal.
+/// The reversible effect among the events of a request. There is none if the request was itself a reversal, or a
+/// revision, which only the next one changes.
 fn reversible(events: &[Event]) -> Option<Reversible> {
-    if events.iter().any(|event| matches!(event, Event::Reversed { .. } | Event::PaymentReversed { .. })) {
+    if events.iter().any(|event| {
+        matches!(event, Event::Reversed { .. } | Event::PaymentReversed { .. } | Event::BillRevised { .. })
+    }) {
         return None;
     }
     events.iter().rev().find_map(|event| match event {

@@ -57,7 +57,11 @@ impl Verb for TrackCancellation {
 
         // The refund and the undoing may refuse, but only before their first change.
         let mut events = Events::new();
-        if !cancellations.all.iter().any(Cancellation::is_in_force) {
+        let is_cancelled = cancellations.all.iter().any(Cancellation::is_in_force);
+        if is_cancelled && !record.is_cancelled() {
+            invoice::ensure_not_recovered(state, payment)?;
+        }
+        if !is_cancelled {
             if let Some(refund) = cancellations.refund.take() {
                 events = undo_refund(state, caller, refund)?;
             }

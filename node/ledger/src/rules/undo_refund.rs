@@ -1,7 +1,7 @@
 //! Undoes a refund (rule `reversal-of-refund`). The money is taken back from the quotas and accounts to which it went,
 //! if all of it is still there.
 //!
-//! This file has no verb. `Reverse` and `TrackCancellation` share it.
+//! This file has no verb. `Reverse`, `ReviseBill` and `TrackCancellation` share it.
 
 use super::refunding::{leg_refunded, link_next_refund};
 use super::{RuleResult, ensure, invoice, is_payee_blocked, pay, post, quota, retention, tally, transfer};

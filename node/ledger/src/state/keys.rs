@@ -12,6 +12,7 @@ use crate::stamp::{Month, Stamp};
 use tables::{Key, KeyBuffer, SortableKey};
 
 impl Key for Institution {}
+impl Key for super::Issuer {}
 impl Key for Person {}
 impl Key for Month {}
 impl Key for Area {}

@@ -162,6 +162,17 @@ impl PaymentRecord {
         self.is_cancelled() && !self.reversed && !all.any(|cancellation| cancellation.confirmed)
     }
 
+    /// The number of its bill.
+    pub fn bill(&self) -> Option<Reference> {
+        self.invoice.as_ref()?.bill
+    }
+
+    /// What the donors have paid, less refunds.
+    pub fn standing_aid(&self) -> Fen {
+        let sum = self.legs.iter().try_fold(Fen::ZERO, |sum, leg| sum.checked_add(leg.unrefunded()));
+        sum.expect("no more than the personal share")
+    }
+
     /// The part of the personal share that is not refunded yet.
     pub fn unrefunded(&self) -> Fen {
         let mut unrefunded = self.amount;
@@ -190,6 +201,11 @@ pub struct Leg {
 }
 
 impl Leg {
+    /// The part that is not refunded yet.
+    pub fn unrefunded(&self) -> Fen {
+        self.amount.checked_sub(self.refunded).expect("no more given back than was paid")
+    }
+
     /// A part that is about to be paid.
     pub(crate) fn new(relation: RelationNo, area: Area, amount: Fen) -> Leg {
         Leg { relation, area, amount, refunded: Fen::ZERO, previous: None }

@@ -61,6 +61,7 @@ pub(super) const TABLE_SPECS: &[TableSpec] = &[
     table(43, level::SENDERS, &Field(|s| &s.submissions, |s| &mut s.submissions)),
     table(44, level::SENDERS, &Field(|s| &s.sender_keys, |s| &mut s.sender_keys)),
     table(45, level::RESTRICTIONS, &Field(|s| &s.restrictions, |s| &mut s.restrictions)),
+    table(46, level::BILL_REVISIONS, &Field(|s| &s.revisions, |s| &mut s.revisions)),
 ];
 
 // The numbers of the tables whose records are in indexes.

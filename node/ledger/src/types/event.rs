@@ -475,4 +475,6 @@ pub enum Event {
     },
     /// An account that is kept outside no longer retains the money of a refund. `amount` can be debited now.
     RetentionEnded { person: Person, amount: Fen },
+    /// The highest revision of a bill, and what relatives are paying of it now.
+    BillRevised { revision: u32, aid: Fen },
 }

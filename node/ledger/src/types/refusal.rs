@@ -284,6 +284,12 @@ refusals! {
     PremiumPaid = 618,
     /// The amount differs from the tariff.
     PremiumDiffers = 619,
+    /// The insurer has not confirmed the insurance yet.
+    InsuranceProvisional = 640,
+    /// The bill is known with another person or premium, or this revision with another amount.
+    BillDiffers = 641,
+    /// The agency has recovered the bill, or a part of it.
+    BillRecovered = 642,
     /// The bill is already paid, or money is held for it.
     BillPaid = 630,
     /// The beneficiary's area has not opened quotas for payments like this one.

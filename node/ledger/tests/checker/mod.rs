@@ -243,6 +243,7 @@ pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> C
     let frequency = |&(verb, usual): &(Verb, u16)| match verb {
         SetAccountKeeping | SetTimeBack => (verb, 1),
         TerminateInsurance => (verb, 12 * usual),
+        SetAreaTerms | ReleaseRelation => (verb, 3 * usual),
         SetCoverage | FundQuota | EnrolPerson | ReplaceId | Settle | Refund | Reverse => (verb, 4 * usual),
         TrackCancellation | UndoJoin | FreeId | ReduceQuota => (verb, 2 * usual),
         ProposeRelation | ApplyTransfer | ReceiveTransfer | CompleteTransfer | MergeArea => (verb, 2 * usual),
@@ -266,6 +267,8 @@ pub fn play_world_of_refunds(seed: u64, length: usize, report: &mut Coverage) ->
     use Verb::*;
     let frequency = |&(verb, usual): &(Verb, u16)| match verb {
         TrackCancellation => (verb, 16 * usual),
+        ReviseBill => (verb, 10 * usual),
+        Recover => (verb, 3 * usual),
         RecallImport => (verb, 20 * usual),
         Refund | Reverse | ReduceQuota | DebitAccount | FundQuota => (verb, 6 * usual),
         Settle | SetQuota | ProposeRelation | AcceptRelation | ReleaseRelation | SendTransfer => {

@@ -22,6 +22,7 @@ pub fn equivalent_verb(call: &Call) -> Verb {
         | Call::FreeId(_)
         | Call::UndoJoin(_)
         | Call::SetCoverage(_)
+        | Call::ReviseBill(_)
         | Call::TrackCancellation(_) => Verb::Plain,
         _ => Verb::of(call),
     }
@@ -165,7 +166,8 @@ fn transition(verb: Verb) -> Option<Transition> {
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their equivalent verbs.
         BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
-        | ReplaceId | FreeId | UndoJoin | Recover | RecallImport | TrackCancellation | SetCoverage => {
+        | ReplaceId | FreeId | UndoJoin | Recover | RecallImport | TrackCancellation | SetCoverage
+        | ReviseBill => {
             return None;
         }
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.

@@ -291,18 +291,19 @@ impl Checker {
     fn day(&self, area: Area) -> CheckResult {
         let model = &self.model;
         let Some((day, first)) = model.days.last_key_value() else { return Ok(()) };
-        let mut expected: BTreeMap<Position, i128> = BTreeMap::new();
+        // A revision may have a refund and then a payment.
+        let mut expected: std::collections::BTreeSet<(Position, i128)> = Default::default();
         for (id, payment) in
             model.payments.iter().filter(|(id, payment)| id.0.index >= *first && payment.area == area)
         {
-            expected.insert(id.0, payment.amount.get().into());
+            expected.insert((id.0, payment.amount.get().into()));
         }
         for (id, refund) in model.refunds.iter().filter(|(id, _)| id.0.index >= *first) {
             if self.plain.state.effective_area_in(model.payments[&refund.payment].area, refund.at.month())
                 == area
             {
                 let count_back = i128::from(refund.amount.get());
-                expected.insert(id.0, if refund.undoes.is_none() { -count_back } else { count_back });
+                expected.insert((id.0, if refund.undoes.is_none() { -count_back } else { count_back }));
             }
         }
         let mut actual = vec![];

@@ -214,6 +214,8 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
     let reference = |text| Reference::new(text).expect("a reference");
     state.invoices.get_or_default((hospital(), reference("B-1"))).payments.push((payment, REQUEST));
     state.invoices.get_or_default((hospital(), reference("C-1"))).billed = Some(Spent::Held(hold));
+    let revised = ledger::state::RevisionRecord { revision: 3, amount: fen(250), payment: Some(payment) };
+    state.revisions.add((ledger::state::Issuer::Institution(hospital()), reference("B-1")), revised);
     state.returns.set((AT, beneficiary), fen(6));
     let part = |leg_index, to| RefundPart { place: leg_index, amount: fen(1), to };
     let refund = RefundRecord {

@@ -86,6 +86,12 @@ impl Model {
         let names = [Some(reference), cancellation.number];
         let (events, cancelled_by) =
             match (all.iter().any(may_be_done), refundable(&payment), payment.cancelled_by) {
+                (true, ..)
+                    if !payment.cancellations.iter().any(may_be_done)
+                        && self.has_standing_recovery(params.payment) =>
+                {
+                    return Err(Refusal::BillRecovered);
+                }
                 (true, 0, refund) => (vec![], refund),
                 (true, ..) if self.is_past_refund_deadline(&payment) => return Err(Refusal::RefundTooLate),
                 (true, rest, _) => (vec![self.post_refund(at, params.payment, rest)], Some(RefundId(at))),

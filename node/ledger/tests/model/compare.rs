@@ -175,6 +175,11 @@ impl Model {
             institution,
             name
         ));
+        same!(revisions, self.revisions.len(), |key| {
+            let (last, payment) = self.revisions.get(&key)?;
+            let payment = payment.and_then(|payment| state.payments.find(payment));
+            Some(ledger::state::RevisionRecord { revision: last.revision, amount: last.amount, payment })
+        });
         same!(portability, self.portability.len(), |at| self.expected_portability(state, at));
         same_on_shelf!(premiums, self.premiums.len(), |(person, premium, year)| {
             let payment = self.premiums.get(&(state.persons.key(person), premium, year))?;

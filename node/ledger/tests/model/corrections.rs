@@ -70,7 +70,9 @@ impl Model {
         let amount = amount.map_or(refundable(record), Fen::get);
         reasons.add_if(refundable(record) == 0 || amount > refundable(record), Refusal::RefundExceedsPayment);
         reasons.check()?;
-        let refunded = self.post_refund(at, payment, amount);
+        let may_refill =
+            self.rule_level < super::level::RECOVERIES_STAND || super::invoices::payee(record).is_none();
+        let refunded = self.post_refund_with(at, payment, amount, may_refill);
         self.refunds.get_mut(&RefundId(at)).expect("just made").recovery =
             Some(Recovery { by: *caller, file });
         Ok(vec![refunded, Event::Recovered { payment, file }])

@@ -108,6 +108,9 @@ impl Model {
                 let area = self.insured(params.beneficiary).area;
                 Some(missing(self.split(&Demand::premium(caller, params, area))))
             }
+            (Call::ReviseBill(params), Refusal::NotCovered) => {
+                Some(missing(self.plan_revision(caller, params).ok()?.1))
+            }
             (Call::PayPremium(params), Refusal::PremiumDiffers) => {
                 match self.tariff(self.insured(params.beneficiary).area, params.premium, params.year) {
                     Tariff::Exactly(amount) => Some(Hint::Exactly(amount)),

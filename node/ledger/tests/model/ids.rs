@@ -45,6 +45,7 @@ pub fn map_persons(caller: &mut Caller, call: &mut Call, replace: impl Fn(Person
         | Call::ActivateWallet(ActivateWallet { person })
         | Call::DeactivateWallet(DeactivateWallet { person })
         | Call::SetPriority(SetPriority { beneficiary: person, .. })
+        | Call::ReviseBill(ReviseBill { beneficiary: person, .. })
         | Call::PayPremium(PayPremium { beneficiary: person, .. })
         | Call::SetInsuranceStatus(SetInsuranceStatus { person, .. })
         | Call::SetRetired(SetRetired { person, .. })

@@ -98,6 +98,19 @@ impl Model {
         self.rule_level >= level::BILLS_STAY_TAKEN && (is_recovered || refunds.len() > MAX_REFUNDS_PER_BILL)
     }
 
+    /// The refunds of a payment that rules look at, the newest first.
+    pub(super) fn recent_refunds(&self, payment: PaymentId) -> Vec<ledger::RefundId> {
+        let refunds = self.listed_refunds.iter().rev().filter(|id| self.refunds[id].payment == payment);
+        refunds.take(MAX_REFUNDS_PER_BILL).copied().collect()
+    }
+
+    /// True if a recovery keeps the issuer from cancelling or raising a payment.
+    pub(super) fn has_standing_recovery(&self, payment: PaymentId) -> bool {
+        let mut refunds = self.recent_refunds(payment).into_iter().map(|id| &self.refunds[&id]);
+        self.rule_level >= level::RECOVERIES_STAND
+            && refunds.any(|refund| refund.recovery.is_some() && !refund.undone)
+    }
+
     /// The payment of a premium, under any id of the person.
     pub(super) fn premium_paid(&self, person: Person, premium: Premium, year: u16) -> Option<PaymentId> {
         let person = self.first_id(person);
@@ -125,12 +138,17 @@ impl Model {
         // The caller may be asking again for an earlier reversal.
         let was_reversed = found.iter().any(|id| self.payments[id].reversed);
         reasons.add_if(was_reversed && !open.is_empty(), Refusal::ReferenceAmbiguous);
+        reasons.check()?;
+        let payment = open.first().copied().unwrap_or(last);
+        reasons.add_if(
+            self.has_standing_recovery(payment) && !self.payments[&payment].reversed,
+            Refusal::BillRecovered,
+        );
         reasons.add_if(
             open.iter().any(|id| self.is_past_refund_deadline(&self.payments[id])),
             Refusal::RefundTooLate,
         );
         reasons.check()?;
-        let payment = open.first().copied().unwrap_or(last);
         let mut events = self.reverse_settlement(at, payment);
         let paid = |(id, remembered): &(&(RequestId, Caller), &mut RememberedRequest)| {
             let (_, sender) = id;

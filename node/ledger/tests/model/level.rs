@@ -51,3 +51,5 @@ pub const FREEZE_BLOCKS_TERMINATION: u16 = 7;
 pub const INSURER_TABLE: u16 = 7;
 pub const PUBLISHED_CALENDARS: u16 = 7;
 pub const RETURN_NEEDS_BOOK: u16 = 7;
+pub const PREMIUM_NEEDS_INSURER: u16 = 8;
+pub const RECOVERIES_STAND: u16 = 8;

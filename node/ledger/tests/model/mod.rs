@@ -35,6 +35,7 @@ mod refunds;
 mod registers;
 mod relations;
 mod retention;
+mod revisions;
 mod rights;
 mod spending;
 mod terms;
@@ -212,6 +213,9 @@ pub struct Model {
     pub premiums: BTreeMap<(Person, Premium, u16), PaymentId>,
     /// The payment or hold that was the last to take an institution's bill.
     pub billed: BTreeMap<(Institution, Reference), Position>,
+    /// The highest revision of each bill, with its last payment.
+    pub revisions:
+        BTreeMap<(ledger::state::Issuer, Reference), (ledger::rules::ReviseBill, Option<PaymentId>)>,
     pub cases: BTreeMap<CaseId, CaseRecord>,
     pub portability: BTreeMap<Position, PortabilityRecord>,
     pub periods: BTreeMap<Month, PeriodRecord>,
@@ -269,6 +273,7 @@ impl Model {
             refunds: BTreeMap::new(),
             premiums: BTreeMap::new(),
             billed: BTreeMap::new(),
+            revisions: BTreeMap::new(),
             cases: BTreeMap::new(),
             portability: BTreeMap::new(),
             periods: BTreeMap::new(),

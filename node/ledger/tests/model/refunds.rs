@@ -76,6 +76,16 @@ impl Model {
 
     /// Refunds cash first, then the part that was deducted last.
     pub(super) fn post_refund(&mut self, at: Position, id: PaymentId, amount: u64) -> Event {
+        self.post_refund_with(at, id, amount, true)
+    }
+
+    pub(super) fn post_refund_with(
+        &mut self,
+        at: Position,
+        id: PaymentId,
+        amount: u64,
+        may_refill: bool,
+    ) -> Event {
         let payment = self.payments[&id].clone();
         let mut order: Vec<Part> = (0..payment.legs.len()).map(Part::Leg).collect();
         order.insert(if payment.own_first { 0 } else { order.len() }, Part::Own);
@@ -107,7 +117,7 @@ impl Model {
                     own = Some(RefundPart { leg_index: 0, amount: fen(share), to });
                 }
                 Part::Leg(leg_index) => {
-                    let to = self.refund_leg(id, leg_index, share);
+                    let to = self.refund_leg(id, leg_index, share, may_refill);
                     let relation = self.payments[&id].legs[leg_index].relation;
                     let to_quota = matches!(to, Destination::Quota(_));
                     parts.push(RefundPart { leg_index: leg_index as u16, amount: fen(share), to });
@@ -168,11 +178,14 @@ impl Model {
     }
 
     /// Returns money to the quota if it can take it, and otherwise to the donor's account.
-    fn refund_leg(&mut self, id: PaymentId, leg_index: usize, share: u64) -> Destination {
+    fn refund_leg(&mut self, id: PaymentId, leg_index: usize, share: u64, may_refill: bool) -> Destination {
         let payment = self.payments[&id].clone();
         let leg = payment.legs[leg_index];
         let pocket = Pocket::Spent(id, Some(leg.relation));
-        if !self.quota_takes_refunds(leg.relation) || share > self.relations[&leg.relation].used {
+        if !may_refill
+            || !self.quota_takes_refunds(leg.relation)
+            || share > self.relations[&leg.relation].used
+        {
             return self.refund_to_account(leg.donor, leg.area, &payment, share, pocket);
         }
         self.move_money(share, pocket, Pocket::Quota(leg.relation));
@@ -506,10 +519,19 @@ impl Model {
                         self.check_premium_return(&mut reasons, record);
                         reasons.check()?;
                     }
+                    if payee(record).is_some() && !record.reversed && self.has_standing_recovery(*payment) {
+                        return Err(Refusal::BillRecovered);
+                    }
                     self.reverse_settlement(at, *payment)
                 }
                 Event::SpendAuthorised { hold, .. } => self.reverse_hold(*hold)?,
                 Event::Refunded { refund, payment, .. } => {
+                    if matches!(caller, Caller::Institution(_))
+                        && !self.refunds[refund].undone
+                        && self.has_standing_recovery(*payment)
+                    {
+                        return Err(Refusal::BillRecovered);
+                    }
                     let is_cancelled = self.payments[payment].cancellations.iter().any(may_be_done);
                     let undone = if is_cancelled { vec![] } else { self.undo_refund(at, caller, *refund)? };
                     refund_stays = undone.is_empty();

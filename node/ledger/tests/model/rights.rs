@@ -145,6 +145,8 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
         Call::ConfirmSpend(_) | Call::VoidSpend(_) | Call::ReversePayment(_) | Call::TrackCancellation(_) => {
             is_institution
         }
+        Call::ReviseBill(params) if params.premium.is_some() => matches!(caller, Caller::Agency(_)),
+        Call::ReviseBill(_) => is_institution,
         Call::Refund(_) => is_institution || is_person,
         Call::Reverse(_) => !matches!(caller, Caller::Auditor | Caller::Node),
         Call::ConfirmClearing(ConfirmClearing { payer, payee, .. })
@@ -291,6 +293,7 @@ impl Model {
                     Payee::Institution(institution, _) => {
                         matches!(*caller, Caller::Institution(successor) if self.succeeds(successor, institution))
                     }
+                    Payee::Premium(..) if self.revisions.values().any(|(_, last)| *last == Some(PaymentId(*position))) => false,
                     Payee::Premium(..) => *caller == Caller::Person(self.first_id(payment.beneficiary)),
                 });
                 held.or(paid).unwrap_or(*position >= at)

@@ -9,9 +9,10 @@ use super::{
 };
 use ledger::command::{InstitutionKind, Insurance, InsuranceStatus, Premium, Spend, Tariff};
 use ledger::decision::{LegPaid, Skipped};
-use ledger::rules::PayPremium;
+use ledger::rules::{PayPremium, ReviseBill};
 use ledger::state::{InstitutionRecord, OwnPart, Payee, Use};
 use ledger::{Area, Caller, Event, HoldId, MedType, PaymentId, Person, Position, Refusal, RelationId};
+use std::collections::BTreeMap;
 
 /// A payment that somebody asks for.
 pub struct Demand {
@@ -24,6 +25,8 @@ pub struct Demand {
     quota_first: bool,
     /// The donor who pays, and asks nobody else.
     donor: Option<Person>,
+    /// What a refund returns to each quota just before.
+    returning: BTreeMap<RelationId, u64>,
 }
 
 impl Demand {
@@ -36,6 +39,7 @@ impl Demand {
             use_own: spend.use_own_account,
             quota_first: spend.quota_first,
             donor: None,
+            returning: BTreeMap::new(),
         }
     }
 
@@ -52,6 +56,20 @@ impl Demand {
             use_own: donor.is_none() && params.use_own_account,
             donor,
             quota_first: params.quota_first,
+            returning: BTreeMap::new(),
+        }
+    }
+
+    pub fn revision(params: &ReviseBill, area: Area, returning: BTreeMap<RelationId, u64>) -> Demand {
+        Demand {
+            person: params.beneficiary,
+            area,
+            is_premium: params.premium.is_some(),
+            amount: params.amount.get(),
+            use_own: false,
+            quota_first: false,
+            donor: None,
+            returning,
         }
     }
 }
@@ -74,7 +92,7 @@ struct PlannedLeg {
     amount: u64,
 }
 
-fn usage(kind: InstitutionKind, med: &MedType) -> Use {
+pub(super) fn usage(kind: InstitutionKind, med: &MedType) -> Use {
     let class = &med.as_str()[..2];
     let known = match kind {
         InstitutionKind::Hospital => {
@@ -176,7 +194,11 @@ impl Model {
             donors.retain(|id| self.relations[id].donor == donor);
         }
         for id in donors {
-            let part = if remaining > 0 { self.max_payable(id).min(remaining) } else { 0 };
+            let part = if remaining > 0 {
+                (self.max_payable(id) + demand.returning.get(&id).unwrap_or(&0)).min(remaining)
+            } else {
+                0
+            };
             if part == 0 {
                 let is_named = remaining > 0 && self.rule_level >= level::SKIPPED_DONORS;
                 let reason = if is_named { self.exhaustion_reason(id) } else { None };
@@ -242,6 +264,10 @@ impl Model {
         reasons.add_if(spend.credential.holder != spend.beneficiary, Refusal::CredentialNotOwn);
         let claimed = self.bill_conflicts(spend);
         reasons.add_if(!claimed.is_empty(), Refusal::BillPaid);
+        let bill = spend.invoice.as_ref().and_then(|invoice| invoice.bill);
+        let issuer = ledger::state::Issuer::Institution(spend.institution);
+        reasons
+            .add_if(bill.is_some_and(|bill| self.revisions.contains_key(&(issuer, bill))), Refusal::BillPaid);
         let split = self.split(&Demand::at_institution(spend, institution.area));
         reasons.add_if(spend.all_or_nothing && split.cash > 0, Refusal::NotCovered);
         reasons.check()?;
@@ -249,7 +275,7 @@ impl Model {
     }
 
     /// A payment without any parts.
-    fn new_payment(
+    pub(super) fn new_payment(
         &self,
         beneficiary: Person,
         payee: Payee,
@@ -284,7 +310,7 @@ impl Model {
     }
 
     /// Moves money from the account, from quotas or from a hold into the payment, and books it.
-    fn pay(
+    pub(super) fn pay(
         &mut self,
         id: PaymentId,
         mut payment: PaymentRecord,
@@ -356,6 +382,9 @@ impl Model {
             self.tariffs.get(&(insured.area, premium, year)).and_then(|prices| in_force(prices, self.now));
         let is_far = ![0, 1].map(|years| self.now.month().year + years).contains(&year) && priced.is_none();
         reasons.add_if(is_far && self.rule_level >= level::PREMIUM_YEARS, Refusal::PremiumYearNotOpen);
+        let is_unconfirmed =
+            insured.life.provisional.is_some() && self.rule_level >= level::PREMIUM_NEEDS_INSURER;
+        reasons.add_if(is_unconfirmed && matches!(caller, Caller::Person(_)), Refusal::InsuranceProvisional);
         let area = insured.area;
         let demand = Demand::premium(caller, params, area);
         let split = self.split(&demand);
@@ -485,7 +514,7 @@ impl Model {
     }
 }
 
-fn settled(
+pub(super) fn settled(
     at: Position,
     hold: Option<HoldId>,
     premium: Option<(Premium, u16)>,

@@ -163,6 +163,7 @@ impl Model {
             Call::RecallPrepayment(params) => self.recall_prepayment(&params),
             Call::RecallImport(params) => self.recall_import(&params),
             Call::TrackCancellation(params) => self.track_cancellation(at, caller, &params),
+            Call::ReviseBill(params) => self.revise_bill(at, caller, &params),
             Call::SetRestrictions(params) => {
                 self.restrictions.push((at.index, self.now, params.clone()));
                 Ok(Vec::new())

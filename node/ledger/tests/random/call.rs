@@ -17,6 +17,9 @@ impl Sender {
         if model.rule_level < 6 && plan.verb == Verb::SetCoverage {
             plan.verb = Verb::DebitAccount;
         }
+        if model.rule_level < 8 && plan.verb == Verb::ReviseBill {
+            plan.verb = Verb::Settle;
+        }
         if model.rule_level < 5 {
             plan.verb = substitute_below_level_5(plan.verb);
         }
@@ -79,6 +82,7 @@ impl Sender {
             | Verb::ReversePayment
             | Verb::TrackCancellation
             | Verb::Reverse => self.spending_call(model, plan),
+            Verb::ReviseBill => self.revision(model, plan),
             Verb::ClosePeriod
             | Verb::ConfirmClearing
             | Verb::DisputeClearing

@@ -11,6 +11,7 @@ mod flood;
 mod insurance;
 mod keeping;
 mod relations;
+mod revisions;
 mod sender;
 mod settings;
 mod spending;
@@ -139,6 +140,7 @@ verbs! {
     8 FreeId,
     6 UndoJoin,
     0 SetRestrictions,
+    24 ReviseBill,
 }
 
 /// The start of a history.
@@ -146,7 +148,7 @@ verbs! {
 pub struct Start {
     /// True for a ledger without genesis, in which hardly anything is possible.
     pub bare: bool,
-    /// The policy at the start. It also says if the history begins at level 5, 6 or 7.
+    /// The policy at the start. It also says if the history begins at a level from 5 on.
     pub policy: u8,
 }
 

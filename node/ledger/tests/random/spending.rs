@@ -101,7 +101,7 @@ impl Sender {
         }
     }
 
-    fn pick_spend(&self, model: &Model, plan: &RequestPlan) -> Spend {
+    pub(super) fn pick_spend(&self, model: &Model, plan: &RequestPlan) -> Spend {
         let [
             person_pick,
             institution_pick,
@@ -192,7 +192,9 @@ impl Sender {
 
     fn premium(&self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let [person_pick, premium_pick, terms_pick, amount_pick, variation, caller_pick, ..] = plan.picks;
-        let beneficiary = self.beneficiary(model, person_pick, variation);
+        let unconfirmed = model.persons.iter().find(|(_, insured)| insured.life.provisional.is_some());
+        let unconfirmed = unconfirmed.filter(|_| model.rule_level >= 8 && variation < 64).map(|(id, _)| *id);
+        let beneficiary = unconfirmed.unwrap_or_else(|| self.beneficiary(model, person_pick, variation));
         let resident =
             model.persons.get(&beneficiary).is_some_and(|insured| insured.insurance == Insurance::Resident);
         let premium = if resident && premium_pick < 160 || premium_pick > 235 {
@@ -283,7 +285,7 @@ fn cancellation(model: &Model, plan: &RequestPlan) -> (Caller, Call) {
 }
 
 /// One of 16 names. They are both numbers of bills and references.
-fn bill_number(pick: u8) -> Reference {
+pub(super) fn bill_number(pick: u8) -> Reference {
     Reference::new(&format!("B-{}", pick % 16)).expect("a reference")
 }
 

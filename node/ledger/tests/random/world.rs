@@ -241,7 +241,8 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
                 level: match first_policy {
                     ..128 => 5,
                     128..160 => 6,
-                    160.. => 7,
+                    160..176 => 7,
+                    176.. => 8,
                 },
             }
             .into(),

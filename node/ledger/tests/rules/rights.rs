@@ -27,7 +27,7 @@ const SETUP: &[&str] = &[
     "insure leaver employee suzhou 100",
     "terminate-insurance person=leaver",
     "enrol-person person=leaver insurance=resident area=jinan",
-    "activate-rules level=7",
+    "activate-rules level=8",
     "set-account-keeping province=32 outside=yes",
     "set-quota as=A relation=R amount=10",
 ];
@@ -218,6 +218,10 @@ fn commands() -> Vec<(String, Roles)> {
         ("free-id wrong-id=son".into(), INSURER),
         (of("date-death", "day=2026-03-01"), INSURER),
         (of("revoke-death", ""), INSURER),
+        (
+            "revise-bill bill=B9 revision=1 beneficiary=nobody amount=0".into(),
+            &[("hospital", ANY), ("pharmacy", ANY)],
+        ),
         ("track-cancellation payment=P reference=C1 step=sent".into(), &[("hospital", THE_PAYEE)]),
         ("recover payment=P".into(), &[("41", OF_THE_PAYEE), ("zhengzhou", OF_THE_PAYEE)]),
         ("move-institution institution=hospital area=luoyang".into(), &[("41", ITS_OWN)]),

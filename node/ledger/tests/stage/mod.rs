@@ -69,7 +69,7 @@ use std::fmt::Write;
 pub struct Stage {
     pub state: State,
     pub now: Stamp,
-    index: u64,
+    pub index: u64,
     request_count: u64,
     request_ids: BTreeMap<String, RequestId>,
     pub sent: BTreeMap<RequestId, Transaction>,

@@ -404,6 +404,7 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         Event::PaymentReversed { payment, found } => {
             format!("{} reversed by its reference: {}", name_at(payment.0), lowercase(found))
         }
+        Event::BillRevised { revision, aid } => format!("revision {revision} stands: aid {}", aid.get()),
         Event::Ticked { forgotten } => format!("tick: {forgotten} forgotten"),
         Event::RulesActivated { level } => format!("rules of level {level} in force"),
         Event::TimeSetBack { from, requests_from } => {

@@ -11,7 +11,7 @@ impl QueryCall<'_> {
         let id = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let (state, header) =
             self.read_state(Some(pb::Consistency { level: Some(self.known_commit()) })).await?;
-        let mut response = pb::CheckDonorsResponse { header, ..Default::default() };
+        let mut response = pb::CheckDonorsResponse { header, has_no_donors: true, ..Default::default() };
         if let Some(person) = state.find_person(id) {
             self.note_persons_in(
                 LookKind::Forecast,
@@ -19,9 +19,10 @@ impl QueryCall<'_> {
                 "a check for donors",
             );
             response.is_enrolled = true;
+            response.has_no_donors = state.persons[person].donors.is_empty();
             // A message that is sent again must find its payment, even if the relation has ended since.
             response.may_have_aid =
-                !state.persons[person].donors.is_empty() || payments(&state, person, None).next().is_some();
+                !response.has_no_donors || payments(&state, person, None).next().is_some();
         }
         drop(state);
 
@@ -29,7 +30,7 @@ impl QueryCall<'_> {
             // The messages of a leader that has lost its quorum do not make an answer current.
             let unconfirmed = self.shared.progress.stalls.lock().read_index.stalled_for();
             header.age_ms = header.age_ms.max(unconfirmed.as_millis() as u64);
-            if header.age_ms > proto::MAX_DONOR_CHECK_AGE_MS && !response.may_have_aid {
+            if header.age_ms > proto::MAX_DONOR_CHECK_AGE_MS && response.has_no_donors {
                 self.count_stale_answer();
             }
         }

@@ -3,8 +3,9 @@
 use super::clearing::AreaFilter;
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field};
-use ::ledger::query::movements::{MovementPage, PageLimits, page};
-use ::ledger::{Month, Position, Province};
+use crate::service::authorization::Parties;
+use ::ledger::query::movements::{Movement, MovementKind, MovementPage, PageLimits, page_of};
+use ::ledger::{Month, Position};
 use proto::v1 as pb;
 
 /// The transactions that are scanned under one read lock.
@@ -32,7 +33,10 @@ impl QueryCall<'_> {
 
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let header = self.shared.reply_header(&self.shared.reader()?);
-        let mut found = self.fill_page(month, province, after, limit)?;
+        let is_wanted = |row: &Movement| {
+            (request.with_local || !row.is_local()) && province.is_none_or(|province| row.concerns(province))
+        };
+        let mut found = self.fill_page(month, is_wanted, after, limit)?;
         // New entries may have been applied meanwhile. They come after the index in the header, so
         // they are left out.
         let covered = found.rows.partition_point(|row| row.position.index <= header.index);
@@ -41,10 +45,19 @@ impl QueryCall<'_> {
             found.next = None;
         }
         found.rows.retain(|row| area.is_none_or(|area| row.payer == area || row.payee == area));
+        let state = self.shared.reader()?;
+        for row in &mut found.rows {
+            let is_payee = || {
+                row.kind != MovementKind::Portability
+                    && self.viewer.is_party(&state, &Parties::area(row.payee))
+            };
+            row.file = row.file.filter(|_| is_payee());
+        }
         let next = found.next.filter(|next| next.index <= header.index);
         let next_page_token = next.map(|next| make_token(&filter, &next));
         Ok(pb::ListMovementsResponse {
             header: Some(header),
+            with_local: request.with_local,
             movements: found.rows.iter().map(wire::movement_to_proto).collect(),
             next_page_token: next_page_token.unwrap_or_default(),
         })
@@ -54,7 +67,7 @@ impl QueryCall<'_> {
     fn fill_page(
         &self,
         month: Month,
-        province: Option<Province>,
+        is_wanted: impl Fn(&Movement) -> bool,
         after: Option<Position>,
         limit: usize,
     ) -> Answered<MovementPage> {
@@ -65,7 +78,7 @@ impl QueryCall<'_> {
                 rows: limit.saturating_sub(found.rows.len()),
             };
             let MovementPage { rows, next } =
-                page(&*self.shared.reader()?, month, province, found.next, limits);
+                page_of(&*self.shared.reader()?, month, &is_wanted, found.next, limits);
             found.rows.extend(rows);
             found.next = next;
             if next.is_none() || found.rows.len() >= limit {

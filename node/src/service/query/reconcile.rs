@@ -87,7 +87,8 @@ impl QueryCall<'_> {
             ),
             Reconciler::Province(province) => (
                 reader.provinces.get(province).is_some(),
-                self.viewer.reads_for(&reader, &Caller::Province(province)),
+                self.viewer.reads_for(&reader, &Caller::Province(province))
+                    || self.viewer.identity().is_gateway_of(province),
                 "the area is not registered, or this certificate may not see its payments",
             ),
         };

@@ -141,6 +141,7 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         PbCall::SetRestrictions(message) => {
             ("set_restrictions", Read::read(message).map(Call::SetRestrictions))
         }
+        PbCall::ReviseBill(message) => ("revise_bill", Read::read(message).map(Call::ReviseBill)),
     };
     result.map_err(|error| error.within(name))
 }
@@ -229,6 +230,7 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::FreeId(verb) => PbCall::FreeId(verb.write()),
         Call::UndoJoin(verb) => PbCall::UndoJoin(verb.write()),
         Call::SetRestrictions(verb) => PbCall::SetRestrictions(verb.write()),
+        Call::ReviseBill(verb) => PbCall::ReviseBill(verb.write()),
     }
 }
 
@@ -389,5 +391,6 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::FreeId(Random::random(source)),
         Call::UndoJoin(Random::random(source)),
         Call::SetRestrictions(Random::random(source)),
+        Call::ReviseBill(Random::random(source)),
     ]
 }

@@ -465,6 +465,9 @@ pub fn kind(event: &Event) -> Kind {
         Event::RetentionEnded { person, amount } => {
             Kind::RetentionEnded(pb::RetentionEnded { person: person.write(), amount: amount.write() })
         }
+        Event::BillRevised { revision, aid } => {
+            Kind::BillRevised(pb::BillRevised { revision: revision.write(), aid: aid.write() })
+        }
     }
 }
 
@@ -815,5 +818,6 @@ pub fn random_events(source: &mut RandomSource) -> Vec<Event> {
             file: Random::random(source),
         },
         Event::RetentionEnded { person: Random::random(source), amount: Random::random(source) },
+        Event::BillRevised { revision: Random::random(source), aid: Random::random(source) },
     ]
 }

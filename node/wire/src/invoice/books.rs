@@ -82,6 +82,28 @@ impl HasInvoice for pb::PayPremium {
     }
 }
 
+impl HasInvoice for pb::ReviseBill {
+    fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
+        Ok(non_empty(Invoice {
+            reference: read_field("reference", &self.reference)?,
+            bill: read_field("bill", &self.bill)?,
+            total: read_field("total", &self.total)?,
+            fund: read_field("fund", &self.fund)?,
+            ..Invoice::default()
+        }))
+    }
+
+    fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {
+        if let Some(invoice) = invoice {
+            self.reference = invoice.reference.write();
+            self.bill = invoice.bill.write();
+            self.total = invoice.total.write();
+            self.fund = invoice.fund.write();
+        }
+        self
+    }
+}
+
 impl HasInvoice for pb::Payment {
     fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
         Ok(non_empty(Invoice {

@@ -72,6 +72,8 @@ pub fn reconcile_row_to_proto(row: &ReconcileRow) -> pb::ReconcileRow {
         skipped: skipped_to_proto(&row.skipped),
         file: row.file.map(format_file),
         area: row.area.to_string(),
+        beneficiary: row.insured.map(crate::text::format_person).unwrap_or_default(),
+        standing_aid: crate::text::format_fen(row.standing_aid.get().into()),
         ..Default::default()
     }
     .with_invoice(row.invoice.as_ref())

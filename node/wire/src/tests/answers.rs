@@ -147,6 +147,7 @@ fn a_movement_reads_back_and_a_wrong_one_names_its_field() {
     for kind in [Moved::Payment, Moved::Refund, Moved::Undoing, Moved::Portability] {
         for fen in [1, -320, Fen::MAX.get() as i64] {
             let movement = Movement {
+                file: (fen < 0).then(|| ledger::FileNumber::new("JC-2026-7").expect("a number")),
                 position: position(1_311),
                 line: 513,
                 at: Stamp(1_772_323_200_123),

@@ -280,6 +280,25 @@ impl Random for PayPremium {
     }
 }
 
+impl Random for ledger::rules::ReviseBill {
+    fn random(source: &mut RandomSource) -> Self {
+        let premium: Option<_> = Random::random(source);
+        Self {
+            bill: Random::random(source),
+            revision: u32::random(source).max(1),
+            beneficiary: Random::random(source),
+            amount: Random::random(source),
+            exact: Random::random(source),
+            premium,
+            year: premium.map_or(0, |_| Random::random(source)),
+            med_type: Random::random(source),
+            reference: Random::random(source),
+            total: Random::random(source),
+            fund: Random::random(source),
+        }
+    }
+}
+
 impl Random for ProvinceSpent {
     fn random(source: &mut RandomSource) -> ProvinceSpent {
         // A message has only the difference of the two sums, so each difference is made in one way.

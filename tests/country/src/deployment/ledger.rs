@@ -26,6 +26,8 @@ pub enum Role {
     Institution(String),
     /// The platform of a province, for the institution with this code.
     Platform(String),
+    /// The same, for the premiums of an area.
+    Insurer(&'static str),
     /// The app, for a person who has logged in.
     App(String),
 }
@@ -38,6 +40,7 @@ impl Role {
             Role::Province(code) | Role::Agency(code) => format!("staff/{code}/clerk"),
             Role::Institution(code) => format!("institution/{code}"),
             Role::Platform(code) => format!("gateway/{}", &code[1..3]),
+            Role::Insurer(area) => format!("gateway/{}", &area[..2]),
             Role::App(_) => "platform".into(),
         }
     }
@@ -47,7 +50,7 @@ impl Role {
         match self {
             Role::Nation => "auditor".into(),
             Role::Province(code) | Role::Agency(code) => format!("reader/{code}"),
-            Role::Institution(_) | Role::Platform(_) | Role::App(_) => self.name(),
+            Role::Institution(_) | Role::Platform(_) | Role::Insurer(_) | Role::App(_) => self.name(),
         }
     }
 
@@ -55,7 +58,7 @@ impl Role {
         match self {
             Role::Nation => json!({"national": {}}),
             Role::Province(code) => json!({"province": code}),
-            Role::Agency(area) => json!({"agency": area}),
+            Role::Agency(area) | Role::Insurer(area) => json!({"agency": area}),
             Role::Institution(code) | Role::Platform(code) => json!({"institution": code}),
             Role::App(person) => json!({"person": person}),
         }

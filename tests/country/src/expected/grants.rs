@@ -58,14 +58,15 @@ impl Country {
             }
         } else if aid < bill.aid {
             bill.last_refund.clear();
+            let refills = !bill.is_recovered || bill.hospital.is_none();
             let mut left = bill.aid - aid;
             for (index, leg) in bill.legs.iter_mut().enumerate().rev() {
                 let amount = leg.amount.min(left);
                 left -= amount;
                 leg.amount -= amount;
                 let relation = &mut self.relations[leg.relation];
-                let to_quota =
-                    (relation.is_open(today) && relation.used >= amount).then_some(relation.reductions);
+                let to_quota = (refills && relation.is_open(today) && relation.used >= amount)
+                    .then_some(relation.reductions);
                 relation.spend(to_quota.map_or(0, |_| -amount));
                 bill.last_refund.push(Returned { leg: index, amount, to_quota });
                 let donor = relation.donor;

@@ -86,7 +86,15 @@ fn add_shares(country: &Country, shares: &mut [Share], patient: usize, payment: 
         shares[payer].paid += fen(&part["amount"]) - fen(&part["refunded"]);
     }
 
-    let days = if items(&payment["cancellations"]).is_empty() { REFUND_DAYS } else { CANCELLATION_DAYS };
+    let is_revised = country.bills.iter().any(|bill| {
+        payment["bill"] == bill.number
+            && (bill.hospital.is_none() || country.province(bill.province).calls_ledger())
+    });
+    let days = if items(&payment["cancellations"]).is_empty() && !is_revised {
+        REFUND_DAYS
+    } else {
+        CANCELLATION_DAYS
+    };
     // Working hours in China lie on the same day in UTC.
     let since = calendar::add_days(country.clock.today(), -days).to_string();
     let can_be_undone = |refund: &&Value| {

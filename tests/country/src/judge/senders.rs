@@ -27,7 +27,8 @@ pub async fn compare_senders(country: &Country) -> Senders {
     let mut exported = Senders::new();
     for line in lines.iter().filter(|line| line["check"].is_null() && line["index"] != *genesis) {
         let name = line["sender"]["name"].as_str().unwrap_or_else(|| panic!("no sender in {line}"));
-        assert!(is_job_of(name, text(&line["caller"])), "the wrong sender in {line}");
+        let is_premium = name.starts_with("gateway/") && line["transaction"]["revise_bill"].is_object();
+        assert!(is_premium || is_job_of(name, text(&line["caller"])), "the wrong sender in {line}");
         assert!(
             line["sender"]["serial"].is_string() || name.starts_with("node/"),
             "no certificate in {line}"

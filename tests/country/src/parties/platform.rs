@@ -4,11 +4,13 @@
 use super::book::Book;
 use super::rows::{self, Row};
 use crate::calendar::Clock;
+use crate::deployment::ledger::Role;
+use crate::integration::AidRow;
 use crate::money::{fen, items, text};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,6 +51,9 @@ pub struct Platform {
     /// True if it has the aid in its rows, and no gateway in front of it.
     pub calls_ledger: bool,
     pub rows: Vec<Row>,
+    /// If it calls the ledger: the aid of each bill, and during an outage, the revisions that are on their way.
+    pub bills: BTreeMap<String, AidRow>,
+    pub outage: Option<Vec<(Role, Value)>>,
     /// The conduct for the message with an id, and the time that it takes. All others are answered at once.
     pub script: HashMap<String, (Conduct, Duration)>,
     clock: Clock,
@@ -87,6 +92,8 @@ impl Platform {
         Platform {
             calls_ledger: false,
             rows: Vec::new(),
+            bills: BTreeMap::new(),
+            outage: None,
             script: HashMap::new(),
             clock,
             book,
@@ -119,7 +126,10 @@ impl Platform {
         let total = fen(&data["medfee_sumamt"]);
         let fund = if data["med_type"] == PHARMACY.class { 0 } else { total / 2 };
         let at_most = if data["acct_used_flag"] == "1" { (total - fund) / 2 } else { 0 };
-        let account = self.book.lock().pay(patient(text(&data["psn_no"])), at_most);
+        let own = self.book.lock().pay(patient(text(&data["psn_no"])), at_most);
+        // It comes from relatives in the same province, whom the ledger does not know.
+        let family_aid = (total - fund - own) * data["family_aid_percent"].as_i64().unwrap_or(0) / 100;
+        let account = own + family_aid;
         let row = Row {
             setl_id: setl_id(msgid),
             cancels: None,
@@ -134,6 +144,7 @@ impl Platform {
             fund,
             account,
             aid: 0,
+            family_aid,
             cash: total - fund - account,
         };
         let mut info = row.setlinfo();
@@ -156,10 +167,11 @@ impl Platform {
             fund: -settled.fund,
             account: -settled.account,
             aid: -settled.aid,
+            family_aid: -settled.family_aid,
             cash: -settled.cash,
             ..settled.clone()
         };
-        self.book.lock().credit(patient(&row.psn_no), settled.account - settled.aid);
+        self.book.lock().credit(patient(&row.psn_no), settled.own());
         let output = json!({"setlinfo": row.setlinfo()});
         self.rows.push(row);
         Ok(output)
@@ -170,9 +182,9 @@ impl Platform {
         for row in self.rows.extract_if(.., |row| row.msgid == original) {
             let mut book = self.book.lock();
             if row.cancels.is_some() {
-                book.pay(patient(&row.psn_no), row.aid - row.account);
+                book.pay(patient(&row.psn_no), -row.own());
             } else {
-                book.credit(patient(&row.psn_no), row.account - row.aid);
+                book.credit(patient(&row.psn_no), row.own());
             }
         }
         Value::Null

@@ -22,9 +22,11 @@ pub struct Row {
     pub setl_time: String,
     pub total: Fen,
     pub fund: Fen,
-    /// `acct_pay`, which contains the aid.
+    /// `acct_pay`, which contains both kinds of aid.
     pub account: Fen,
+    /// The ledger's aid and the platform's own, which share `acct_mulaid_pay`.
     pub aid: Fen,
+    pub family_aid: Fen,
     pub cash: Fen,
 }
 
@@ -35,7 +37,8 @@ impl Row {
             "setl_id": self.setl_id, "medins_setl_id": self.msgid, "psn_no": self.psn_no, "mdtrt_id": self.mdtrt_id,
             "insutype": self.insutype, "clr_type": self.clr_type, "clr_optins": self.code[1..7],
             "setl_time": self.setl_time, "medfee_sumamt": yuan(self.total), "fund_pay_sumamt": yuan(self.fund),
-            "acct_pay": yuan(self.account), "acct_mulaid_pay": yuan(self.aid), "psn_cash_pay": yuan(self.cash),
+            "acct_pay": yuan(self.account), "acct_mulaid_pay": yuan(self.aid + self.family_aid),
+            "family_aid_pay": yuan(self.family_aid), "psn_cash_pay": yuan(self.cash),
         })
     }
 
@@ -54,7 +57,8 @@ impl Row {
             total: fen(&info["medfee_sumamt"]),
             fund: fen(&info["fund_pay_sumamt"]),
             account: fen(&info["acct_pay"]),
-            aid: fen(&info["acct_mulaid_pay"]),
+            aid: fen(&info["acct_mulaid_pay"]) - fen(&info["family_aid_pay"]),
+            family_aid: fen(&info["family_aid_pay"]),
             cash: fen(&info["psn_cash_pay"]),
         }
     }
@@ -62,6 +66,11 @@ impl Row {
     /// The number of its bill.
     pub fn bill(&self) -> &str {
         self.cancels.as_ref().unwrap_or(&self.setl_id)
+    }
+
+    /// The part from the patient's own account.
+    pub fn own(&self) -> Fen {
+        self.account - self.aid - self.family_aid
     }
 
     pub fn day(&self) -> &str {

@@ -7,13 +7,13 @@ use crate::expected::Refusals;
 use crate::expected::relation::{Leg, total};
 use crate::money::{Fen, fen, sum, text, yuan};
 use crate::parties::bill::Bill;
-use crate::parties::people::Insurance;
+use crate::parties::people::{Insurance, Status};
 use serde_json::{Value, json};
 
 const PREMIUM: Fen = 40_000;
 
 /// Opens a bill on which nothing is owed yet.
-fn new_bill(country: &mut Country, patient: usize, hospital: Option<usize>) -> Bill {
+pub fn new_bill(country: &mut Country, patient: usize, hospital: Option<usize>) -> Bill {
     let area = hospital.map_or(country.people[patient].area, |hospital| country.hospitals[hospital].area);
     let number = format!("B{}", country.next_serial());
     let province = country.province(area).code;
@@ -212,6 +212,10 @@ async fn pay_premium_as(
     let refusals = Refusals::default()
         .certain(country.people[patient].insurance == Insurance::Employee, "PREMIUM_NOT_ELIGIBLE")
         .certain(is_paid, "PREMIUM_PAID")
+        .certain(
+            matches!(role, Role::App(_)) && country.people[patient].status == Status::Provisional,
+            "INSURANCE_PROVISIONAL",
+        )
         .certain(relation.is_some_and(|index| country.relations[index].unused < PREMIUM), "NOT_COVERED");
     let done = country.ask(role, "pay_premium", fields.clone(), refusals).await?;
     match relation {
@@ -249,19 +253,21 @@ async fn recover_any(country: &mut Country) -> Option<(Bill, Role, Done)> {
     };
     let done =
         country.demand(&role, "recover", json!({"payment": payment, "file": country.case_number()})).await;
+    country.bill_mut(&bill.number).is_recovered = true;
     book(country, &bill, &done);
     Some((bill, role, done))
 }
 
 pub async fn recover(country: &mut Country) -> Option<()> {
     let (bill, ..) = recover_any(country).await?;
-    country.bill_mut(&bill.number).is_recovered = true;
     country.bill_mut(&bill.number).premium_year = None;
+    super::till::cancel_recovered(country, &bill).await;
     Some(())
 }
 
 pub async fn recover_by_mistake(country: &mut Country) -> Option<()> {
     let (bill, role, done) = recover_any(country).await?;
     take_back(country, &bill, &role, &done).await;
+    country.bill_mut(&bill.number).is_recovered = false;
     Some(())
 }

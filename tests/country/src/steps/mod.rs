@@ -14,6 +14,7 @@ pub mod ids;
 mod institutions;
 mod lives;
 pub mod quotas;
+pub mod revisions;
 pub mod till;
 
 use crate::country::{Country, DESK_CUT_OFF, DESK_KILLED};
@@ -49,6 +50,9 @@ pub static STEPS: &[Step] = steps![
     6 till::cancel_by_mistake,
     8 till::reverse_settlement,
     12 till::reverse_cancellation,
+    10 revisions::outage,
+    10 revisions::refund_in_part,
+    10 revisions::collect_premium,
     14 direct::settle,
     3 direct::settle_at_once,
     4 direct::hold,
@@ -93,6 +97,10 @@ pub fn rare_outcomes() -> Vec<String> {
         exports::REPEATED,
         families::MOVED_BY_BINDING,
         RETURNED_LATE,
+        revisions::CASH_IN_OUTAGE,
+        revisions::PREMIUM_COLLECTED,
+        revisions::PREMIUM_REFUNDED,
+        till::RECOVERY_STANDS,
         quotas::EXPIRY_SET,
         quotas::UNCOVERED,
         ids::TRUE_OWNER_ENROLLED,

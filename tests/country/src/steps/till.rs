@@ -19,6 +19,7 @@ const TROUBLE_PROBABILITY: f64 = 0.35;
 const REVERSAL_TIMEOUT: Duration = Duration::from_secs(120);
 /// The words with which a refusal says that the aid has gone back all the same, so that the till must take cash.
 const TAKE_CASH: &str = "此部分应收现金";
+pub const RECOVERY_STANDS: &str = "a hospital cannot cancel a recovered bill";
 const PURPOSES: [&str; 3] = ["settlement", "cancellation", "reversal"];
 
 pub fn troubles() -> impl Iterator<Item = String> {
@@ -46,16 +47,26 @@ pub async fn work_meanwhile(country: &mut Country, patient: Option<usize>) {
 }
 
 pub async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
-    let person = country.people[patient].clone();
     let behind_gateways =
         (0..country.hospitals.len()).filter(|index| country.hospitals[*index].gateways.is_some());
     let hospital = behind_gateways.choose(&mut country.rng)?;
+    settle_at(country, patient, hospital, &Conduct::TROUBLES).await
+}
+
+pub async fn settle_at(
+    country: &mut Country,
+    patient: usize,
+    hospital: usize,
+    troubles: &[Conduct],
+) -> Option<()> {
+    let person = country.people[patient].clone();
     let Treatment { settle, class, .. } = *country.hospitals[hospital].treatments.choose(&mut country.rng)?;
     let data = json!({
         "psn_no": platform::psn_no(patient), "mdtrt_cert_type": "02", "mdtrt_cert_no": person.number,
         "insutype": person.insurance.insutype(), "med_type": class, "medfee_sumamt": yuan(country.amount(300)),
         "mdtrt_id": format!("V{}", country.next_serial()), "chrg_bchno": "1",
         "acct_used_flag": if country.chance(0.5) { "1" } else { "0" },
+        "family_aid_percent": *[0, 0, 0, 0, 0, 30, 60, 100].choose(&mut country.rng)?,
     });
     let input = if class == PHARMACY.class { json!({"druginfo": data}) } else { json!({"data": data}) };
     let message = country.message(country.hospitals[hospital].code(), settle, input);
@@ -67,7 +78,7 @@ pub async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
     country.tell(format!("{} comes to {} with the bill {}", person.id, message.code, bill.number));
     read_answers(country).await;
     country.ledger.let_nodes_catch_up().await;
-    transact(country, &bill, "settlement", message, &Conduct::TROUBLES).await.map(drop)
+    transact(country, &bill, "settlement", message, troubles).await.map(drop)
 }
 
 /// Checks that a settlement has the aid that the grants allow. Only a gateway that misses the ledger may give none.
@@ -75,7 +86,8 @@ fn check_aid(country: &mut Country, bill: &Bill, row: &Row, answer: &Value) {
     if row.aid == 0 && country.is_disturbed() && answer["warn_msg"].is_string() {
         return;
     }
-    let is_closed = country.hospitals[bill.hospital.expect("a hospital")].is_closed;
+    let is_closed = country.hospitals[bill.hospital.expect("a hospital")].is_closed
+        || country.integrated().outage.is_some();
     let legs = country.due_legs(bill.patient, if is_closed { 0 } else { row.without_aid().cash });
     country.ensure(row.aid == total(&legs), &format!("the grants allow {legs:?}, and the till has {row:?}"));
     country.note_payment(&bill.number, legs);
@@ -106,6 +118,23 @@ pub async fn cancel_by_mistake(country: &mut Country) -> Option<()> {
 async fn cancel_any(country: &mut Country) -> Option<(Bill, Row)> {
     let (bill, row) = pick_last_row(country, |row| row.cancels.is_none()).await?;
     cancel_row(country, &bill, &row, &Conduct::TROUBLES).await.map(|row| (bill, row))
+}
+
+/// The hospital tries to cancel and to reverse a bill that its agency has recovered, in order to settle it anew.
+pub async fn cancel_recovered(country: &mut Country, bill: &Bill) -> Option<()> {
+    let hospital = &country.hospitals[bill.hospital?];
+    let row = hospital.rows.iter().find(|row| row.setl_id == bill.number)?;
+    let cancellation = json!({"psn_no": row.psn_no, "setl_id": row.setl_id, "mdtrt_id": row.mdtrt_id});
+    let reversal = json!({"psn_no": row.psn_no, "omsgid": row.msgid, "oinfno": treatment(row).settle});
+    let messages = [(treatment(row).cancel, cancellation), (REVERSAL, reversal)];
+    for message in
+        messages.map(|(infno, data)| country.message(hospital.code(), infno, json!({"data": data})))
+    {
+        let answer = send(country, bill, "undoing", &message, &[]).await?;
+        country.ensure(answer["infcode"] != 0, "a recovered bill must stay as it is");
+    }
+    country.story.counts.add(RECOVERY_STANDS);
+    Some(())
 }
 
 /// Cancels a settlement whose aid the ledger has refunded already.
@@ -260,7 +289,8 @@ async fn send(
     troubles: &[Conduct],
 ) -> Option<Value> {
     let mut conduct = Conduct::Answers;
-    if !troubles.is_empty() && country.chance(TROUBLE_PROBABILITY) {
+    let is_outage = purpose == "settlement" && country.integrated().outage.is_some();
+    if !troubles.is_empty() && (is_outage || country.chance(TROUBLE_PROBABILITY)) {
         conduct = *troubles.choose(&mut country.rng).expect("a trouble");
         let latency = country.reaction_time();
         let systems = country.province(bill.province).systems.as_ref().expect("a platform");
@@ -294,5 +324,9 @@ fn change_rows(country: &mut Country, bill: &Bill, change: impl FnOnce(&mut Vec<
     let rows = &mut country.hospitals[bill.hospital.expect("a hospital")].rows;
     change(rows);
     let aid = rows.iter().filter(|row| row.bill() == bill.number).map(|row| row.aid).sum();
-    country.note_aid(&bill.number, aid);
+    if country.province(bill.province).calls_ledger() && aid > country.bill_mut(&bill.number).aid {
+        super::revisions::note_raise(country, &bill.number, aid);
+    } else {
+        country.note_aid(&bill.number, aid);
+    }
 }

@@ -1,0 +1,69 @@
+//! Finds the bills whose rows do not prove what the ledger has lost.
+
+use super::{TillRow, first_aid};
+use crate::error::GatewayError;
+use crate::{clock, ids};
+use client::Client;
+use std::time::Duration;
+
+/// The time by which a platform's clock may be behind the ledger's.
+const CLOCK_MARGIN: Duration = Duration::from_secs(10 * 60);
+
+/// The reason why people must look at a bill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Doubt {
+    /// Its rows have different amounts, as after a refund in part, or one row is both valid and void.
+    RowsDiffer,
+    /// The ledger has a payment of the same message under another number.
+    OtherNumber,
+    /// Neither the file nor the ledger has the settlement of a cancellation.
+    SettlementMissing,
+    /// The ledger was not restored, or to a later time.
+    NotLost,
+    /// The platform may have paid the aid by itself.
+    FamilyAid,
+}
+
+/// Examines the rows of one bill.
+pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<Doubt>, GatewayError> {
+    let first = rows[0];
+    let contradicts = |row: &&TillRow| {
+        rows.iter().any(|other| other.setl_id == row.setl_id && other.is_void != row.is_void)
+    };
+    if rows.iter().any(|row| row.aid != first.aid || contradicts(row)) {
+        return Ok(Some(Doubt::RowsDiffer));
+    }
+    let aid = first.aid.fen().cast_signed();
+    let ledger = first.ledger(client);
+    if let Some(payment) = first.payment(&ledger).await? {
+        let fits = aid == first_aid(&payment) || aid > first_aid(&payment) && !first.is_aid_of_ledger;
+        return Ok((!fits).then_some(Doubt::RowsDiffer));
+    }
+
+    ledger.check_access().await?;
+    let Some(settlement) = rows.iter().find(|row| row.cancels.is_none()) else {
+        return Ok(Some(Doubt::SettlementMissing));
+    };
+    // Some tills count their messages from 1 each day, and at each window.
+    let is_known = ledger.find(&ids::reference(&settlement.msgid)).await?.iter().any(|payment| {
+        payment.booked_on.as_ref().is_none_or(|day| *day == settlement.day)
+            && (payment.beneficiary == settlement.person || first_aid(payment) == aid)
+    });
+    if is_known {
+        return Ok(Some(Doubt::OtherNumber));
+    }
+    if settlement.is_void {
+        return Ok(None);
+    }
+    let lost_after = client.lost_after(&settlement.institution).await?.value;
+    let time = format!("{} {}", settlement.day, settlement.time);
+    let may_be_lost = lost_after.is_some_and(|after| {
+        let earliest = clock::date_time(after.max(std::time::UNIX_EPOCH + CLOCK_MARGIN) - CLOCK_MARGIN);
+        time >= earliest || earliest.starts_with(&time)
+    });
+    Ok(if may_be_lost {
+        (!settlement.is_aid_of_ledger).then_some(Doubt::FamilyAid)
+    } else {
+        Some(Doubt::NotLost)
+    })
+}
