@@ -74,6 +74,7 @@ part storage 10 env GONGJI_TEST_SEED=@seed GONGJI_TEST_IMAGES=20000 GONGJI_TEST_
   cargo test --workspace --test system storage:: --no-fail-fast -- --include-ignored --nocapture
 part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=10 cargo test --workspace --no-fail-fast fuzz_ -- --nocapture
 part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --workspace --test ledger laws::long -- --nocapture
+part keepers 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=1000000 cargo test --workspace --test ledger keepers::only -- --nocapture
 part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --workspace --test system year:: -- --include-ignored --nocapture
 part hung-readers 0 env GONGJI_TEST_SEED=@seed GONGJI_TEST_HOSPITALS=2000 \
   cargo test --workspace --test system hung_readers:: -- --nocapture

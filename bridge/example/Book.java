@@ -30,6 +30,8 @@ final class Book {
         long frozen;
         long spent;
         String version;
+        // Here, a row has one id. If yours can have several, answer with the key of the row, not with the id in the call.
+        String accountId;
         // Transient fields are left out of the answer.
         transient long minimum;
         transient boolean blocked;
@@ -72,7 +74,7 @@ final class Book {
         switch (action) {
             case FREEZE:
                 long left = account.balance - account.frozen - call.amount;
-                // A block and the floor stop only applications. Other freezes are for money that the ledger has already.
+                // A block and the floor stop only new quotas. Other freezes are for money that the ledger has already.
                 if (call.isApplication && account.blocked) {
                     return Result.ACCOUNT_BLOCKED;
                 }
@@ -105,13 +107,14 @@ final class Book {
 
     /** Locks an account until the transaction ends. Returns null if the person has none. */
     private static Account lock(Connection database, String person) throws SQLException {
-        String sql = "SELECT balance, frozen, spent, version, minimum, blocked, area FROM accounts WHERE person = ? FOR UPDATE";
+        String sql = "SELECT person, balance, frozen, spent, version, minimum, blocked, area FROM accounts WHERE person = ? FOR UPDATE";
         try (PreparedStatement statement = Database.prepare(database, sql, person);
                 ResultSet row = statement.executeQuery()) {
             if (!row.next()) {
                 return null;
             }
             Account account = new Account();
+            account.accountId = row.getString("person");
             account.balance = row.getLong("balance");
             account.frozen = row.getLong("frozen");
             account.spent = row.getLong("spent");

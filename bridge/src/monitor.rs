@@ -1,12 +1,13 @@
 //! Metrics and the health checks. They name no person, and show no money.
 
-use crate::call::Action;
+use crate::call::{Action, reason_word};
 use crate::error::BridgeError;
 use crate::ledger::{Ledger, LedgerStatus};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::routing::get;
+use client::v1::DeclineReason;
 use parking_lot::Mutex;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -108,6 +109,7 @@ pub struct Monitor {
     pub events: Counter,
     pub calls: Counters,
     pub applications: Counters,
+    declines: Counters,
     pub errors: Counters,
     pub transactions: Histogram,
     pub call_durations: Histogram,
@@ -118,6 +120,9 @@ pub struct Monitor {
     /// The sources of errors that have not recovered yet.
     failing: Mutex<BTreeSet<&'static str>>,
 }
+
+/// The reasons of declines that a donor cannot remove by herself.
+const NEED_AN_OPERATOR: [DeclineReason; 2] = [DeclineReason::AccountUnknown, DeclineReason::Other];
 
 fn counters(label: &'static str, values: &[&'static str]) -> Counters {
     let family = Counters::default();
@@ -135,6 +140,7 @@ impl Monitor {
             events: Counter::default(),
             calls: counters("procedure", &actions.map(Action::word)),
             applications: counters("end", &["funded", "declined", "lapsed"]),
+            declines: counters("reason", &NEED_AN_OPERATOR.map(|reason| reason_word(Some(reason)))),
             errors: counters("source", &["book", "database", "ledger", "outbox"]),
             transactions: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
             call_durations: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
@@ -143,6 +149,19 @@ impl Monitor {
             client: client.clone(),
             max_lag,
             failing: Mutex::default(),
+        }
+    }
+
+    /// Counts a declined application, and logs one that needs an operator.
+    pub fn record_decline(&self, application: &str, reason: DeclineReason) {
+        let word = reason_word(Some(reason));
+        self.declines.get_or_create(&[("reason", word)]).inc();
+        if NEED_AN_OPERATOR.contains(&reason) {
+            tracing::warn!(
+                application,
+                reason = word,
+                "an application is declined: gongji query application shows its donor"
+            );
         }
     }
 
@@ -242,6 +261,7 @@ impl Monitor {
         registry.register("events", "Events that this process has booked", self.events.clone());
         registry.register("calls", "Calls that the book has done", self.calls.clone());
         registry.register("applications", "Applications that have ended", self.applications.clone());
+        registry.register("declines", "Applications that were declined", self.declines.clone());
         registry.register("errors", "Errors after which the bridge has tried again", self.errors.clone());
         let help = "The time of a transaction with events";
         registry.register("transaction_duration_seconds", help, self.transactions.clone());

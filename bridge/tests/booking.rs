@@ -105,7 +105,8 @@ impl World {
             is_established: false,
             // This person has only ever had one account.
             may_adjust: true,
-            area: None,
+            areas: Vec::new(),
+            unchecked_in: Vec::new(),
             applications: Applications::Fund,
             now_ms: 0,
         }
@@ -352,7 +353,7 @@ fn calls_and_answers_are_those_of_the_openapi_document() {
 #[test]
 fn nonsense_is_no_answer_and_is_not_quoted() {
     let answer = r#"{"result":"OK","account":{"balance":100,"frozen":40,"spent":-3,"version":null}}"#;
-    let account = Some(Figures { balance: 100, frozen: 40, spent: -3, version: String::new() });
+    let account = Some(Figures { balance: 100, frozen: 40, spent: -3, ..Figures::default() });
     assert_eq!(Answer::parse(answer.as_bytes()), Ok(Answer { decision: Decision::Done, account }));
     let changes = [
         ("OK", "张三"),

@@ -11,7 +11,7 @@ use bridge::http::store::Store;
 use bridge::request::LedgerRequest;
 use client::FeedPage;
 use client::v1::event::Kind;
-use client::v1::{self, FeedEvent, Posting, PostingKind};
+use client::v1::{self, DeclineReason, FeedEvent, Posting, PostingKind};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
@@ -34,6 +34,8 @@ struct World {
     store: Store,
     index: u64,
     now_ms: u64,
+    /// The parties of the next events.
+    parties: Vec<v1::FeedParty>,
 }
 
 impl World {
@@ -47,14 +49,21 @@ impl World {
         state.province = "32".into();
         state.is_outside = true;
         state.next_index = Some(1);
-        World { book: Book(Mutex::new(book)), store, index: 0, now_ms: 0 }
+        World { book: Book(Mutex::new(book)), store, index: 0, now_ms: 0, parties: Vec::new() }
     }
 
     fn read(&mut self, kind: Option<Kind>, postings: Vec<Posting>) {
         self.index += 1;
         let index = self.index;
         let event = Some(v1::Event { kind });
-        let event = FeedEvent { id: format!("{index}-0-0"), index, event, postings, ..Default::default() };
+        let event = FeedEvent {
+            id: format!("{index}-0-0"),
+            index,
+            event,
+            postings,
+            parties: self.parties.clone(),
+            ..Default::default()
+        };
         let page = FeedPage { events: vec![event], next: index + 1, committed: index };
         mirror::apply(&mut self.store.tables().expect("tables"), &page).expect("a known event");
     }
@@ -68,7 +77,8 @@ impl World {
             outside: true,
             ..Default::default()
         };
-        self.read(None, vec![posting]);
+        let funded = (kind == PostingKind::Funded).then(|| Kind::QuotaFunded(Default::default()));
+        self.read(funded, vec![posting]);
     }
 
     fn replace(&mut self, former: &str, person: &str) {
@@ -202,4 +212,67 @@ async fn a_stranger_does_not_cover_a_quota_that_has_paid_nothing() {
     world.now_ms += DAY_MS;
     world.alias("wrong", "his");
     world.expect(&[("wrong", Obstacle::OtherAccount)], &[("his", 700, 0)]).await;
+}
+
+#[tokio::test]
+async fn names_tell_two_accounts_with_the_same_balance_apart() {
+    let mut world = World::new();
+    world.book.0.lock().open("his", 1_000);
+    world.free();
+    world.alias("right", "hers");
+    world.alias("wrong", "his");
+    world.post("wrong", PostingKind::Funded, 20);
+    world.expect(&[("wrong", Obstacle::SharedAccount)], &[("his", 1_000, 0)]).await;
+
+    for name in ["hers", "his"] {
+        world.book.0.lock().account(name).account_id = Some(name.into());
+    }
+    world.alias("wrong", "hers");
+    world.expect(&[("wrong", Obstacle::SharedAccount)], &[("hers", 1_000, 0)]).await;
+    world.alias("wrong", "his");
+    world.expect(&[], &[("hers", 1_000, 0), ("his", 1_000, 20)]).await;
+}
+
+#[tokio::test]
+async fn the_book_checks_a_quota_that_was_funded_without_an_application() {
+    for reason in [DeclineReason::Other, DeclineReason::AccountBlocked, DeclineReason::BelowFloor] {
+        let mut world = World::new();
+        match (reason, &mut *world.book.0.lock()) {
+            (DeclineReason::Other, book) => book.area = Some("320100".into()),
+            (DeclineReason::AccountBlocked, book) => book.closed.extend(["hers".into()]),
+            (_, book) => book.floor = 900,
+        }
+        world.post("hers", PostingKind::Funded, 400);
+        world.expect(&[("hers", Obstacle::Refused(reason))], &[("hers", 1_000, 0)]).await;
+
+        // A payment that was faster than the bridge is owed, but opens no way for the rest.
+        world.post("hers", PostingKind::Spent, 50);
+        world.expect(&[("hers", Obstacle::Refused(reason))], &[("hers", 950, 0)]).await;
+        world.post("hers", PostingKind::Debited, 350);
+        world.expect(&[], &[("hers", 950, 0)]).await;
+    }
+}
+
+#[tokio::test]
+async fn after_a_merger_the_book_may_have_the_code_of_the_city_or_of_the_pool() {
+    for (area, frozen) in [("320500", 400), ("329900", 400), ("320100", 0)] {
+        let mut world = World::new();
+        world.book.0.lock().area = Some(area.into());
+        world.parties = vec![v1::FeedParty {
+            person: "hers".into(),
+            account_area: "329900".into(),
+            account_office: "320500".into(),
+            ..Default::default()
+        }];
+        let made = v1::ApplicationMade {
+            application: "1-0".into(),
+            donor: "hers".into(),
+            area: "329900".into(),
+            amount: "4.00".into(),
+            lapses_at: Some(std::time::SystemTime::now().into()),
+            ..Default::default()
+        };
+        world.read(Some(Kind::ApplicationMade(made)), Vec::new());
+        world.expect(&[], &[("hers", 1_000, frozen)]).await;
+    }
 }

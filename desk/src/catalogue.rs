@@ -12,10 +12,12 @@ const OF_NATION_AND_PROVINCES: &str = "merge_area set_account_keeping set_area_t
 const OF_PROVINCES: &str =
     "fund_prepayment move_institution recall_prepayment register_institution replace_institution";
 const OF_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_transfer book_credit complete_transfer \
-    debit_account decline_application fail_transfer fund_application fund_quota import_quota import_relation \
+    debit_account decline_application fail_transfer import_quota import_relation \
     move_within_province payout receive_transfer reduce_quota return_payout send_transfer set_coverage set_direct_limits \
     set_insurance_status set_priority set_retired terminate_insurance";
 const OF_ALL: &str = "enrol_person reverse";
+/// No office is offered these, and nodes refuse them from rule level 8 on. Items of earlier versions may have them.
+const WITHDRAWN: [&str; 2] = ["fund_application", "fund_quota"];
 
 fn is_for(office: Office, verb: &str) -> bool {
     let lists: &[&str] = match office {
@@ -28,7 +30,8 @@ fn is_for(office: Office, verb: &str) -> bool {
 
 /// True if some office has this verb in the shared form.
 pub fn has(verb: &str) -> bool {
-    [Office::National, Office::Province(0)].into_iter().any(|office| is_for(office, verb))
+    WITHDRAWN.contains(&verb)
+        || [Office::National, Office::Province(0)].into_iter().any(|office| is_for(office, verb))
 }
 
 /// All these verbs, with their fields in both languages.
@@ -82,13 +85,21 @@ mod tests {
     #[test]
     fn staff_can_do_at_the_desk_whatever_their_certificates_allow() {
         let rights = include_str!("../../docs/rights.md");
-        for verb in VERBS.iter().filter(|verb| !verb.is_deprecated) {
+        let is_of_programs = |name: &str| ["revise_bill", "report_export"].contains(&name);
+        for verb in VERBS.iter().filter(|verb| !verb.is_deprecated && !is_of_programs(&verb.name)) {
             let name = &verb.name;
-            let row = rights.lines().find(|row| row.starts_with("| `") && row.contains(&format!("`{name}`")));
-            let row = row.expect("the table has every verb");
+            let row: String = rights
+                .lines()
+                .filter(|row| row.starts_with("| `") && row.contains(&format!("`{name}`")))
+                .collect();
+            assert!(!row.is_empty(), "the table lacks {name}");
             let message: proto::v1::Transaction =
                 JsonCodec::of("Transaction").read(&json!({name: {}}).to_string()).expect("a transaction");
-            assert_eq!(message.call.as_ref().and_then(Rule::of).is_some(), row.contains("`staff/"), "{name}");
+            assert_eq!(
+                message.call.as_ref().and_then(Rule::of).is_some(),
+                row.contains("`staff/") || WITHDRAWN.contains(&&**name),
+                "{name}"
+            );
             for office in [Office::National, Office::Province(32), Office::Area(320_500)] {
                 let may_send = row.contains(&format!("`staff/{office}/"));
                 assert_eq!(is_for(office, name), has(name) && may_send, "{name} of {office}");

@@ -167,3 +167,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has damaged files, and cannot mend them"
           next: "gongji status names the file. See that the other nodes run, and check the disk."
+      - alert: GongjiExportLate
+        expr: min by (office) (gongji_export_age_seconds) > 36 * 3600
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The daily export of {{ $labels.office }} has not arrived, so the ledger misses its deaths and moves"
+          next: "See the exit code of its gongji load persons --update, and the age of the file: docs/load.md"

@@ -72,3 +72,15 @@ groups:
         annotations:
           summary: "The certificate with which {{ $labels.instance }} calls the ledger expires within 30 days"
           next: "Renew it, or its intermediate authority: docs/certificates.md"
+      - alert: GongjiBridgeDonorsUnknown
+        expr: increase(gongji_bridge_declines_total{reason="ACCOUNT_UNKNOWN"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The book of {{ $labels.instance }} does not find donors who apply"
+          next: "The bridge's log names each application. Add the donor's id to her account."
+      - alert: GongjiBridgeAreasDiffer
+        expr: increase(gongji_bridge_declines_total{reason="OTHER"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} declines applications, most likely because the book has the donors in other areas"
+          next: "The bridge's log names each application. Compare the donor's area in book and ledger, and load the export."

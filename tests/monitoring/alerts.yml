@@ -210,3 +210,13 @@ tests:
         eval_time: 80m
         exp_samples:
           - { labels: '{alertname="GongjiNoCandidate"}', value: 1 }
+  - name: only the office whose export is late is named
+    interval: 1m
+    input_series:
+      - { series: 'gongji_export_age_seconds{instance="a",office="32"}', values: '140000+60x30' }
+      - { series: 'gongji_export_age_seconds{instance="a",office="41"}', values: '90000+60x30' }
+    promql_expr_test:
+      - expr: count by (alertname, office) (ALERTS{alertname="GongjiExportLate",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GongjiExportLate",office="32"}', value: 1 }

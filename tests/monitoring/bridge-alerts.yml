@@ -53,3 +53,15 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{instance="soon"}', value: 1 }
+  - name: one donor who is stuck is enough, but not one who lacks money
+    interval: 1m
+    input_series:
+      - { series: 'gongji_bridge_declines_total{instance="a",reason="ACCOUNT_UNKNOWN"}', values: '0 1x29' }
+      - { series: 'gongji_bridge_declines_total{instance="a",reason="OTHER"}', values: '0 1x29' }
+      - { series: 'gongji_bridge_declines_total{instance="a",reason="BELOW_FLOOR"}', values: '0+1x30' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GongjiBridgeDonorsUnknown"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeAreasDiffer"}', value: 1 }

@@ -4,7 +4,7 @@ import { day, t } from '../words.js';
 import { me } from './api.js';
 import { cardField } from './card.js';
 import { choiceField, dayField, fileField, Mistake, noteField } from './fields.js';
-import { chosenIn, isDead, isInsured, isOurs } from './tasks.js';
+import { chosenIn, isDead, isInsured, weServe } from './tasks.js';
 
 /** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./tasks.js').Task} Task */
@@ -51,12 +51,12 @@ function correct(subject) {
 }
 
 /** @param {import('./tasks.js').Subject} subject */
-const isOurDead = subject => isOurs(subject.person?.area) && isDead(subject);
+const isOurDead = subject => weServe(subject.person) && isDead(subject);
 
 /** @type {Record<string, Task>} */
 export const correctionTasks = {
   death: { applies: isInsured, isRare: true, work: dated(person => [{ register_death: { person } }]) },
   date: { applies: isOurDead, isRare: true, work: dated(() => []) },
   revoke: { applies: isOurDead, isRare: true, work: revoke },
-  correct: { applies: ({ person }) => !!person && (me.office === 'national' || isOurs(person.area)), isRare: true, work: correct },
+  correct: { applies: ({ person }) => !!person && (me.office === 'national' || weServe(person)), isRare: true, work: correct },
 };

@@ -6,7 +6,7 @@ import { day, donorOf, fen, money, second, short, sum, t, word, yuan } from '../
 import { birthYearOf, maskOf } from './card.js';
 import { premiumName } from './premium.js';
 import { eventsOf, fieldsOf } from './steps.js';
-import { isOurs, served } from './tasks.js';
+import { weServe, served } from './tasks.js';
 
 /** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./api.js').Step} Step */
@@ -50,7 +50,7 @@ const partyPage = ({ donor, beneficiary }) => donor && pageOf(served.person === 
 
 /** @type {(relation: Message, isActive: boolean) => Promise<Explanation['next']>} Only the donor's office sets a quota. */
 async function quotaNext({ relation, donor }, isActive) {
-  const isOurDonor = isActive && donor && isOurs((await lookUp(`/v1/persons/${donor}`)).person?.area);
+  const isOurDonor = isActive && donor && weServe((await lookUp(`/v1/persons/${donor}`)).person);
   return isOurDonor ? [{ href: `#/person/${donor}/quota/${relation}`, label: t('task.quota') }] : [];
 }
 

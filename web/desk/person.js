@@ -17,7 +17,7 @@ import { itemList } from './office.js';
 import { premiumTask } from './premium.js';
 import { relationTasks } from './relations.js';
 import { fieldsOf } from './steps.js';
-import { isOurs, served } from './tasks.js';
+import { weServe, served } from './tasks.js';
 import { focusForm, workForm } from './work.js';
 
 /** @typedef {import('./api.js').Item} Item */
@@ -119,7 +119,7 @@ export async function deskPersonPage([id, name, chosen], frame) {
   if (items) page.querySelector('.records')?.append(section(t('item.record'), items));
   // Father and mother are told apart by the cards with which they were bound.
   for (const link of page.querySelectorAll('a[href^="#/person/"][title]')) link.append(` ${maskOf(String(link.getAttribute('title')))}`);
-  if (me.office === 'national' || isOurs(subject.person.area)) {
+  if (me.office === 'national' || weServe(subject.person)) {
     page.querySelector('aside .facts')?.after(h('p', measureLink(subject.person.suspension ? 'lift_suspension' : 'suspend', subject.id)));
   }
   return withOwner(page, id);

@@ -2,7 +2,7 @@
 import { now } from '../server.js';
 import { fen, money, t } from '../words.js';
 import { amountField, choiceField, fileField, noteField } from './fields.js';
-import { isInsured, isOurs, relationField } from './tasks.js';
+import { isInsured, weServe, relationField } from './tasks.js';
 
 /** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./tasks.js').Task} Task */
@@ -72,7 +72,7 @@ export const relationTasks = {
     work: ({ id }) => ({ fields: [], transactions: () => [{ deactivate_wallet: { person: id } }] }),
   },
   recall: {
-    applies: ({ person }) => isOurs(person?.account?.area), isRare: true, work: recall,
+    applies: ({ person }) => weServe(person?.account), isRare: true, work: recall,
     fits: (one, subject) => givesQuota(one, subject) && fen(one.unused) > 0,
   },
 };

@@ -23,11 +23,14 @@ export const served = { person: '' };
 /** @param {string} [area] True if the clerk's office acts for it. */
 export const isOurs = (area = '') => area.startsWith(me.office);
 
+/** @param {Message} [record] A person or an account. A city goes on serving it after a merger. */
+export const weServe = record => isOurs(record?.area) || isOurs(record?.office);
+
 /** @param {Subject} subject */
 export const isDead = ({ person }) => person?.status === 'INSURANCE_STATUS_DECEASED';
 
 /** @param {Subject} subject True for a living person whom the clerk's office insures. */
-export const isInsured = subject => isOurs(subject.person?.area) && !isDead(subject);
+export const isInsured = subject => weServe(subject.person) && !isDead(subject);
 
 /** @type {(relation: Message, person: string) => string} */
 const otherParty = ({ donor, beneficiary }, person) => donor === person ? beneficiary : donor;

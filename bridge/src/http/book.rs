@@ -46,7 +46,7 @@ pub struct Call {
     pub amount: i64,
     pub reference: String,
     pub is_application: bool,
-    /// For an application, the area in which the ledger has the account.
+    /// For a new quota, the area in which the ledger has the account.
     #[serde(skip)]
     pub area: Option<String>,
     pub expected_version: String,
@@ -76,9 +76,20 @@ pub struct Figures {
     pub frozen: i64,
     pub spent: i64,
     pub version: String,
+    /// The book's own name for the account, if it gives one. It is neither stored nor logged.
+    #[serde(skip)]
+    pub account_id: Option<String>,
 }
 
 impl Figures {
+    /// True if two answers may be about one account. Without its name, only different figures tell two apart.
+    pub fn may_be_same(&self, other: &Figures) -> bool {
+        match (&self.account_id, &other.account_id) {
+            (Some(own), Some(other)) => own == other,
+            _ => *self == Figures { account_id: self.account_id.clone(), ..other.clone() },
+        }
+    }
+
     /// The account after a call that is done.
     pub fn after(&self, action: Action, amount: i64, version: &str) -> Figures {
         let frozen = match action {
@@ -95,6 +106,7 @@ impl Figures {
             frozen: self.frozen + frozen,
             spent: self.spent + spent,
             version: version.into(),
+            account_id: self.account_id.clone(),
         }
     }
 
@@ -173,8 +185,15 @@ impl Answer {
                 account[name] = fen.into();
             }
         }
+        let account_id = match &account["account_id"] {
+            Value::String(name) if !name.is_empty() => Some(name.clone()),
+            Value::Number(number) => Some(number.to_string()),
+            _ => None,
+        };
         match serde_json::from_value::<Figures>(account) {
-            Ok(account) if account.is_in_range() => Ok(Answer { decision, account: Some(account) }),
+            Ok(account) if account.is_in_range() => {
+                Ok(Answer { decision, account: Some(Figures { account_id, ..account }) })
+            }
             _ => Err(message!("the answer lacks an `account` with balance, frozen and spent in whole fen")),
         }
     }

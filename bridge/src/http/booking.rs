@@ -48,8 +48,10 @@ pub struct Job {
     pub is_established: bool,
     /// True if an operator has agreed that a new account takes the person's past payments.
     pub may_adjust: bool,
-    /// The area of the first open application.
-    pub area: Option<String>,
+    /// The area of the first open application. After a merger, its office comes first.
+    pub areas: Vec<String>,
+    /// The same for a quota that was funded without an application, until the book has frozen it.
+    pub unchecked_in: Vec<String>,
     pub applications: Applications,
     /// The time by the ledger's clock.
     pub now_ms: u64,
@@ -190,6 +192,8 @@ impl<P: Parties> Booking<'_, P> {
             match self.reach(target).await {
                 // The money is not there. Later targets may need less, because the quota has ended since.
                 Ok(()) | Err(TOO_LITTLE) => {}
+                Err(refusal @ Obstacle::Refused(_))
+                    if refusal != NO_ACCOUNT && self.is_for_new_quota(target) => {}
                 Err(obstacle) => return Err(obstacle),
             }
             self.report.reached = Some(target.position);
@@ -221,7 +225,7 @@ impl<P: Parties> Booking<'_, P> {
             {
                 call.reference.clone_from(&entry.reference);
             }
-            let result = self.call(&call).await;
+            let result = self.call_towards(target, call).await;
             if action == Action::Freeze && result == Err(TOO_LITTLE) {
                 self.freeze_what_is_free(&version, target, amount).await?;
             }
@@ -252,8 +256,11 @@ impl<P: Parties> Booking<'_, P> {
         if !(1..amount).contains(&free) {
             return Ok(());
         }
-        self.call(&self.prepare(version, target, Action::Freeze, free, frozen_application(version, target)))
-            .await
+        self.call_towards(
+            target,
+            self.prepare(version, target, Action::Freeze, free, frozen_application(version, target)),
+        )
+        .await
     }
 
     /// A call with the reference of a correction. That reference does not change while the account stays as it is, so
@@ -287,6 +294,31 @@ impl<P: Parties> Booking<'_, P> {
             expected_version: figures.version.clone(),
             version: next.to_string(),
         }
+    }
+
+    /// True if the next freeze would be for a quota that the book has not checked. What has been paid is owed in any case.
+    fn is_for_new_quota(&self, target: &Target) -> bool {
+        !self.job.unchecked_in.is_empty() && self.version().is_ok_and(|version| version.spent == target.spent)
+    }
+
+    async fn call_towards(&mut self, target: &Target, call: Call) -> Result<(), Obstacle> {
+        let job = self.job;
+        if call.action == Action::Freeze && self.is_for_new_quota(target) {
+            self.apply(call, &job.unchecked_in).await
+        } else {
+            self.call(&call).await
+        }
+    }
+
+    /// Lets the book check area, block and floor. After a merger, it may know the account by either code.
+    async fn apply(&mut self, call: Call, areas: &[String]) -> Result<(), Obstacle> {
+        let mut call = Call { is_application: true, area: areas.first().cloned(), ..call };
+        let result = self.call(&call).await;
+        if areas.len() < 2 || result != Err(Obstacle::Refused(DeclineReason::Other)) {
+            return result;
+        }
+        call.area = areas.last().cloned();
+        self.call(&call).await
     }
 
     /// Makes a call. Succeeds if the account has a new version, by this call or by another one.
@@ -355,11 +387,9 @@ impl<P: Parties> Booking<'_, P> {
         if frozen_application(&version, latest).is_none() {
             let call = Call {
                 reference: funding_reference(&application.id),
-                is_application: true,
-                area: job.area.clone(),
                 ..self.prepare(&version, latest, Action::Freeze, application.amount, Some(application))
             };
-            match self.call(&call).await {
+            match self.apply(call, &job.areas).await {
                 Ok(()) => {}
                 Err(Obstacle::Refused(reason)) => return decline(reason),
                 // The application had ended, and a restore of the ledger has opened it again.

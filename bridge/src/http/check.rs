@@ -209,7 +209,9 @@ impl<'a> Examination<'a> {
     async fn send(&mut self, call: &Call) -> Result<Decision> {
         let Answer { decision, account } = self.book.call(call).await?;
         self.read().await?;
-        if account.as_ref() != Some(&self.figures) {
+        if account.as_ref().is_some_and(|account| account.account_id != self.figures.account_id) {
+            self.fault(message!("`account_id` is not the same in all answers about one account"));
+        } else if account.as_ref() != Some(&self.figures) {
             self.fault(message!(
                 "/{} answers with other figures than the account has afterwards",
                 call.action.word()

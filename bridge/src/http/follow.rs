@@ -269,7 +269,10 @@ impl Bridge {
             // Only the donor's province gets these events.
             let end = match event.event.as_ref().and_then(|event| event.kind.as_ref()) {
                 Some(Kind::QuotaFunded(funded)) if !funded.application.is_empty() => "funded",
-                Some(Kind::ApplicationDeclined(_)) => "declined",
+                Some(Kind::ApplicationDeclined(declined)) => {
+                    self.monitor.record_decline(&declined.application, declined.reason());
+                    "declined"
+                }
                 Some(Kind::ApplicationLapsed(_)) => "lapsed",
                 _ => continue,
             };

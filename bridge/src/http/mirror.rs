@@ -8,9 +8,8 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, ledger_error, time_of};
 use client::FeedPage;
 use client::v1::event::Kind;
-use client::v1::{FeedEvent, JoinUndone};
+use client::v1::{BookAccount, FeedEvent, JoinUndone, OpenApplication, PersonEnrolled, PersonMoved};
 use i18n::message;
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 /// The interval of commits while a list arrives.
@@ -40,10 +39,7 @@ pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
     while let Some(rows) = accounts.next().await.map_err(ledger_error)? {
         let mut tables = store.tables()?;
         for row in &rows {
-            // Older nodes name no area.
-            let named = row.applications.iter().filter(|open| !open.area.is_empty());
-            let areas = named.map(|open| (open.application.clone(), open.area.clone())).collect();
-            take_row(&mut tables, &row.person, LedgerAccount::listed(row, index)?, areas, index, time_ms)?;
+            take_row(&mut tables, row, LedgerAccount::listed(row, index)?, index, time_ms)?;
         }
         drop(tables);
         if committed_at.elapsed() >= COMMIT_INTERVAL {
@@ -61,7 +57,8 @@ pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
         let mut tables = store.tables()?;
         for (person, record) in page.iter().filter(|(_, record)| record.listed_index != index) {
             distrust_freed_ids(&mut tables, record)?;
-            take_row(&mut tables, person, LedgerAccount::default(), BTreeMap::new(), index, time_ms)?;
+            let row = BookAccount { person: person.clone(), ..Default::default() };
+            take_row(&mut tables, &row, LedgerAccount::default(), index, time_ms)?;
         }
     }
 
@@ -96,12 +93,12 @@ fn distrust_freed_ids(tables: &mut Tables<'_>, unlisted: &Record) -> Result<()> 
 /// Stores an account of the list of an index.
 fn take_row(
     tables: &mut Tables<'_>,
-    person: &str,
+    row: &BookAccount,
     account: LedgerAccount,
-    areas: BTreeMap<String, String>,
     index: u64,
     time_ms: u64,
 ) -> Result<()> {
+    let person = &row.person;
     for former in &account.former_ids {
         tables.set(former, None)?;
     }
@@ -119,7 +116,17 @@ fn take_row(
         tables.add_target(person, &account.target(Position::end_of(index), time_ms, None))?;
     }
     record.account = account;
-    record.areas = areas;
+    // Older nodes name no area.
+    let by_application = |area: fn(&OpenApplication) -> &String| {
+        let named = row.applications.iter().filter(|open| !area(open).is_empty());
+        named.map(|open| (open.application.clone(), area(open).clone())).collect()
+    };
+    record.areas = by_application(|open| &open.area);
+    record.offices = by_application(|open| &open.office);
+    // The book may have refused the quota to a bridge whose store is lost.
+    if row.uncovered || !record.unchecked_in.is_empty() {
+        record.unchecked_in = named([&row.office, &row.area]);
+    }
     record.listed_index = index;
     if record.trouble.take().is_some() {
         record.due = Some(Due { lane: Lane::Check, time_ms: 0 });
@@ -129,6 +136,10 @@ fn take_row(
         record.due = Some(Due { lane: Lane::Application, time_ms });
     }
     tables.set(person, Some(&record))
+}
+
+fn named(areas: [&String; 2]) -> Vec<String> {
+    areas.into_iter().filter(|area| !area.is_empty()).cloned().collect()
 }
 
 /// Applies a page of the feed. If the accounts cannot be told from it, they are marked to be listed again.
@@ -155,6 +166,7 @@ fn change(
     edit(tables, &mut record)?;
     record.areas.retain(|id, _| record.account.applications.iter().any(|open| open.id == *id));
 
+    record.offices.retain(|id, _| record.areas.contains_key(id));
     tables.state.revision += 1;
     record.revision = tables.state.revision;
     let has_new_application =
@@ -178,6 +190,9 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
     let is_outside = tables.state.is_outside;
     let kind = event.event.as_ref().and_then(|event| event.kind.as_ref());
 
+    let party = |person: &str| event.parties.iter().find(|party| party.person == person);
+    let keepers =
+        |person: &str| party(person).map(|party| named([&party.account_office, &party.account_area]));
     let mut funded = None;
     match kind {
         Some(Kind::ApplicationMade(made)) if made.area.starts_with(&province) => {
@@ -191,6 +206,10 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
             };
             change(tables, &made.donor, time_ms, |_, record| {
                 record.areas.insert(application.id.clone(), made.area.clone());
+                let merged = party(&made.donor).filter(|donor| !donor.account_office.is_empty());
+                record
+                    .offices
+                    .extend(merged.map(|donor| (application.id.clone(), donor.account_office.clone())));
                 record.account.applications.push(application);
                 record.has_applied = true;
                 Ok(())
@@ -205,6 +224,16 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
         Some(Kind::CoverageSet(set)) if set.area.starts_with(&province) => {
             change(tables, &set.person, time_ms, |_, record| {
                 record.account.is_uncovered = !set.covered;
+                Ok(())
+            })?;
+        }
+        // The book may have refused a quota only because the ledger had the wrong area.
+        Some(
+            Kind::PersonMoved(PersonMoved { person, .. })
+            | Kind::PersonEnrolled(PersonEnrolled { person, .. }),
+        ) if tables.get(person)?.is_some_and(|record| !record.unchecked_in.is_empty()) => {
+            change(tables, person, time_ms, |_, record| {
+                record.unchecked_in = keepers(person).unwrap_or_default();
                 Ok(())
             })?;
         }
@@ -242,6 +271,9 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
         }
         let amount = fen(&posting.amount)?;
         change(tables, &posting.person, time_ms, |tables, record| {
+            if funded == Some("") {
+                record.unchecked_in = keepers(&posting.person).unwrap_or_else(|| vec![posting.area.clone()]);
+            }
             let account = &mut record.account;
             if let Some(application) = funded {
                 account.end_application(application);
@@ -283,6 +315,8 @@ fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) 
     change(tables, person, time_ms, |tables, record| {
         record.account.absorb(person, former_id, former.account);
         record.areas.extend(former.areas);
+        record.offices.extend(former.offices);
+        record.unchecked_in.extend(former.unchecked_in);
         record.adjustment = former.adjustment.or(record.adjustment);
         record.has_applied |= former.has_applied;
         record.reported = None;
@@ -295,7 +329,7 @@ fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) 
 fn part(
     tables: &mut Tables<'_>,
     undone: &JoinUndone,
-    Record { mut account, areas, .. }: Record,
+    Record { mut account, areas, offices, unchecked_in, .. }: Record,
     index: u64,
     time_ms: u64,
 ) -> Result<()> {
@@ -311,7 +345,14 @@ fn part(
     tables.set(&undone.person, None)?;
     for (person, account) in [(&undone.person, account), (&undone.other, other)] {
         change(tables, person, time_ms, |_, record| {
-            *record = Record { account, areas: areas.clone(), has_applied: true, ..Record::default() };
+            *record = Record {
+                account,
+                areas: areas.clone(),
+                offices: offices.clone(),
+                unchecked_in: unchecked_in.clone(),
+                has_applied: true,
+                ..Record::default()
+            };
             Ok(())
         })?;
     }

@@ -135,7 +135,7 @@ impl Owner {
         let Some(first) = in_use.next() else { return Ok(accounts.into_iter().next()) };
         let is_same = |other: &Reported| match version_owner(&first.figures) {
             Some(owner) => version_owner(&other.figures) == Some(owner),
-            None => other.figures == first.figures,
+            None => other.figures.may_be_same(&first.figures),
         };
         if in_use.all(is_same) { Ok(Some(first.clone())) } else { Err(Obstacle::TwoAccounts) }
     }
@@ -150,7 +150,7 @@ impl Owner {
             if *parting == Parting::WrongNumber
                 && !self.ids.contains(id)
                 && let Some(other) = read(parties, id).await?
-                && Some(&other) != own
+                && !own.is_some_and(|own| own.may_be_same(&other))
                 && other.has_money()
                 && version_owner(&other) == Some(self.name(id, *index))
             {
@@ -174,7 +174,9 @@ impl Owner {
             for id in &stranger.ids {
                 theirs.extend(read(parties, id).await?);
             }
-            if theirs.contains(own) || (theirs.is_empty() && stranger.must_be_found) {
+            if theirs.iter().any(|other| own.may_be_same(other))
+                || (theirs.is_empty() && stranger.must_be_found)
+            {
                 return Ok(true);
             }
         }

@@ -91,7 +91,10 @@ impl Schedule {
                     owner: owner.clone(),
                     is_complete,
                 };
-                let area = account.applications.first().and_then(|open| record.areas.get(&open.id)).cloned();
+                let of_first = |areas: &std::collections::BTreeMap<String, String>| {
+                    areas.get(&account.applications.first()?.id).cloned()
+                };
+                let areas = [&record.offices, &record.areas].into_iter().filter_map(of_first).collect();
                 jobs.push(Job {
                     owner,
                     account,
@@ -101,7 +104,8 @@ impl Schedule {
                     must_read: lane == Lane::Check || record.trouble.is_some(),
                     is_established,
                     may_adjust: record.adjustment == Some(Adjustment::Approved),
-                    area,
+                    areas,
+                    unchecked_in: record.unchecked_in,
                     applications: self.applications,
                     now_ms,
                 });
@@ -175,6 +179,8 @@ impl Schedule {
                     let time_ms = oldest.map_or(now_ms, |Target { time_ms, .. }| time_ms);
                     let lane = if has_application { Lane::Application } else { Lane::Posting };
                     record.due = Some(Due { lane, time_ms });
+                } else {
+                    record.unchecked_in.clear();
                 }
             }
         }

@@ -103,6 +103,10 @@ pub struct Record {
     pub adjustment: Option<Adjustment>,
     /// The area of each open application, by its id.
     pub areas: BTreeMap<String, String>,
+    /// The office of each, if it was merged into that area.
+    pub offices: BTreeMap<String, String>,
+    /// The office and the area of the account, while it has a quota that no application has shown to the book.
+    pub unchecked_in: Vec<String>,
 }
 
 /// The numbers of accounts in each condition.
@@ -201,8 +205,8 @@ fn encode(key: &str, value: &impl Serialize) -> Vec<u8> {
     bytes
 }
 
-/// The defaults of the last fields of [`Record`] and [`State`], which version 0.4.0 has not written.
-const ADDED_FIELDS: [u8; 2] = [0; 2];
+/// The defaults of the last fields of [`Record`] and [`State`], which earlier versions have not written.
+const ADDED_FIELDS: [u8; 4] = [0; 4];
 
 /// Reads a value. If it is damaged, the file is deleted, so that the next start lists the accounts again.
 fn decode<T: DeserializeOwned>(path: Option<&Path>, key: &str, bytes: &[u8]) -> Result<T> {

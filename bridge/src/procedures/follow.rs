@@ -372,7 +372,10 @@ fn report(monitor: &Monitor, batch: &Batch, made: &Made) {
     if made.troubles.iter().any(|trouble| *trouble != Trouble::Locked) {
         monitor.errors.get_or_create(&[("source", "database")]).inc();
     }
-    for application in batch.plan.applications.values() {
+    for (id, application) in &batch.plan.applications {
+        if let (Stage::Declined, Some(reason)) = (application.stage, application.reason) {
+            monitor.record_decline(id, reason);
+        }
         if matches!(application.stage, Stage::Funded | Stage::Declined | Stage::Lapsed) {
             monitor.applications.get_or_create(&[("end", application.stage.word())]).inc();
         }

@@ -1,6 +1,7 @@
 //! `gongji load`: brings the persons, balances and bindings of a province's book into the ledger. The crate `load` does
 //! the work.
 
+mod conflicts;
 mod update;
 
 use super::interrupted;
@@ -57,6 +58,8 @@ pub enum LoadCommand {
         #[arg(long)]
         bridge_freezes: bool,
     },
+    /// Decides the conflicts and disputed deaths that an update has listed, as the national agency
+    Conflicts(conflicts::ConflictsArgs),
 }
 
 const PERSONS_HELP: &str = "\
@@ -155,6 +158,7 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
         LoadCommand::Persons { args, ids_out, .. } => {
             load::<PersonRow>(&args, Options { ids_out, ..Options::default() }).await
         }
+        LoadCommand::Conflicts(args) => conflicts::run(&args).await,
         LoadCommand::Balances { args, sum, allow_credited } => {
             load::<BalanceRow>(&args, Options { sum, allow_credited, ..Options::default() }).await
         }

@@ -4,7 +4,6 @@
 //! them row by row, like interface 3202.
 
 mod compare;
-mod held_rows;
 mod render;
 
 use crate::cli_error::{CliError, Exit};
@@ -230,6 +229,7 @@ async fn compare_row(
     row: v1::ReconcileRow,
 ) -> Result<(), CliError> {
     let parts = parts_of(node, &row)?;
+    let is_premium = row.institution.is_empty();
     let mut row = DayRow {
         id: row.position,
         payment: row.payment,
@@ -240,7 +240,7 @@ async fn compare_row(
     };
 
     // The other side may know a refund by the platform's number for the cancellation, which only the payment has.
-    if row.is_refund && comparison.find(&row, parts).is_none() {
+    if row.is_refund && !is_premium && comparison.find(&row, parts).is_none() {
         let request = v1::GetPaymentRequest { payment: row.payment.clone(), ..Default::default() };
         let response = client.get_payment(request).await.map_err(node.call_error(STEP))?;
         let cancellations = response.into_inner().payment.unwrap_or_default().cancellations;

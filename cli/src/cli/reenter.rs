@@ -172,6 +172,7 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
         Doubt::NotLost => {
             ("not_lost", tr!("the nodes know of no restore that can have lost a payment of that time"))
         }
+        Doubt::Revised => ("revised", tr!("the bill has revisions, so the platform sends it again")),
         Doubt::FamilyAid => (
             "family_aid",
             tr!(

@@ -148,7 +148,7 @@ mod tests {
         assert_eq!(decide(Action::Spend, 50, "b", "a"), "OK");
         assert_eq!(
             book.account("she"),
-            Figures { balance: 499_950, frozen: 150, spent: 50, version: "b".into() }
+            Figures { balance: 499_950, frozen: 150, spent: 50, version: "b".into(), account_id: None }
         );
         assert_eq!(book.entries().len(), 2);
     }

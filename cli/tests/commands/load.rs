@@ -1,5 +1,6 @@
 //! `gongji load`, as a province's engineer uses it.
 
+mod insured_twice;
 mod update;
 
 use crate::export::hanging_proxy;
@@ -207,7 +208,9 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
         .load("32", "bindings", "more.csv", table.replace(",50,", ",60,"), &["--bridge-freezes"])
         .await;
     check_reasons(&report.json(3), &["with another amount", "direct aid"]);
-    assert_eq!(secured.account("TEST-3").await.reserved, "50.00");
+    let account = secured.account("TEST-3").await;
+    assert_eq!(account.reserved, "50.00");
+    assert!(account.uncovered, "nothing is paid before the book has frozen the quota");
     secured.cluster.node.shutdown().await;
 }
 

@@ -23,6 +23,7 @@ enum Kept {
     Paid,
     /// By the cancellation X.
     Cancelled,
+    Revised,
 }
 
 struct Case {
@@ -48,7 +49,7 @@ const fn entered(
 }
 
 const fn listed(name: &'static str, kept: Kept, rows: &'static [&'static str], why: &'static str) -> Case {
-    let charged = if matches!(kept, Kept::Paid) { 200 } else { 0 };
+    let charged = if matches!(kept, Kept::Paid | Kept::Revised) { 200 } else { 0 };
     Case { name, kept, rows, charged, entered: 0, listed: Some(why) }
 }
 
@@ -93,6 +94,8 @@ const CASES: &[Case] = {
         listed("a reversal with a changed number", Paid, &["B 200 message=A valid=0"], "other_number"),
         listed("a settlement from before the loss", Nothing, &["A 50 day=2026-01-05"], "not_lost"),
         listed("a cancellation of an unknown settlement", Nothing, &["X -50 of=A"], "settlement_missing"),
+        listed("a settlement in the future", Nothing, &["A 50 day=2098-01-05"], "not_lost"),
+        listed("a bill of a platform that calls the ledger", Kept::Revised, &["X -200 of=A"], "revised"),
         listed("a lost quota", Nothing, &["A 301"], "REASON_NOT_COVERED"),
         listed("a lost binding", Nothing, &["A 50 card=other"], "REASON_PERSON_UNKNOWN"),
     ]
@@ -116,6 +119,13 @@ async fn prepare(one: &SingleNode, number: usize, kept: Kept) -> String {
     }
 
     let hospital = one.acting_as(Caller::institution(HOSPITAL));
+    if kept == Kept::Revised {
+        let (bill, amount) = (format!("A{number}"), "200.00".into());
+        let revision =
+            client::v1::ReviseBill { bill, revision: 1, beneficiary: patient, amount, ..Default::default() };
+        one.done(hospital.call(revision)).await;
+        return relation;
+    }
     let settle = Settle {
         beneficiary: patient,
         institution: HOSPITAL.into(),

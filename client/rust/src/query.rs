@@ -104,6 +104,20 @@ impl Client {
         Ok(ask!(self.find_payment(request) -> payments))
     }
 
+    /// True if a bill of an institution has revisions.
+    pub async fn is_revised(
+        &self,
+        institution: impl Into<String>,
+        bill: impl Into<String>,
+    ) -> Result<Read<bool>, Error> {
+        let request = pb::FindPaymentRequest {
+            institution: institution.into(),
+            reference: bill.into(),
+            consistency: self.consistency.into(),
+        };
+        Ok(ask!(self.find_payment(request) -> is_revised))
+    }
+
     /// If the ledger was restored, the time after which it may have lost payments. The institution must be registered.
     pub async fn lost_after(
         &self,

@@ -470,7 +470,10 @@ impl Front {
     ) -> Result<Answer, GatewayError> {
         let ledger = &exchange.ledger;
         if let Err(refusal) = reversed {
-            if ledger.payments_of_message(original).await?.iter().any(is_outstanding) {
+            // The institution has paid recovered aid back. Its till must not give it to the patient too.
+            if refusal.is(Reason::BillRecovered)
+                || ledger.payments_of_message(original).await?.iter().any(is_outstanding)
+            {
                 return Err(refusal);
             }
             let message = "a reversal without aid passes, though the ledger refuses it";

@@ -18,10 +18,12 @@ pub enum Doubt {
     OtherNumber,
     /// Neither the file nor the ledger has the settlement of a cancellation.
     SettlementMissing,
-    /// The ledger was not restored, or to a later time.
+    /// The ledger was not restored, or to a later time, or the row lies in the future.
     NotLost,
     /// The platform may have paid the aid by itself.
     FamilyAid,
+    /// A platform keeps it by revisions.
+    Revised,
 }
 
 /// Examines the rows of one bill.
@@ -35,12 +37,16 @@ pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<D
     }
     let aid = first.aid.fen().cast_signed();
     let ledger = first.ledger(client);
-    if let Some(payment) = first.payment(&ledger).await? {
+    let payment = first.payment(&ledger).await?;
+    ledger.check_access().await?;
+    if client.is_revised(&first.institution, ids::bill(first.bill().1)).await?.value {
+        return Ok(Some(Doubt::Revised));
+    }
+    if let Some(payment) = payment {
         let fits = aid == first_aid(&payment) || aid > first_aid(&payment) && !first.is_aid_of_ledger;
         return Ok((!fits).then_some(Doubt::RowsDiffer));
     }
 
-    ledger.check_access().await?;
     let Some(settlement) = rows.iter().find(|row| row.cancels.is_none()) else {
         return Ok(Some(Doubt::SettlementMissing));
     };
@@ -61,7 +67,8 @@ pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<D
         let earliest = clock::date_time(after.max(std::time::UNIX_EPOCH + CLOCK_MARGIN) - CLOCK_MARGIN);
         time >= earliest || earliest.starts_with(&time)
     });
-    Ok(if may_be_lost {
+    let is_future = settlement.day > clock::date_time(std::time::SystemTime::now() + CLOCK_MARGIN);
+    Ok(if may_be_lost && !is_future {
         (!settlement.is_aid_of_ledger).then_some(Doubt::FamilyAid)
     } else {
         Some(Doubt::NotLost)

@@ -8,6 +8,7 @@ use client::{Client, Consistency, Error, Outcome, Prepared, Read, Receipt, Refus
 use futures::{StreamExt, TryStreamExt, stream};
 use host::clock::time_of_day;
 use i18n::{hint, reason};
+use ledger::rules::insurer::Present;
 use ledger::{Day, Stamp};
 use runtime::{CliError, Exit};
 use std::cell::Cell;
@@ -32,11 +33,31 @@ pub(crate) const MAX_PERSONS_PER_SEARCH: usize = 1_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Presence {
     NotEnrolled,
-    InForce,
+    /// Nodes before 0.6.0 say no more than that.
+    InForce(Option<Present>),
     /// The insurance is stopped or terminated, or the person has died.
-    NotInForce,
+    NotInForce(Option<Present>),
     /// The node is older than the query, so a person of another agency looks like an unknown one.
     Untold,
+}
+
+impl Presence {
+    fn of(found: &v1::Enrolled) -> Presence {
+        let present = wire::insurance_from_proto(found.insurance, found.status)
+            .map(|(insurance, status)| Present { insurance, status, is_donor: found.is_donor });
+        if found.in_force { Presence::InForce(present) } else { Presence::NotInForce(present) }
+    }
+
+    pub fn is_enrolled(self) -> bool {
+        matches!(self, Presence::InForce(_) | Presence::NotInForce(_))
+    }
+
+    pub fn insurance(self) -> Option<Present> {
+        match self {
+            Presence::InForce(present) | Presence::NotInForce(present) => present,
+            Presence::NotEnrolled | Presence::Untold => None,
+        }
+    }
 }
 
 /// The index of a row in its batch, and the answer to its call.
@@ -74,6 +95,7 @@ pub struct Agency {
     client: Client,
     pub(crate) scope: Scope,
     pub(crate) cluster: String,
+    rule_level: u32,
     /// True if the province keeps its accounts in its own book.
     pub(crate) is_outside: bool,
     /// True if an opening balance may follow other credits.
@@ -105,6 +127,7 @@ impl Agency {
             client,
             scope,
             cluster: info.cluster.clone(),
+            rule_level: info.rule_level,
             is_outside: province.accounts_outside,
             allow_credited: false,
             bridge_freezes: false,
@@ -113,6 +136,19 @@ impl Agency {
             last_index: Cell::new(index),
             known_persons: None,
         })
+    }
+
+    /// True if the rules of a level are in force.
+    pub(crate) fn has_level(&self, level: u16) -> bool {
+        self.rule_level >= level.into()
+    }
+
+    /// False if the certificate may not send a call.
+    pub(crate) async fn may_send(&self, call: Call) -> Result<bool, CliError> {
+        match self.reader().forecast(&self.prepare(call)).await {
+            Err(Error::Rejected { reason: Some(client::Reason::CallerNotYours), .. }) => Ok(false),
+            other => Ok(other.map(|_| true)?),
+        }
     }
 
     /// A log index that is already decided.
@@ -170,13 +206,9 @@ impl Agency {
                 }
                 found => (found?.value, Presence::NotEnrolled),
             };
-            let in_force: HashMap<String, bool> =
-                enrolled.into_iter().map(|found| (found.person, found.in_force)).collect();
-            presence.extend(ids.iter().map(|id| match in_force.get(id) {
-                Some(true) => Presence::InForce,
-                Some(false) => Presence::NotInForce,
-                None => otherwise,
-            }));
+            let found: HashMap<&String, Presence> =
+                enrolled.iter().map(|found| (&found.person, Presence::of(found))).collect();
+            presence.extend(ids.iter().map(|id| found.get(id).copied().unwrap_or(otherwise)));
         }
         Ok(presence)
     }

@@ -128,7 +128,8 @@ impl BalanceRow {
         let person = agency.person(self.person).await?;
         let account = match person.and_then(|person| person.account) {
             Some(account)
-                if agency.scope.contains(&account.area) && yuan::parse(&account.credited) != Some(0) =>
+                if (agency.scope.contains(&account.area) || agency.scope.contains(&account.office))
+                    && yuan::parse(&account.credited) != Some(0) =>
             {
                 account
             }

@@ -94,6 +94,9 @@ impl ReadRow for BindingRow {
     }
 }
 
+/// Stands for the row of a call whose answer does not matter.
+const NO_ROW: usize = usize::MAX;
+
 impl LoadRow for BindingRow {
     const NAME: &str = "bindings";
     // The order of a beneficiary's relations is the order in which they pay.
@@ -104,6 +107,16 @@ impl LoadRow for BindingRow {
     }
 
     async fn load(agency: &Agency, rows: &[BindingRow]) -> Result<Vec<Verdict>, CliError> {
+        if let Some(row) = rows.iter().find(|row| agency.is_outside && row.quota > 0)
+            && !agency.may_send(row.funding(agency, "1-0")).await?
+        {
+            let message =
+                tr!("this certificate may not fund quotas, because only a system can vouch for frozen money");
+            return Err(CliError::new(runtime::Exit::NotAllowed, message).next(tr!(
+                "run the same command with the certificate province/{}",
+                agency.scope.province()
+            )));
+        }
         let mut verdicts = run_concurrently(rows.iter().map(|row| row.rejection(agency))).await?;
 
         // The first step imports the relations.
@@ -125,6 +138,7 @@ impl LoadRow for BindingRow {
         for (index, imported) in run_concurrently(relations).await? {
             match imported {
                 Ok(imported) if rows[index].quota > 0 => {
+                    fundings.extend(rows[index].mark(agency, &imported).await?.map(|mark| (NO_ROW, mark)));
                     fundings.push((index, rows[index].funding(agency, &imported.relation)));
                     funded_relations.push(imported.relation);
                 }
@@ -137,7 +151,12 @@ impl LoadRow for BindingRow {
         }
 
         // The second step funds the quotas.
-        let answers = agency.submit(fundings).await?.into_iter().zip(funded_relations);
+        let answers = agency
+            .submit(fundings)
+            .await?
+            .into_iter()
+            .filter(|(row, _)| *row != NO_ROW)
+            .zip(funded_relations);
         let quota_verdicts = answers.map(|((index, answer), relation)| async move {
             let verdict = match answer {
                 Ok(_) => Verdict::Loaded,
@@ -192,6 +211,17 @@ impl BindingRow {
         };
         grants.retain(|grant| grant.beneficiary == self.beneficiary.to_string());
         Ok(grants)
+    }
+
+    /// Marks the account as uncovered, so that a new quota pays nothing until the bridge has frozen it and removed the mark.
+    async fn mark(&self, agency: &Agency, imported: &ImportedRelation) -> Result<Option<Call>, CliError> {
+        let is_needed = agency.is_outside
+            && self.freeze.is_empty()
+            && agency.has_level(ledger::level::STAFF_DO_NOT_FUND)
+            && (imported.is_new
+                || agency.forecast(self.funding(agency, &imported.relation)).await?.done().is_ok());
+        Ok(is_needed
+            .then(|| Call::SetCoverage(v1::SetCoverage { person: self.donor.to_string(), covered: false })))
     }
 
     fn import(&self) -> Call {

@@ -133,6 +133,11 @@ impl Book {
         read_error(&self.path, cause)
     }
 
+    /// The time at which the file was last written, if the file system has it.
+    pub(crate) fn written_at(&self) -> Option<SystemTime> {
+        self.opened.modified
+    }
+
     /// Begins a pass over the rows.
     pub fn rows(&self) -> Result<BookRows, CliError> {
         let limit = RowLimit::default();

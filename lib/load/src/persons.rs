@@ -143,7 +143,7 @@ async fn enrol(agency: &Agency, rows: &[PersonRow], steps: &mut [Step]) -> Resul
         run_concurrently(already_enrolled.iter().map(|index| agency.person(rows[*index].person))).await?;
     for (index, person) in already_enrolled.into_iter().zip(persons) {
         steps[index] = match person {
-            Some(person) if person.area == rows[index].area => rows[index].step_for_enrolled(&person),
+            Some(person) if rows[index].names_area_of(&person) => rows[index].step_for_enrolled(&person),
             _ => rejected(tr!("the person is insured in another area")),
         };
     }
@@ -172,6 +172,10 @@ async fn set_statuses(agency: &Agency, rows: &[PersonRow], steps: &mut [Step]) -
 }
 
 impl PersonRow {
+    fn names_area_of(&self, person: &v1::Person) -> bool {
+        self.area == person.area || self.area == person.office
+    }
+
     fn is_normal(&self) -> bool {
         self.status.is_none_or(|status| status == Status::Normal)
     }
@@ -187,14 +191,14 @@ impl PersonRow {
         }
         let is_in_force = self.status != Some(Status::Stopped);
         let may_replace = |person: &v1::Person| {
-            agency.scope.contains(&person.area)
-                && (is_in_force || person.area == self.area && person.insurance() == self.insurance)
+            agency.scope.insures(person)
+                && (is_in_force || self.names_area_of(person) && person.insurance() == self.insurance)
         };
         Ok(match agency.person(self.person).await? {
             Some(person) if person.provisional && may_replace(&person) => Step::Enrol,
-            Some(person) if person.area == self.area => self.step_for_enrolled(&person),
+            Some(person) if self.names_area_of(&person) => self.step_for_enrolled(&person),
             None if presence == Presence::Untold => Step::Enrol,
-            _ if is_in_force && presence != Presence::InForce => Step::Enrol,
+            _ if is_in_force && !matches!(presence, Presence::InForce(_)) => Step::Enrol,
             _ => rejected(tr!("the person is insured in another area")),
         })
     }

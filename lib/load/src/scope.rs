@@ -27,6 +27,11 @@ impl Scope {
         area.starts_with(&self.code)
     }
 
+    /// True if it has the person's office, or the pool into which that was merged.
+    pub fn insures(&self, person: &client::v1::Person) -> bool {
+        self.contains(&person.area) || self.contains(&person.office)
+    }
+
     /// The scope as the keeper of accounts.
     pub fn keeper(&self) -> Keeper {
         if self.is_province() { Keeper::Province(self.code.clone()) } else { Keeper::Area(self.code.clone()) }

@@ -8,6 +8,8 @@
 
 mod change;
 mod compare;
+pub mod conflicts;
+mod order;
 mod plan;
 mod row;
 mod send;
@@ -46,7 +48,7 @@ pub struct UpdateTally {
     pub unchanged: u64,
     /// The rows of persons who are not insured with the agency in the ledger, and are not to be enrolled.
     pub left_out: u64,
-    /// The rows about an insurance that the ledger does not keep: a former or a supplementary one.
+    /// The rows about an insurance that the ledger does not keep: a former, a lower or a supplementary one.
     pub passed_over: u64,
     pub rejected: u64,
     /// The number of rejected rows of which some changes were made.
@@ -75,6 +77,8 @@ pub struct UpdateReport {
     pub tally: UpdateTally,
     /// The file with the rejected rows, if there are any.
     pub rejects: Option<PathBuf>,
+    /// The file with those of them that a higher office decides.
+    pub conflicts: Option<PathBuf>,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
@@ -90,6 +94,7 @@ pub struct UpdatePlan {
     ended: u64,
     changed: ExternalSorter<ChangedPerson>,
     rejected: ExternalSorter<RejectedLine>,
+    conflicts: ExternalSorter<conflicts::Conflict>,
 }
 
 impl UpdatePlan {
@@ -146,7 +151,7 @@ impl Update<'_> {
         show: impl FnMut(ChangedPerson) -> Result<(), CliError>,
     ) -> Result<UpdateReport, CliError> {
         plan.changed.for_each(show)?;
-        self.report(plan.tally, plan.rejected)
+        self.report(plan.tally, plan.rejected, plan.conflicts)
     }
 
     /// Sends the changes, and writes the rejected rows.
@@ -154,26 +159,50 @@ impl Update<'_> {
     /// # Errors
     /// Some changes may be made. Another update from the same file makes the others.
     pub async fn send(&self, plan: UpdatePlan) -> Result<UpdateReport, CliError> {
-        let UpdatePlan { mut tally, changed, mut rejected, .. } = plan;
+        let UpdatePlan { mut tally, changed, mut rejected, conflicts, .. } = plan;
         send::send_all(self, changed, &mut tally, &mut rejected).await.map_err(|error| {
             error.because(tr!("some changes may be made: the same command makes the others, and none twice"))
         })?;
-        self.report(tally, rejected)
+        let report = self.report(tally, rejected, conflicts)?;
+        self.report_export(&report.tally).await?;
+        Ok(report)
+    }
+
+    /// Tells the ledger that the export has arrived. A file of which most is rejected, or that has only strangers, does not count.
+    async fn report_export(&self, tally: &UpdateTally) -> Result<(), CliError> {
+        if tally.left_out > 0 && tally.changed + tally.unchanged == 0 {
+            self.observer.warning(&tr!(
+                "the ledger has none of these persons as yours: check the key and the certificate"
+            ));
+            return Ok(());
+        }
+        if !self.agency.has_level(ledger::level::EXPORT_REPORTS) || tally.rejected * 2 > tally.rows() {
+            return Ok(());
+        }
+        let written_at = Some(self.book.written_at().unwrap_or_else(host::clock::time_of_day).into());
+        let call = client::v1::transaction::Call::ReportExport(client::v1::ReportExport { written_at });
+        match self.agency.submit(vec![(0, call)]).await?.pop() {
+            Some((_, Err(refused))) => {
+                Err(CliError::new(Exit::Refused, crate::agency::describe_refusal(&refused)))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn report(
         &self,
         tally: UpdateTally,
         rejected: ExternalSorter<RejectedLine>,
+        conflicts: ExternalSorter<conflicts::Conflict>,
     ) -> Result<UpdateReport, CliError> {
         if tally.rejected == 0 {
-            return Ok(UpdateReport { tally, rejects: None });
+            return Ok(UpdateReport { tally, rejects: None, conflicts: None });
         }
         let mut rejected = rejected.into_sorted()?;
         let rejects = write_rejects(self.book, self.checked, self.rejects, self.observer, |rows| {
             Ok(rejected.next_if(|next| next.line == rows.line())?.map(|next| next.reason))
         })?;
-        Ok(UpdateReport { tally, rejects })
+        Ok(UpdateReport { tally, rejects, conflicts: conflicts::write(self.book, conflicts)? })
     }
 }
 

@@ -84,6 +84,7 @@ pub const BOOK: &[Aliases] = &[
     aliases("direct", &["家庭共济", "是否家庭共济"]),
     aliases("payment_max", &["每笔上限"]),
     aliases("month_max", &["每月上限"]),
+    aliases("accept", &["采纳"]),
     aliases("source_line", &["原行号"]),
     aliases("reject_reason", &["未导入原因"]),
 ];

@@ -59,10 +59,18 @@ pub fn is_note(cells: &[&str], follows_note: bool) -> bool {
     // Each further cell has words, or is the value of the label before it.
     let is_remark = |pair: &[&str]| is_words(pair[1]) || pair[0].ends_with([':', '：']);
     match cells {
+        [only] if is_row_count(only) => true,
         [only] if follows_note && is_words(only) => true,
         [first, ..] => has_note_label(first) && cells.windows(2).all(is_remark),
         [] => false,
     }
+}
+
+/// True for the line with which the client of a database ends its output, such as `(3 rows)`.
+fn is_row_count(cell: &str) -> bool {
+    let words = ["row", "rows", "row affected", "rows affected", "rows selected.", "行记录", "行受影响"];
+    let parts = cell.trim_matches(['(', ')']).split_once(' ');
+    parts.is_some_and(|(count, rest)| count.parse::<u64>().is_ok() && words.contains(&rest))
 }
 
 /// True for a Chinese text that is no amount.

@@ -151,6 +151,7 @@ fn apply_rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     ensure(is_permitted, Refusal::NotPermitted)?;
     ensure(state.ledger.is_some() || matches!(transaction.call, Call::Genesis(_)), Refusal::NotBegun)?;
     ensure(verb.belongs_to(state, caller), Refusal::NotPermitted)?;
+    crate::rules::keeper::ensure_keeper(state, caller, &transaction.call)?;
 
     let mut events = verb.decide(state, caller)?;
     if state.rule_level() >= level::ID_REPLACEMENT {

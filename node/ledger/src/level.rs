@@ -260,3 +260,19 @@ pub const PREMIUM_NEEDS_INSURER: u16 = 8;
 /// Money that is recovered from an institution returns to the donor's balance, and the institution can no longer cancel or
 /// raise that bill (rule `correction-recovery`).
 pub const RECOVERIES_STAND: u16 = 8;
+
+/// A higher insurance replaces a lower one, a gap between jobs ends no relation, and the national agency decides disputed
+/// deaths (rules `person-order` and `person-between-jobs`).
+pub const INSURANCE_ORDER: u16 = 8;
+
+/// Only the owner and the office that keeps an account give from it, and that office can stop it (rule `rights-keeper`).
+pub const ONLY_KEEPERS_GIVE: u16 = 8;
+
+/// Nodes take no statement about frozen money from staff (rule `outside-staff`).
+pub const STAFF_DO_NOT_FUND: u16 = 8;
+
+/// A merged area keeps its office, and a merger that would stop aid is refused (rules `area-merger` and `area-office`).
+pub const MERGERS_KEEP_OFFICES: u16 = 8;
+
+/// The ledger notes the time of each office's last export (rule `person-export`).
+pub const EXPORT_REPORTS: u16 = 8;

@@ -32,6 +32,7 @@
 pub mod accounts;
 pub mod book;
 pub mod clearing;
+pub mod exports;
 pub mod feed;
 pub mod history;
 pub mod movements;

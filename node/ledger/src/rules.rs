@@ -109,6 +109,7 @@ mod fund_quota;
 mod genesis;
 mod import_quota;
 mod import_relation;
+pub(crate) mod keeper;
 mod lift_suspension;
 mod merge_area;
 mod move_institution;
@@ -131,6 +132,7 @@ mod register_province;
 mod release_relation;
 mod replace_id;
 mod replace_institution;
+mod report_export;
 mod return_payout;
 mod reverse;
 mod reverse_payment;
@@ -345,6 +347,7 @@ verbs! {
     UndoJoin in undo_join,
     SetRestrictions in set_restrictions,
     ReviseBill in revise_bill,
+    ReportExport in report_export,
 }
 
 /// Refuses unless the condition holds.

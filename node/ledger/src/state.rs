@@ -251,6 +251,8 @@ pub struct State {
     pub restrictions: Map<(), RestrictionsRecord>,
     /// The highest revision of each bill that has any.
     pub revisions: Table<(Issuer, Reference), RevisionRecord>,
+    /// The time of the last export of each province or area that has loaded one.
+    pub exports: Map<crate::command::Caller, Stamp>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

@@ -4,7 +4,7 @@
 //! outside must keep their invariant (`checker/outside.rs`), and their books must follow from the feed
 //! (`checker/books.rs`). A history with a difference is shrunk, and the failure
 //! prints the command that replays it. `LAWS_SEED` chooses the histories, or else `GONGJI_TEST_SEED`. `LAWS_CASES` sets
-//! their number.
+//! their number, and `LAWS_UNSHORTENED` reports a long history at once.
 //!
 //! `long` uses a simple random generator, which is many times faster. `LAWS_TRANSACTIONS` sets its size:
 //! `LAWS_TRANSACTIONS=300000 cargo test --workspace --test ledger laws::long -- --nocapture`.
@@ -36,12 +36,12 @@ macro_rules! hold {
     };
 }
 
-fn env_number(name: &str, default: u64) -> u64 {
+pub fn env_number(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
 }
 
 /// The seed that the environment names, or else the usual one.
-fn seed(default: u64) -> u64 {
+pub fn seed(default: u64) -> u64 {
     env_number("LAWS_SEED", env_number("GONGJI_TEST_SEED", default))
 }
 

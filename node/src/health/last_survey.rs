@@ -29,6 +29,8 @@ pub(crate) struct Survey {
     pub rule_level: u32,
     /// Provinces for which the hard stop of the policy does not count, because they have no prepayment fund.
     pub without_fund: Vec<Province>,
+    /// The seconds since the last export of each province or area from which one is expected.
+    pub export_ages: Vec<(String, u64)>,
 }
 
 /// The surveys of a node.

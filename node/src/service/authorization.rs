@@ -182,14 +182,14 @@ impl Viewer {
     }
 }
 
-/// The area of a caller in the register, if it is an institution.
-fn area_of(state: &State, caller: &Caller) -> Option<Area> {
+/// The office and the pool of a caller, if it is an institution.
+fn area_of(state: &State, caller: &Caller) -> Option<[Area; 2]> {
     let Caller::Institution(institution) = *caller else { return None };
-    state.institutions.get(institution).map(|record| state.effective_area(record.area))
+    state.institutions.get(institution).map(|record| state.agencies_of(record.area))
 }
 
 /// The same, from the state of this node.
-fn registered_area(shared: &Shared, caller: &Caller) -> Option<Area> {
+fn registered_area(shared: &Shared, caller: &Caller) -> Option<[Area; 2]> {
     area_of(&*shared.state.reader().ok()?, caller)
 }
 
@@ -217,9 +217,15 @@ pub(super) async fn authorize_transactions(
     transactions: &[Transaction],
 ) -> Result<Vec<bool>, Status> {
     refresh_register(shared, identity, transactions.iter().map(|transaction| &transaction.caller)).await?;
+    // A node that lags, or is still empty, must not take the level for a lower one.
+    if identity.is_staff() && transactions.iter().any(|transaction| transaction.call.vouches_for_book()) {
+        shared.wait_until_fresh(None).await?;
+    }
+    let staff_may_fund = !shared.is_level_active(::ledger::level::STAFF_DO_NOT_FUND);
     // The state is only read if the register is needed.
     let may_send = |transaction: &Transaction| {
-        let is_allowed = identity.may_send(transaction, || registered_area(shared, &transaction.caller));
+        let is_allowed =
+            identity.may_send(transaction, staff_may_fund, || registered_area(shared, &transaction.caller));
         if !is_allowed && let Some(log) = shared.admin_log.get() {
             log.record_forbidden(&identity.with_serial(), &transaction.call.name().to_snake_case());
         }
@@ -269,9 +275,10 @@ pub(super) fn unauthorized_transaction(identity: &Identity) -> Status {
 }
 
 /// The areas that insure a person and keep the account.
-fn areas_of(state: &State, person: PersonNo) -> [Area; 2] {
+fn areas_of(state: &State, person: PersonNo) -> [Area; 4] {
     let person = state.owner(person);
-    [state.account_area(person), state.home_area(person)]
+    let offices = state.offices(person);
+    [state.account_area(person), state.home_area(person), offices.account, offices.insurance]
 }
 
 /// A record that queries can return.

@@ -189,6 +189,9 @@ impl Visibility<'_> {
         self.reads_for(Caller::Person(party.person))
             || self.reads_for(Caller::Agency(party.areas.insurance))
             || self.reads_for(Caller::Agency(party.areas.account))
+            || [party.offices.insurance, party.offices.account]
+                .into_iter()
+                .any(|area| self.state.office(area) == area && self.reads_for(Caller::Agency(area)))
     }
 
     fn reads_for_institution(&self, concerned: &Concerned) -> bool {

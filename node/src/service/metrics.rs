@@ -270,6 +270,8 @@ fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
         let at = (at.0 / 1_000) as f64;
         metrics.gauge("backup_last_timestamp_seconds", "The time of the ledger's last backup", at);
     }
+    let help = "The age of the last export of persons that a province or an area has loaded";
+    metrics.gauges("export_age_seconds", help, "office", survey.export_ages.clone());
     let findings = shared.audit_findings.load(Ordering::Relaxed) as f64;
     metrics.gauge("audit_findings", "Violations that the last audit of this node has found", findings);
 }

@@ -65,6 +65,17 @@ impl Shared {
             survey.ledger = wire::cluster_to_proto(ledger.cluster);
         }
         survey.rule_level = state.rule_level().into();
+        // Below this level, nobody could end the alert.
+        let can_report = state.rule_level() >= ledger::level::EXPORT_REPORTS;
+        for (office, time) in ledger::query::exports::last_exports(&state).into_iter().filter(|_| can_report)
+        {
+            let code = match office {
+                ledger::Caller::Agency(area) => area.to_string(),
+                ledger::Caller::Province(province) => province.to_string(),
+                _ => continue,
+            };
+            survey.export_ages.push((code, state.time().0.saturating_sub(time.0) / 1_000));
+        }
         if state.policy.hard_stop {
             let has_no_fund =
                 |province: &Province| state.funds.get(*province).is_none_or(|fund| fund.size.is_zero());

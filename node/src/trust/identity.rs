@@ -168,8 +168,8 @@ fn is_public(path: &str) -> bool {
     PUBLIC_METHODS.iter().any(|method| matches_method(method, path))
 }
 
-/// True if a name may read what concerns a caller. `area` returns an institution's area in the register.
-fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<ledger::Area>) -> bool {
+/// True if a name may read what concerns a caller. `area` returns an institution's office and pool.
+fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::Area; 2]>) -> bool {
     let province = match caller {
         Caller::Province(province) => Some(*province),
         Caller::Agency(area) => Some(area.province()),
@@ -186,7 +186,7 @@ fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<ledger::Ar
             (Some(Office::Province(own)), _) => province.is_some_and(|province| own == province.code()),
             (Some(Office::Area(own)), Caller::Agency(area)) => own == area.code(),
             (Some(Office::Area(own)), Caller::Institution(_)) => {
-                area().is_some_and(|area| own == area.code())
+                area().into_iter().flatten().any(|area| own == area.code())
             }
             _ => false,
         },
@@ -204,11 +204,14 @@ fn presents_premium(name: &Name, transaction: &Transaction) -> bool {
 }
 
 /// True if a job includes a transaction of a caller for whom it stands.
-fn is_part_of(job: &Job, transaction: &Transaction) -> bool {
+fn is_part_of(job: &Job, transaction: &Transaction, staff_may_fund: bool) -> bool {
     match job {
         // Only a bridge's job depends on the call, so no payment is converted here.
         Job::Gateway(_) => true,
-        Job::Staff { .. } => !matches!(transaction.caller, Caller::Institution(_)),
+        Job::Staff { .. } => {
+            !matches!(transaction.caller, Caller::Institution(_))
+                && (staff_may_fund || !transaction.call.vouches_for_book())
+        }
         Job::Bridge(_) => {
             matches!(transaction.caller, Caller::Province(_))
                 && job.includes(&wire::call_to_proto(&transaction.call))
@@ -241,6 +244,11 @@ impl Identity {
     /// True for institutions, which speak only for themselves.
     pub(crate) fn is_institution(&self) -> bool {
         self.names().is_some_and(|names| names.iter().all(|name| matches!(name, Name::Institution(_))))
+    }
+
+    /// True if one of the names is that of a member of staff.
+    pub(crate) fn is_staff(&self) -> bool {
+        self.names().unwrap_or_default().iter().any(|name| matches!(name, Name::Job(Job::Staff { .. })))
     }
 
     /// True for the app, if it has no other name.
@@ -412,22 +420,23 @@ impl Identity {
     }
 
     /// True if this identity stands for a caller, and so may read what concerns it. That does not allow it to
-    /// send: see `may_send`. `area` returns an institution's area in the register.
-    pub(crate) fn speaks_for(&self, caller: &Caller, area: impl Fn() -> Option<ledger::Area>) -> bool {
+    /// send: see `may_send`. `area` returns an institution's office and pool.
+    pub(crate) fn speaks_for(&self, caller: &Caller, area: impl Fn() -> Option<[ledger::Area; 2]>) -> bool {
         self.has_name(|name| stands_for(name, caller, &area))
     }
 
-    /// True if one of the names may send a transaction. `area` returns its institution's area in the register.
+    /// True if one of the names may send a transaction. `area` returns its institution's office and pool.
     pub(crate) fn may_send(
         &self,
         transaction: &Transaction,
-        area: impl Fn() -> Option<ledger::Area>,
+        staff_may_fund: bool,
+        area: impl Fn() -> Option<[ledger::Area; 2]>,
     ) -> bool {
         self.has_name(|name| {
             presents_premium(name, transaction)
                 || stands_for(name, &transaction.caller, &area)
                     && match name {
-                        Name::Job(job) => is_part_of(job, transaction),
+                        Name::Job(job) => is_part_of(job, transaction, staff_may_fund),
                         _ => true,
                     }
         })

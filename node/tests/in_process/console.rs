@@ -151,8 +151,18 @@ async fn metrics_are_published_and_those_in_alerts_and_dashboard_exist() {
         .into_inner()
         .cluster;
     operator.confirm_backup(ConfirmBackupRequest { cluster }).await.expect("counted");
+    let jiangsu = nation.client(&node, &["province/32"]).acting_as(Caller::province("32"));
+    let written_at = Some(std::time::UNIX_EPOCH.into());
+    jiangsu
+        .call(proto::v1::ReportExport { written_at })
+        .send()
+        .await
+        .expect("answered")
+        .done()
+        .expect("noted");
     assert_eq!(get_secure(&nation, &node, "/readyz", "").await.code, 200);
     let metrics = get_secure(&nation, &node, "/metrics", "").await;
+    assert!(metrics.body.contains("gongji_export_age_seconds{office=\"32\"} 1"), "{}", metrics.body);
     assert!(metrics.head.contains("application/openmetrics-text") && metrics.body.ends_with("# EOF\n"));
     let known: BTreeSet<&str> =
         metrics.body.lines().filter_map(|line| line.split([' ', '{']).next()).collect();

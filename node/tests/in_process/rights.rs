@@ -97,7 +97,12 @@ fn examples() -> BTreeMap<String, Value> {
         examples.insert(format!("`{verb}`"), json!({verb: fields}));
     }
 
-    // This is the only right that depends on a field.
+    // These are the only rights that depend on a field.
+    let mut coverage = examples.remove("`set_coverage`").expect("an example");
+    for covered in [false, true] {
+        coverage["set_coverage"]["covered"] = covered.into();
+        examples.insert(format!("`set_coverage` (`{covered}`)"), coverage.clone());
+    }
     let mut returned = examples["`debit_account`"].clone();
     returned["debit_account"]["reason"] = "DEBIT_REASON_RETURNED".into();
     examples.insert("`debit_account` (`DEBIT_REASON_RETURNED`)".into(), returned);

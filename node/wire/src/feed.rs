@@ -41,6 +41,11 @@ pub fn party_to_proto(party: &FeedParty, with_areas: bool) -> pb::FeedParty {
         role: role as i32,
         insurance_area: area(party.areas.insurance),
         account_area: area(party.areas.account),
+        account_office: if party.offices.account == party.areas.account {
+            String::new()
+        } else {
+            area(party.offices.account)
+        },
         relation: party.relation.map(format_relation).unwrap_or_default(),
     }
 }

@@ -179,6 +179,22 @@ pub fn premium_from_proto(field: &str, number: i32) -> Result<Premium, BadField>
     enums::read_premium(field, number)
 }
 
+/// Reads the kind and the status of an insurance. None if either is not given.
+pub fn insurance_from_proto(
+    insurance: i32,
+    status: i32,
+) -> Option<(ledger::command::Insurance, ledger::command::InsuranceStatus)> {
+    enums::read_insurance("", insurance).ok().zip(enums::read_insurance_status("", status).ok())
+}
+
+/// Writes the kind and the status of an insurance.
+pub fn insurance_to_proto(
+    insurance: ledger::command::Insurance,
+    status: ledger::command::InsuranceStatus,
+) -> (i32, i32) {
+    (enums::write_insurance(insurance), enums::write_insurance_status(status))
+}
+
 /// Reads a province for a filter. An empty field means all provinces.
 pub fn province_if_given(field: &str, province: &str) -> Result<Option<Province>, BadField> {
     if province.is_empty() { Ok(None) } else { in_field(field, text::parse_province(province)).map(Some) }

@@ -291,3 +291,8 @@ fn is_identity_number(text: &str) -> bool {
     }
     sum % 11 == 1
 }
+
+/// Writes the office of an area that was merged into a pool, and nothing for any other.
+pub fn format_office(office: Area, pool: Area) -> String {
+    if office == pool { String::new() } else { format_area(office) }
+}

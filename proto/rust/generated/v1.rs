@@ -57,6 +57,8 @@ pub enum Reason {
     /// The caller may not do this. The answer is the same if the record does not exist, so that
     /// callers cannot find out which records there are.
     NotPermitted = 201,
+    /// The caller insures the person, but another office keeps the account.
+    AccountElsewhere = 202,
     /// The ledger has begun already.
     AlreadyBegun = 301,
     /// The ledger has not begun. This refusal is not remembered.
@@ -393,6 +395,7 @@ impl Reason {
             Self::ReversedBeforeArrival => "REASON_REVERSED_BEFORE_ARRIVAL",
             Self::DeadlinePassed => "REASON_DEADLINE_PASSED",
             Self::NotPermitted => "REASON_NOT_PERMITTED",
+            Self::AccountElsewhere => "REASON_ACCOUNT_ELSEWHERE",
             Self::AlreadyBegun => "REASON_ALREADY_BEGUN",
             Self::NotBegun => "REASON_NOT_BEGUN",
             Self::EffectiveInPast => "REASON_EFFECTIVE_IN_PAST",
@@ -563,6 +566,7 @@ impl Reason {
             "REASON_REVERSED_BEFORE_ARRIVAL" => Some(Self::ReversedBeforeArrival),
             "REASON_DEADLINE_PASSED" => Some(Self::DeadlinePassed),
             "REASON_NOT_PERMITTED" => Some(Self::NotPermitted),
+            "REASON_ACCOUNT_ELSEWHERE" => Some(Self::AccountElsewhere),
             "REASON_ALREADY_BEGUN" => Some(Self::AlreadyBegun),
             "REASON_NOT_BEGUN" => Some(Self::NotBegun),
             "REASON_EFFECTIVE_IN_PAST" => Some(Self::EffectiveInPast),
@@ -746,7 +750,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -1012,6 +1016,9 @@ pub mod transaction {
         /// Says what relatives should be paying of a bill.
         #[prost(message, tag = "94")]
         ReviseBill(super::ReviseBill),
+        /// Notes that an office has loaded its daily export.
+        #[prost(message, tag = "95")]
+        ReportExport(super::ReportExport),
     }
 }
 impl ::prost::Name for Transaction {
@@ -3473,6 +3480,24 @@ impl ::prost::Name for ReviseBill {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.ReviseBill".into()
+    }
+}
+/// Notes that a province or an area has brought its persons up to date, so that the nodes can tell when the next export is
+/// late. `gongji load persons --update` sends it. It has no event. Needs rule level 8.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportExport {
+    /// The time at which the export was written.
+    #[prost(message, optional, tag = "1")]
+    pub written_at: ::core::option::Option<::prost_types::Timestamp>,
+}
+impl ::prost::Name for ReportExport {
+    const NAME: &'static str = "ReportExport";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportExport".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportExport".into()
     }
 }
 /// The kinds of insurance (insutype) in the scheme.
@@ -7148,6 +7173,15 @@ pub struct Enrolled {
     /// False if the insurance is stopped or terminated, or the person has died.
     #[prost(bool, tag = "2")]
     pub in_force: bool,
+    /// The kind of the insurance.
+    #[prost(enumeration = "Insurance", tag = "3")]
+    pub insurance: i32,
+    /// Its status.
+    #[prost(enumeration = "InsuranceStatus", tag = "4")]
+    pub status: i32,
+    /// True for a donor. Other agencies learn it only while she is between two jobs.
+    #[prost(bool, tag = "5")]
+    pub is_donor: bool,
 }
 impl ::prost::Name for Enrolled {
     const NAME: &'static str = "Enrolled";
@@ -7218,6 +7252,9 @@ pub struct Person {
     /// The refunded money that stays frozen, because its refund may still be reversed.
     #[prost(message, repeated, tag = "18")]
     pub retained: ::prost::alloc::vec::Vec<RetainedMoney>,
+    /// The office, if it was merged into `area`: six digits.
+    #[prost(string, tag = "19")]
+    pub office: ::prost::alloc::string::String,
 }
 impl ::prost::Name for Person {
     const NAME: &'static str = "Person";
@@ -7340,6 +7377,9 @@ pub struct Account {
     /// True while that book does not cover the account's quotas, so that none of them pays.
     #[prost(bool, tag = "12")]
     pub uncovered: bool,
+    /// The office, if it was merged into `area`: six digits.
+    #[prost(string, tag = "13")]
+    pub office: ::prost::alloc::string::String,
 }
 impl ::prost::Name for Account {
     const NAME: &'static str = "Account";
@@ -7559,6 +7599,12 @@ pub struct BookAccount {
     /// The ids that the owner has lost, the oldest first. The book may still have the account under one of them.
     #[prost(message, repeated, tag = "8")]
     pub freed_ids: ::prost::alloc::vec::Vec<FreedId>,
+    /// The area that keeps the account: six digits.
+    #[prost(string, tag = "9")]
+    pub area: ::prost::alloc::string::String,
+    /// The office, if it was merged into `area`: six digits.
+    #[prost(string, tag = "10")]
+    pub office: ::prost::alloc::string::String,
 }
 impl ::prost::Name for BookAccount {
     const NAME: &'static str = "BookAccount";
@@ -7608,6 +7654,9 @@ pub struct OpenApplication {
     /// The area that kept the donor's account when it was made, by its six digits.
     #[prost(string, tag = "4")]
     pub area: ::prost::alloc::string::String,
+    /// The office, if it was merged into `area`: six digits.
+    #[prost(string, tag = "5")]
+    pub office: ::prost::alloc::string::String,
 }
 impl ::prost::Name for OpenApplication {
     const NAME: &'static str = "OpenApplication";
@@ -8253,6 +8302,9 @@ pub struct FindPaymentResponse {
     /// if there was no restore, and from nodes up to 0.5.0.
     #[prost(message, optional, tag = "3")]
     pub lost_after: ::core::option::Option<::prost_types::Timestamp>,
+    /// True if the reference is the number of a bill that has revisions.
+    #[prost(bool, tag = "4")]
+    pub is_revised: bool,
 }
 impl ::prost::Name for FindPaymentResponse {
     const NAME: &'static str = "FindPaymentResponse";
@@ -10828,8 +10880,8 @@ pub mod reconcile_request {
         /// Payments to an institution, by its code.
         #[prost(string, tag = "1")]
         Institution(::prost::alloc::string::String),
-        /// Payments to the institutions of an area, and premiums paid to the area, by its six digits. The
-        /// two digits of a province stand for all its areas.
+        /// Payments to the institutions of an area, and premiums paid to the area, by its code. The
+        /// code of a province stands for all its areas.
         #[prost(string, tag = "2")]
         Area(::prost::alloc::string::String),
     }
@@ -15913,6 +15965,9 @@ pub struct FeedParty {
     /// The relation in which a donor gives: "INDEX-PLACE". Empty for others, and for delayed money.
     #[prost(string, tag = "5")]
     pub relation: ::prost::alloc::string::String,
+    /// The office that keeps the account, if it was merged into `account_area`.
+    #[prost(string, tag = "6")]
+    pub account_office: ::prost::alloc::string::String,
 }
 impl ::prost::Name for FeedParty {
     const NAME: &'static str = "FeedParty";
@@ -18126,6 +18181,9 @@ pub struct ServerInfoResponse {
     /// uses no certificates.
     #[prost(string, repeated, tag = "13")]
     pub names: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The rule level that this node has reached. Nodes before 0.6.0 send 0.
+    #[prost(uint32, tag = "14")]
+    pub rule_level: u32,
 }
 impl ::prost::Name for ServerInfoResponse {
     const NAME: &'static str = "ServerInfoResponse";

@@ -26,7 +26,7 @@ pub async fn read_answers(country: &mut Country) {
 /// An application must be funded, unless the book has refused it.
 async fn read_answer(country: &mut Country, index: usize) {
     let Some(application) = country.relations[index].application.take() else { return };
-    let Application { id, amount, expires, area, may_be_shared } = application;
+    let Application { id, amount, expires, area } = application;
     let app = country.people[country.relations[index].donor].app();
     let path = format!("/v1/applications/{id}");
     let ended = async || {
@@ -40,8 +40,7 @@ async fn read_answer(country: &mut Country, index: usize) {
     }
     let book = &country.province(area).systems.as_ref().expect("a book").book;
     let refused = book.lock().declined.get(&format!("gongji:A:{id}")).copied();
-    let reason = refused.or(may_be_shared.then_some("ACCOUNT_BLOCKED"));
-    let is_explained = reason.is_some_and(|reason| text(&answer["reason"]).ends_with(reason));
+    let is_explained = refused.is_some_and(|reason| text(&answer["reason"]).ends_with(reason));
     country.ensure(is_explained, "an application has ended without a reason of the book");
 }
 

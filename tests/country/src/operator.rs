@@ -33,7 +33,6 @@ pub async fn attend(country: &mut Country, processes: &mut Processes) {
         let book = country.province(province).systems.as_ref().expect("a book").book.clone();
         let mut operator = Operator { country, processes, province, book };
         operator.connect_new_account().await;
-        operator.tell_twins_apart().await;
         if operator.country.chance(MISHAP_PROBABILITY / 2.0) {
             operator.suffer().await;
         }
@@ -73,10 +72,6 @@ impl Operator<'_> {
             self.run(&["take-over", "--adjust-balances"]).await;
         }
         self.processes.start_daemons().await;
-        // The bridge first doubts whose account it is, until a contribution tells it from that of a stranger who has had the id.
-        while self.country.people[person].has_shared_id && self.book.lock().has_twin(person) {
-            self.book.lock().credit(person, 100);
-        }
         let differences = self.run(&["compare"]).await;
 
         self.copy_former_spent(person, &differences);
@@ -108,19 +103,6 @@ impl Operator<'_> {
             self.run(&["take-over", "--adjust-balances"]).await;
         }
         self.processes.start_daemons().await;
-    }
-
-    /// An account that is closed before its transferred balance is booked gets no contribution that would end the wait.
-    async fn tell_twins_apart(&mut self) {
-        let arrivals = self.book.lock().arrivals.clone();
-        for person in arrivals {
-            let line = format!("{},SHARED_ACCOUNT", self.country.people[person].id);
-            let has_twin = self.book.lock().has_twin(person);
-            if has_twin && self.run(&["compare"]).await.contains(&line) {
-                self.book.lock().credit(person, 1);
-                self.country.tell(format!("{} credits one fen to person {person}", self.province));
-            }
-        }
     }
 
     async fn suffer(&mut self) {

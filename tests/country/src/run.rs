@@ -71,7 +71,9 @@ fn draw_weight(step: &Step, rng: &mut StdRng) -> u32 {
 pub async fn play(seed: u64, months: usize) -> Counts {
     let mut folder = tempfile::Builder::new().prefix("gongji-country-").tempdir().expect("a folder");
     let clock = Clock::default();
-    clock.jump_to(calendar::first_of_next_month(calendar::add_days(clock.today(), 1)));
+    // The ledger is founded on the eve of the first month, so that a merger can begin with it.
+    clock
+        .jump_to(calendar::add_days(calendar::first_of_next_month(calendar::add_days(clock.today(), 2)), -1));
     let (processes, ledger) = Processes::start(folder.path(), &clock).await;
     let country = founding::parties(harness::rng(seed, 0), clock, folder.path(), ledger);
     let mut rng = harness::rng(seed, 1);
@@ -90,8 +92,10 @@ pub async fn play(seed: u64, months: usize) -> Counts {
 
 impl Run {
     async fn all_months(&mut self, months: usize) {
-        let mut first = self.country.clock.today();
+        let eve = self.country.clock.today();
+        let mut first = calendar::add_days(eve, 1);
         founding::register(&mut self.country).await;
+        founding::plan_mergers(&mut self.country).await;
         let Country { ledger, provinces, hospitals, .. } = &self.country;
         for province in provinces {
             let mut addresses = ledger.addresses.clone();
@@ -107,6 +111,10 @@ impl Run {
             for &offset in &offsets {
                 self.begin_day(calendar::add_days(first, offset)).await;
                 if self.country.people.is_empty() {
+                    let month = serde_json::json!({"month": calendar::month(eve)});
+                    self.country
+                        .demand(&crate::deployment::ledger::Role::Nation, "close_period", month)
+                        .await;
                     founding::populate(&mut self.country).await;
                 }
                 if let Some((month, told)) = last_month.take() {
@@ -130,8 +138,9 @@ impl Run {
         let (month, told) = last_month.expect("a month has passed");
         clearing::clear(&mut self.country, month).await;
         judge::compare_banks(&self.country, &told);
-        // The first round ends the former insurances, and the second begins the present ones.
-        for _ in 0..2 {
+        // The first round ends the former insurances, and the second begins the present ones. That may end the last
+        // relation of a donor between jobs, for whom there is a third.
+        for _ in 0..3 {
             exports::catch_up(&mut self.country).await;
         }
         judge::compare_registers(&self.country);

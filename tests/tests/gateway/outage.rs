@@ -175,25 +175,25 @@ fn a_settlement_whose_payment_is_lost_is_held() {
 fn a_recovered_settlement_is_neither_cancelled_nor_reversed() {
     run(async |seed| {
         let hospital = Hospital::open(seed).await;
-        let original = hospital.msgid();
-        let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40});
-        let settled = send(&hospital.gateway, &message("2207", &original, &fee)).await;
-        let row = Row::of(&serde_json::from_str(&settled).expect("JSON"));
-        let found =
-            hospital.client.find_payment(&original[..12], row.text("setl_id")).await.expect("answered");
-        let payment = &found.value[0];
-        let recover = client::v1::Recover {
-            payment: payment.payment.clone(),
-            file: "ZH-1".into(),
-            amount: Some("1.00".into()),
-        };
-        let agency = hospital.client.acting_as(client::Caller::agency(&payment.area));
-        agency.call(recover).send().await.expect("answered").done().expect("recovered");
+        // In part, and in full.
+        for amount in [Some("1.00".into()), None] {
+            let original = hospital.msgid();
+            let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40});
+            let settled = send(&hospital.gateway, &message("2207", &original, &fee)).await;
+            let row = Row::of(&serde_json::from_str(&settled).expect("JSON"));
+            let found =
+                hospital.client.find_payment(&original[..12], row.text("setl_id")).await.expect("answered");
+            let payment = &found.value[0];
+            let recover =
+                client::v1::Recover { payment: payment.payment.clone(), file: "ZH-1".into(), amount };
+            let agency = hospital.client.acting_as(client::Caller::agency(&payment.area));
+            agency.call(recover).send().await.expect("answered").done().expect("recovered");
 
-        let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2207"});
-        for (infno, data) in [("2208", row.cancellation_data()), ("2601", reversal)] {
-            let answer = send(&hospital.gateway, &message(infno, &hospital.msgid(), &data)).await;
-            assert!(answer.contains(r#""infcode":-1"#) && answer.contains("追回"), "{infno}: {answer}");
+            let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2207"});
+            for (infno, data) in [("2208", row.cancellation_data()), ("2601", reversal)] {
+                let answer = send(&hospital.gateway, &message(infno, &hospital.msgid(), &data)).await;
+                assert!(answer.contains(r#""infcode":-1"#) && answer.contains("追回"), "{infno}: {answer}");
+            }
         }
     });
 }

@@ -108,7 +108,8 @@ fn each_external_crate_is_used_in_one_place() {
         ["cli", "lib", "node"].map(|folder| naming(folder, "bincode::")).concat(),
         ["node/tables/src/codec.rs"]
     );
-    assert_eq!(sources_naming("rcgen::"), ["node/src/trust/issue.rs"]);
+    // The tests of the second file sign lists as other programs do.
+    assert_eq!(sources_naming("rcgen::"), ["node/src/trust/issue.rs", "node/src/trust/revocation_set.rs"]);
     assert_eq!(sources_naming("rustls::"), ["node/src/listener/connection.rs", "node/src/listener/tls.rs"]);
     for path in sources_naming("openraft::") {
         assert!(path.starts_with("node/src/raft/"), "openraft in {path}");

@@ -78,6 +78,17 @@ impl Examination<'_> {
             self.fault(message!("the book does not find the closed account"));
             return Ok(());
         };
+        match &self.figures.account_id {
+            None => self
+                .findings
+                .push(tr!("account_id: the book gives none, so accounts are told apart by their balances")),
+            name if *name == closed.figures.account_id => {
+                self.fault(message!("two accounts have the same `account_id`"))
+            }
+            Some(_) => {
+                self.findings.push(tr!("account_id: it stays the same, and differs between two accounts"))
+            }
+        }
         let spent = closed.figures.spent;
         closed.bring_to(0, spent - AMOUNT).await?;
         let blocked = Decision::Refused(DeclineReason::AccountBlocked);

@@ -119,7 +119,7 @@ fn print_report(report: &UpdateReport, output: Output) {
         ("changed", tr!("with changes"), tally.changed),
         ("already", tr!("already in the ledger"), tally.unchanged),
         ("left_out", tr!("left out: not in the ledger, or insured elsewhere"), tally.left_out),
-        ("passed_over", tr!("passed over: former or supplementary insurance"), tally.passed_over),
+        ("passed_over", tr!("passed over: former, lower or supplementary insurance"), tally.passed_over),
         ("rejected", tr!("rejected"), tally.rejected),
     ];
     match output {
@@ -128,6 +128,7 @@ fn print_report(report: &UpdateReport, output: Output) {
                 tally.changes.iter().map(|(kind, persons)| (kind.key().to_owned(), json!(persons))).collect();
             let rejects = report.rejects.as_deref().map(Path::to_string_lossy);
             let mut object = json!({ "changes": changes, "partly": tally.partly, "rejects": rejects });
+            object["conflicts"] = json!(report.conflicts.as_deref().map(Path::to_string_lossy));
             for (key, _, rows) in counts {
                 object[key] = json!({ "rows": rows });
             }
@@ -144,6 +145,12 @@ fn print_report(report: &UpdateReport, output: Output) {
             }
             show::line(show::render(&table));
             print_rejects(tally.partly, report.rejects.as_deref());
+            if let Some(path) = &report.conflicts {
+                show::next_step(tr!(
+                    "{} has the conflicts and disputed deaths: an area sends it to its province, and a province to the national agency",
+                    path.display()
+                ));
+            }
         }
     }
 }

@@ -1,7 +1,9 @@
 //! Reads the other side's records, and compares them with the ledger's.
 
-use super::held_rows::HeldRows;
+mod held_rows;
+
 use crate::cli::family_aid;
+use held_rows::HeldRows;
 use spreadsheet::text::parse_day;
 use spreadsheet::yuan;
 use spreadsheet::{TableInput, TableReader};
@@ -173,6 +175,9 @@ struct TheirRow {
     is_flagged: bool,
 }
 
+/// The settlement that a row refunds.
+const ORIGINAL_COLUMN: &str = "init_setl_id";
+
 /// The form in which an id is compared, if that is another: the ledger may have a number by its hash, and a sandbox may stand
 /// in for the platform.
 fn common_form(id: &str) -> Option<String> {
@@ -211,6 +216,10 @@ impl TheirRow {
         };
         let is_refund =
             reader.has(REFUND_COLUMN) && reader.read(REFUND_COLUMN, &tr!("1 for a refund, or 0"), flag)?;
+        // A revision has no number of its own, so a refund is found by its settlement.
+        let original =
+            (parts[0] < 0 && reader.has(ORIGINAL_COLUMN)).then(|| reader.id(ORIGINAL_COLUMN)).transpose()?;
+        let id = original.filter(|original| !original.is_empty() && id_column != "msgid").unwrap_or(id);
         let whole = Parts::from_hospital(parts);
         let aid = family_aid::aid_of_ledger(reader)?;
         // The ledger has seen only the share that the platform's own aid has left.
@@ -231,7 +240,7 @@ impl TheirRows {
     pub fn from_reader(file: impl TableInput, max_rows: usize) -> Result<TheirRows, String> {
         let mut layouts = ID_COLUMNS.map(|name| [&[name], &AMOUNT_COLUMNS[..]].concat()).to_vec();
         // A Chinese heading is known only if one of the layouts has its column.
-        layouts.push([&layouts[0][..], &[REFUND_COLUMN, family_aid::COLUMN]].concat());
+        layouts.push([&layouts[0][..], &[REFUND_COLUMN, ORIGINAL_COLUMN, family_aid::COLUMN]].concat());
         let mut reader =
             TableReader::open_export(file, &layouts.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
         let id_column = ID_COLUMNS.into_iter().find(|name| reader.has(name)).unwrap_or(ID_COLUMNS[0]);
@@ -514,6 +523,17 @@ mod tests {
         let ledger = [("1-0", "1-0", 200), ("2-0", "1-0", -200)];
         assert!(differing("1-0,2,0,2,0,1,0\n2-0,-2,0,-2,0,1,0\n", &ledger).is_empty());
         assert!(differing("1-0,2,0,2,0,0,0\n2-0,2,0,2,0,1,0\n", &ledger).is_empty());
+    }
+
+    #[test]
+    fn a_refund_with_a_number_of_its_own_is_found_by_its_settlement() {
+        let file = "bill,init_setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\nB-1,\\N,9,0,9,0\nB-2,B-1,-2,0,-2,0\n(2 rows)\n";
+        let mut comparison = read(file.as_bytes()).expect("rows").compare(9);
+        for fen in [900, -200] {
+            let row = DayRow { own_ids: [String::new(), "B-1".into()], ..row("1-0") };
+            comparison.add_row(row, Parts::from_array([fen, 0, fen, 0]));
+        }
+        assert!(comparison.finish().is_balanced());
     }
 
     #[test]

@@ -90,10 +90,9 @@ async fn access_ends_on_an_open_connection() {
 
     // A list that lacks the certificate does not make it valid again.
     desk.staff_authority.revoke(&[]);
-    desk.reload().await;
-    wang.request("GET /desk/me", "", "").await.expect("an answer").refused(401, "CERTIFICATE_REFUSED");
-    desk.kill();
     desk.start().await;
+    desk.browser("wang").get("/desk/me").await.refused(401, "CERTIFICATE_REFUSED");
+    desk.reload().await;
     desk.browser("wang").get("/desk/me").await.refused(401, "CERTIFICATE_REFUSED");
 }
 

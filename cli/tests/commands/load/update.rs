@@ -12,13 +12,13 @@ const HEADINGS: &str = "证件号码,险种,统筹区,参保状态,是否退休,
 const KNOWN_ONLY: &[&str] = &["--known-only"];
 
 impl Secured {
-    async fn update(&self, who: &str, rows: &str, more: &[&str]) -> CommandOutput {
+    pub(super) async fn update(&self, who: &str, rows: &str, more: &[&str]) -> CommandOutput {
         self.load(who, "persons", "export.csv", format!("{HEADINGS}{rows}"), &[&["--update"], more].concat())
             .await
     }
 
     /// Enrols employees with the numbers from 1 to `last` in Suzhou.
-    async fn with_employees(last: u32) -> Secured {
+    pub(super) async fn with_employees(last: u32) -> Secured {
         let secured = Secured::with_areas().await;
         let rows: String = (1..=last).map(|number| format!("TEST-{number},310,320500,1,,\n")).collect();
         assert_eq!(secured.update("32", &rows, &[]).await.json(0)["changes"], json!({ "enrolled": last }));
@@ -26,13 +26,13 @@ impl Secured {
     }
 
     /// What the ledger says about a person, in one line.
-    async fn facts(&self, number: &str) -> String {
+    pub(super) async fn facts(&self, number: &str) -> String {
         let person = self.person(number).await;
         let retired = if person.retired { " retired" } else { "" };
         format!("{} {} {:?}{retired}", person.insurance, person.area, person.status())
     }
 
-    async fn bind(&self, who: &str, donor: &str, beneficiary: &str) {
+    pub(super) async fn bind(&self, who: &str, donor: &str, beneficiary: &str) {
         let table = format!(
             "donor_certno,beneficiary_certno,kinship,since\n{donor},{beneficiary},parent,2025-03-01\n"
         );
@@ -55,7 +55,8 @@ async fn the_ledger_follows_the_exports_of_successive_days() {
     secured.bind("32", "TEST-2", "TEST-7").await;
 
     let monday = "TEST-1,310,320500,停保,否,9999-12-31\nTEST-2,310,320100,欠费,是,\nTEST-3,390,320100,冻结,,NULL\n\
-        TEST-4,310,320500,4,,\nTEST-5,310,320500,4,,20260105\nTEST-6,,,死亡,,\nTEST-7,,,,,\nTEST-8,310,320500,?,,\n";
+        TEST-4,310,320500,4,,\nTEST-5,310,320500,4,,20260105\nTEST-6,,,死亡,,\nTEST-7,,,,,\nTEST-8,310,320500,?,,\n\
+        TEST-2,310,320500,4,,\nTEST-3,310,320500,4,,\n";
     let changes = json!({
         "insurance_changed": 1, "moved": 2, "stopped": 1, "arrears": 1, "frozen": 1, "retired": 1, "terminated": 1,
         "deceased": 2, "death_dated": 1,
@@ -71,7 +72,7 @@ async fn the_ledger_follows_the_exports_of_successive_days() {
     let output = secured.update("32", monday, KNOWN_ONLY).await;
     assert!(output.err.contains("CHANGES TO SEND"), "{output:?}");
     assert_eq!(output.json(0), shown[6]);
-    assert_eq!(counts(&shown[6]), [6, 1, 1, 0, 0]);
+    assert_eq!(counts(&shown[6]), [6, 1, 1, 2, 0]);
     assert_eq!(secured.facts("TEST-2").await, "310 320100 Arrears retired");
     assert_eq!(secured.facts("TEST-3").await, "390 320100 Frozen");
     assert_eq!(secured.person("TEST-5").await.died_on.as_deref(), Some("2026-01-05"));
@@ -80,7 +81,7 @@ async fn the_ledger_follows_the_exports_of_successive_days() {
         1,
         "the death ends a relation, and the move does not"
     );
-    assert_eq!(counts(&secured.update("32", monday, KNOWN_ONLY).await.json(0)), [0, 7, 1, 0, 0]);
+    assert_eq!(counts(&secured.update("32", monday, KNOWN_ONLY).await.json(0)), [0, 7, 1, 2, 0]);
 
     let tuesday = "TEST-1,310,320500,正常,否,\nTEST-2,,,,否,\nTEST-3,310,320500,正常,,\nTEST-4,310,320100,正常,,\n\
         TEST-5,310,320500,正常,,\nTEST-6,310,320500,终止,,\nTEST-7,310,320508,正常,,\n";
@@ -111,7 +112,7 @@ async fn of_several_rows_for_a_person_the_present_insurance_counts() {
     let rows = [
         "TEST-1,390,320100,4,,\nTEST-1,310,320500,1,是,\nTEST-1,330,320500,4,,\nTEST-1,390,320500,欠费,,\n",
         "TEST-2,390,320100,2,,\nTEST-2,310,320500,4,,\n",
-        "TEST-3,310,320500,1,,\nTEST-3,390,320500,1,,\n",
+        "TEST-3,310,320500,1,,\nTEST-3,310,320100,1,,\n",
         "TEST-4,310,320500,4,,\nTEST-4,390,320500,?,,\n",
         "TEST-5,390,320500,4,,\n",
         "TEST-6,310,320500,1,,2026-01-05\n",
@@ -120,25 +121,17 @@ async fn of_several_rows_for_a_person_the_present_insurance_counts() {
     ];
     let report = secured.update("32", &rows.concat(), &["--ids-out", &secured.path("ids")]).await.json(3);
     assert_eq!(report["changes"], json!({ "retired": 1, "terminated": 1 }));
-    assert_eq!(counts(&report), [2, 1, 0, 5, 7]);
+    assert_eq!(counts(&report), [2, 1, 0, 6, 6]);
     let contradiction = "lines 8 and 9 contradict";
     check_reasons(
         &report,
-        &[
-            contradiction,
-            contradiction,
-            "line 11 has the same",
-            "write normal",
-            "310 in 320500",
-            "goes on",
-            "future",
-        ],
+        &[contradiction, contradiction, "line 11 has the same", "write normal", "goes on", "future"],
     );
     assert_eq!(secured.facts("TEST-2").await, "310 320500 Terminated");
     assert_eq!(fs::read_to_string(secured.path("ids")).expect("the ids").matches("TEST-1").count(), 1);
 
     let reversed: String = rows.concat().lines().rev().map(|line| format!("{line}\n")).collect();
-    assert_eq!(counts(&secured.update("32", &reversed, &[]).await.json(3)), [0, 3, 0, 5, 7]);
+    assert_eq!(counts(&secured.update("32", &reversed, &[]).await.json(3)), [0, 3, 0, 6, 6]);
     secured.cluster.node.shutdown().await;
 }
 
@@ -166,10 +159,10 @@ async fn moves_are_followed_conflicts_are_listed_and_many_ends_need_consent() {
     secured.update("41", "TEST-43,310,410100,死亡,,\n", KNOWN_ONLY).await.done("");
 
     // A city makes its other changes before the move, after which it no longer sees the person.
-    let rows = "TEST-1,390,320100,欠费,是,\n";
-    assert_eq!(counts(&secured.update("320500", rows, &[]).await.json(0)), [1, 0, 0, 0, 0]);
+    let rows = "TEST-1,390,320100,欠费,是,\nTEST-1,310,320500,4,,\n";
+    assert_eq!(counts(&secured.update("320500", rows, &[]).await.json(0)), [1, 0, 0, 1, 0]);
     assert_eq!(secured.facts("TEST-1").await, "390 320100 Arrears retired");
-    assert_eq!(counts(&secured.update("320500", rows, &[]).await.json(0)), [0, 0, 1, 0, 0]);
+    assert_eq!(counts(&secured.update("320500", rows, &[]).await.json(0)), [0, 0, 2, 0, 0]);
 
     let rows: String = (2..=12).map(|number| format!("TEST-{number},310,320500,死亡,,\n")).collect();
     secured.update("32", &rows, &["--dry-run"]).await.failed(8, "--max-ended 11");
@@ -231,8 +224,10 @@ async fn an_update_that_was_killed_is_finished_by_the_same_command() {
     };
     let update =
         ["load", "persons", text(&file), "--province", "32", "--update", "--max-ended", "50", "-o", "json"];
-    export("310,320500,normal,no");
-    cluster.gongji(update).await.done("");
+    for status in ["normal", "stopped"] {
+        export(&format!("310,320500,{status},no"));
+        cluster.gongji(update).await.done("");
+    }
 
     // The responses stop after the lookups, and before the last of the four changes.
     export("390,320100,arrears,yes");
@@ -265,14 +260,12 @@ async fn a_platforms_daily_changes_need_nobody_unless_a_row_is_ambiguous() {
         TEST-2,310,320500,320505,4,1,\n";
     assert_eq!(counts(&load(platform).await.json(0)), [1, 0, 0, 3, 0]);
     for (table, cause) in [
-        ("certno,insutype,poolarea_no,status\nTEST-1,310,320100,4\n", "another insurance"),
-        ("certno,insutype,poolarea_no,status\nTEST-1,310,320100,2\n", "another insurance"),
         ("certno,insutype,poolarea_no,status\nTEST-1,310,,4\n", "fill in"),
         ("certno,insutype,AAB301,status\nTEST-1,310,320100,4\n", "not read: AAB301"),
         ("certno,insutype,AAB301,status\nTEST-1,310,320100,2\n", "not read: AAB301"),
-        ("certno,insutype,AAB301,status\nTEST-1,390,320100,1\n", "not read: AAB301"),
+        ("certno,insutype,AAB301,status\nTEST-1,390,320100,1\nTEST-1,310,320100,4\n", "not read: AAB301"),
     ] {
-        check_reasons(&load(table).await.json(3), &[cause]);
+        check_reasons(&load(table).await.json(3), &vec![cause; table.lines().count() - 1]);
     }
     assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
     load("certno,统筹区,统筹区编码\nTEST-1,1,2\n").await.failed(2, "统筹区编码");

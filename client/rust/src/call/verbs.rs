@@ -499,3 +499,9 @@ impl Verb for pb::ReviseBill {
         PbCall::ReviseBill(self)
     }
 }
+
+impl Verb for pb::ReportExport {
+    fn into_call(self) -> PbCall {
+        PbCall::ReportExport(self)
+    }
+}

@@ -1,7 +1,9 @@
 //! The comparison of a file with the ledger: its rows are sorted by person, and many persons are looked up at a time.
 
 use super::change::{Change, ChangeKind, ChangedPerson};
-use super::plan::{Plan, Planner, Statement, insured_elsewhere, registered_as_dead};
+use super::conflicts::Conflict;
+use super::order::Statement;
+use super::plan::{Plan, Planner, insured_elsewhere, registered_as_dead};
 use super::row::{Columns, Facts};
 use super::{RejectedLine, UnknownPersons, Update, UpdatePlan, UpdateTally};
 use crate::agency::{Agency, MAX_PERSONS_PER_SEARCH, Presence, describe_refusal, optional, run_concurrently};
@@ -10,6 +12,7 @@ use crate::sorter::{ExternalSorter, SortedRows};
 use client::v1::event::Kind;
 use client::{Outcome, Reason, v1};
 use futures::{StreamExt, TryStreamExt, stream};
+use ledger::level;
 use runtime::CliError;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashMap};
@@ -50,12 +53,19 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         ended: 0,
         changed: ExternalSorter::beside(&book.path),
         rejected: ExternalSorter::beside(&book.path),
+        conflicts: ExternalSorter::beside(&book.path),
     };
     let (mut lines, areas) = sort_by_person(update, &mut plan)?;
     let pools = pools(agency, areas).await?;
     let columns = Columns::of(&book.rows()?);
-    let planner =
-        &Planner { scope: &agency.scope, columns, pools, today: wire::format_day(agency.clock.today()) };
+    let planner = &Planner {
+        scope: &agency.scope,
+        columns,
+        pools,
+        keeps_offices: agency.has_level(level::MERGERS_KEEP_OFFICES),
+        has_order: agency.has_level(level::INSURANCE_ORDER),
+        today: wire::format_day(agency.clock.today()),
+    };
 
     let mut pass = observer.begin_pass(tr!("comparing with the ledger"), Some(checked.count));
     for round in [Round::FileIds, Round::CurrentIds] {
@@ -177,7 +187,7 @@ async fn look_up(
     });
     let plan =
         statements.collect::<Result<_, _>>().and_then(|rows| planner.plan(rows, person.as_ref(), presence));
-    let Ok(Plan::Changes { changes, .. }) = &plan else {
+    let Ok(Plan::Changes { changes, line }) = &plan else {
         return Ok(Finding::Judged { ends_relations: false, plan });
     };
 
@@ -198,9 +208,11 @@ async fn look_up(
                         .any(|event| matches!(event.kind, Some(Kind::RelationReleased(_))));
                 }
                 outcome => {
+                    let row =
+                        rows.iter().find(|row| row.line == *line).expect("the plan has one of the rows");
                     return Ok(Finding::Judged {
                         ends_relations: false,
-                        plan: plan_after_refusal(&outcome, changes),
+                        plan: row.facts.clone().and_then(|row| plan_after_refusal(&outcome, row)),
                     });
                 }
             }
@@ -211,12 +223,12 @@ async fn look_up(
 }
 
 /// What becomes of the rows of a person whom the ledger would not enrol.
-fn plan_after_refusal(outcome: &Outcome, changes: &[Change]) -> Result<Plan, String> {
+fn plan_after_refusal(outcome: &Outcome, row: Facts) -> Result<Plan, String> {
     let Outcome::Refused(refused) = outcome else { return Err(insured_elsewhere()) };
     match refused.reason {
-        Reason::PersonDeceased if changes.contains(&Change::RegisterDeath) => Ok(Plan::LeftOut),
+        Reason::PersonDeceased if row.status == v1::InsuranceStatus::Deceased => Ok(Plan::LeftOut),
         Reason::PersonDeceased => Err(registered_as_dead()),
-        Reason::PersonEnrolled => Err(insured_elsewhere()),
+        Reason::PersonEnrolled => Ok(Plan::Conflict(row)),
         _ => Err(describe_refusal(refused)),
     }
 }
@@ -226,6 +238,11 @@ impl UpdatePlan {
     fn add(&mut self, rows: Vec<PersonLine>, plan: Result<Plan, String>) -> Result<(), CliError> {
         match plan {
             Ok(Plan::LeftOut) => self.tally.left_out += rows.len() as u64,
+            Ok(Plan::PassedOver) => self.tally.passed_over += rows.len() as u64,
+            Ok(Plan::Conflict(facts)) => {
+                self.conflicts.add(Conflict::new(rows[0].person, facts))?;
+                self.add(rows, Err(insured_elsewhere()))?;
+            }
             Ok(Plan::Changes { line, changes }) => {
                 self.tally.passed_over += rows.len() as u64 - 1;
                 if changes.is_empty() {

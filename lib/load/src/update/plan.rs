@@ -1,17 +1,14 @@
 //! Decides what follows from the rows of one person, given the ledger's record. It calls no node.
 
 use super::change::{Change, ChangeKind};
+use super::order::{self, Statement, names_insurance_of};
 use super::row::{Columns, Facts};
 use crate::agency::Presence;
 use crate::scope::Scope;
 use client::{Insurance, InsuranceStatus as Status, v1};
+use ledger::command::InsuranceStatus;
+use std::cmp::Ordering;
 use std::collections::HashMap;
-
-/// A row that can be read.
-pub(super) struct Statement {
-    pub line: u64,
-    pub facts: Facts,
-}
 
 /// The consequence of a person's rows, unless they are rejected.
 #[derive(Debug, PartialEq, Eq)]
@@ -22,6 +19,10 @@ pub(super) enum Plan {
         changes: Vec<Change>,
     },
     LeftOut,
+    /// All rows are lower than the insurance that the person has with this agency.
+    PassedOver,
+    /// Another agency insures the person, and a higher office must decide about this row.
+    Conflict(Facts),
 }
 
 pub(super) struct Planner<'a> {
@@ -29,6 +30,9 @@ pub(super) struct Planner<'a> {
     pub columns: Columns,
     /// For each registered area of the province that the file names, the area as which it counts after mergers.
     pub pools: HashMap<String, String>,
+    /// True once merged areas keep their offices, and once insurances have one order.
+    pub keeps_offices: bool,
+    pub has_order: bool,
     /// The present day, as `2026-10-03`.
     pub today: String,
 }
@@ -42,20 +46,53 @@ impl Planner<'_> {
         person: Option<&v1::Person>,
         presence: Presence,
     ) -> Result<Plan, String> {
+        let pool = person.map(|person| &person.area);
+        let person = person.filter(|person| self.scope.insures(person)).map(at_offices);
+        let person = person.as_ref();
+        // A pool with the code of a city makes that city's former insurances look like present ones.
+        let is_city = |code: &&String| provinces::areas().any(|(area, _)| area == code.as_str());
+        let shared_code =
+            pool.filter(|pool| person.is_some_and(|person| person.area != **pool)).filter(is_city);
+        let unclear =
+            rows.iter().filter(|row| shared_code.is_some() && row.facts.area.as_ref() == shared_code);
+        let unclear: Vec<u64> = unclear.map(|row| row.line).collect();
         for area in rows.iter_mut().filter_map(|row| row.facts.area.as_mut()) {
-            if let Some(pool) = self.pools.get(area) {
-                area.clone_from(pool);
+            let meant = match person {
+                Some(person) if pool == Some(&*area) => Some(&person.area),
+                _ => self.pools.get(area).filter(|_| !self.keeps_offices),
+            };
+            if let Some(meant) = meant {
+                area.clone_from(meant);
             }
         }
 
-        let person = person.filter(|person| self.scope.contains(&person.area));
-        let has_ended = |row: &Statement| matches!(row.facts.status, Status::Stopped | Status::Terminated);
-        let is_elsewhere = person.is_none() && matches!(presence, Presence::InForce | Presence::NotInForce);
-        if is_elsewhere && rows.iter().all(has_ended) {
-            return Ok(Plan::LeftOut);
+        let has_death = rows.iter().any(|row| row.facts.status == Status::Deceased);
+        let is_elsewhere = person.is_none() && presence.is_enrolled();
+        // The file may be that of another province.
+        let areas: Vec<&String> = rows.iter().filter_map(|row| row.facts.area.as_ref()).collect();
+        if is_elsewhere && areas.iter().all(|area| !area.starts_with(self.scope.province())) {
+            areas.first().map_or(Ok(()), |area| self.check_area(area))?;
+        }
+        if is_elsewhere && !has_death {
+            rows.retain(|row| order::weigh(&row.facts, presence.insurance()) != Some(Ordering::Less));
+        } else if let Some((person, present)) = person.zip(presence.insurance())
+            && self.has_order
+            && !has_death
+        {
+            order::drop_lower(&mut rows, person, present);
+        }
+        if rows.is_empty() {
+            return Ok(if is_elsewhere { Plan::LeftOut } else { Plan::PassedOver });
         }
 
-        let Statement { line, facts } = current_row(&rows, person)?;
+        let Statement { line, facts } = order::current_row(&rows, person)?;
+        if let Some(person) = person.filter(|_| facts.status == Status::Terminated && unclear.contains(line))
+        {
+            return Err(ends_other_insurance(person));
+        }
+        if is_elsewhere && let Some(plan) = self.unless_it_arrives(facts, presence) {
+            return Ok(plan);
+        }
         if let Some(person) = person
             && let Some(area) = self.area_to_confirm(facts, person)
         {
@@ -68,11 +105,37 @@ impl Planner<'_> {
         Ok(changes.map_or(Plan::LeftOut, |changes| Plan::Changes { line: *line, changes }))
     }
 
+    /// True for an area of the scope, or one that was merged into it.
+    fn has_area(&self, area: &str) -> bool {
+        self.scope.contains(area) || self.pools.get(area).is_some_and(|pool| self.scope.contains(pool))
+    }
+
+    fn is_of_other_agency(&self, row: &Facts) -> bool {
+        row.area.as_ref().is_some_and(|area| area.starts_with(self.scope.province()) && !self.has_area(area))
+    }
+
+    /// The plan for a person of another agency, unless the row may bring her here. No death is left out that the ledger lacks.
+    fn unless_it_arrives(&self, row: &Facts, presence: Presence) -> Option<Plan> {
+        let is_in_force = matches!(presence, Presence::InForce(_));
+        let is_conflict = if row.status != Status::Deceased {
+            let is_higher = order::weigh(row, presence.insurance()) == Some(Ordering::Greater);
+            is_in_force && !is_higher && !self.is_of_other_agency(row)
+        } else if presence.insurance().is_some_and(|present| present.status == InsuranceStatus::Deceased) {
+            return Some(Plan::LeftOut);
+        } else {
+            is_in_force
+                || self.is_of_other_agency(row)
+                || row.area.is_none()
+                || row.insurance == Insurance::Unspecified
+        };
+        is_conflict.then(|| Plan::Conflict(row.clone()))
+    }
+
     /// The row's area, if the row is the agency's word on a provisional enrolment. A death needs no other word.
     fn area_to_confirm<'a>(&self, row: &'a Facts, person: &v1::Person) -> Option<&'a str> {
         let is_word =
             person.provisional && row.insurance != Insurance::Unspecified && row.status != Status::Deceased;
-        row.area.as_deref().filter(|area| is_word && self.scope.contains(area))
+        row.area.as_deref().filter(|area| is_word && self.has_area(area))
     }
 
     /// The changes that replace what a binding has said about a person.
@@ -97,17 +160,14 @@ impl Planner<'_> {
 
     /// The changes for a person who is not insured with the agency in the ledger. None if the person is left out.
     fn enrolment(&self, row: &Facts, presence: Presence) -> Result<Option<Vec<Change>>, String> {
-        let is_of_other_agency =
-            |area: &String| area.starts_with(self.scope.province()) && !self.scope.contains(area);
-        if row.area.as_ref().is_some_and(is_of_other_agency) {
+        if self.is_of_other_agency(row) {
             return Ok(None);
         }
-        let kind = match (row.status, presence) {
-            (_, Presence::InForce) => return Err(insured_elsewhere()),
-            (Status::Unspecified, Presence::NotInForce) => {
+        let kind = match (row.status, presence.is_enrolled()) {
+            (Status::Unspecified, true) => {
                 return Err(tr!("the ledger has the person with another agency: give the row a status"));
             }
-            (_, Presence::NotInForce) => ChangeKind::Arrived,
+            (_, true) => ChangeKind::Arrived,
             (Status::Deceased | Status::Terminated, _) => return Ok(None),
             (Status::Stopped, _) => {
                 return Err(tr!(
@@ -195,7 +255,7 @@ impl Planner<'_> {
             if let Some(account) = &person.account
                 && insurance == Insurance::Employee
                 && account.area != *area
-                && self.scope.contains(&account.area)
+                && self.has_area(&account.area)
             {
                 area = &account.area;
                 changes.extend((!is_terminated).then(|| Change::Move { to: area.clone() }));
@@ -227,7 +287,7 @@ impl Planner<'_> {
                 "the area {} is in another province: its agency enrols the person, or a transfer is needed",
                 area
             ))
-        } else if !self.pools.values().any(|pool| pool == area) {
+        } else if !self.pools.iter().any(|(named, pool)| named == area || pool == area) {
             Err(tr!(
                 "the ledger has no pooling area {}: write the code of the pooling area, not of a district",
                 area
@@ -238,61 +298,16 @@ impl Planner<'_> {
     }
 }
 
-/// The order in which the rows of one person count: the last one here counts first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Precedence {
-    OtherTerminated,
-    OtherStopped,
-    /// The insurance that the ledger has is terminated.
-    Terminated,
-    Stopped,
-    WithoutStatus,
-    Arrears,
-    /// A death, or an insurance that is normal or frozen.
-    Current,
-}
-
-/// The row that counts. Exports have one for each insurance that a person has had, in any order.
-fn current_row<'a>(rows: &'a [Statement], person: Option<&v1::Person>) -> Result<&'a Statement, String> {
-    let precedence = |row: &Statement| {
-        let is_the_ledgers = person.is_some_and(|person| names_insurance_of(&row.facts, person));
-        match row.facts.status {
-            Status::Deceased | Status::Normal | Status::Frozen => Precedence::Current,
-            Status::Arrears => Precedence::Arrears,
-            Status::Unspecified => Precedence::WithoutStatus,
-            Status::Stopped if is_the_ledgers => Precedence::Stopped,
-            Status::Terminated if is_the_ledgers => Precedence::Terminated,
-            Status::Stopped => Precedence::OtherStopped,
-            Status::Terminated => Precedence::OtherTerminated,
+/// A person with the offices in place of the pools into which they were merged.
+fn at_offices(person: &v1::Person) -> v1::Person {
+    let mut person = person.clone();
+    let account = person.account.as_mut().map(|account| (&mut account.area, &account.office));
+    for (area, office) in account.into_iter().chain([(&mut person.area, &person.office)]) {
+        if !office.is_empty() {
+            area.clone_from(office);
         }
-    };
-    let highest = rows.iter().map(precedence).max();
-    let candidates = || rows.iter().filter(|row| Some(precedence(row)) == highest);
-    // Of several rows with a death, one with its day counts.
-    let current = candidates().min_by_key(|row| row.facts.died_on.is_none()).expect("a person has a row");
-
-    let agrees = |other: &Facts| match (current.facts.status, other.status) {
-        (Status::Deceased, Status::Deceased) => {
-            other.died_on.is_none() || other.died_on == current.facts.died_on
-        }
-        (Status::Terminated, _) => true,
-        (Status::Stopped, _) if person.is_some_and(|person| names_insurance_of(other, person)) => true,
-        _ => *other == current.facts,
-    };
-    match candidates().find(|other| !agrees(&other.facts)) {
-        Some(other) => Err(tr!(
-            "lines {first} and {second} contradict each other about the same person: keep the one that is right",
-            current.line.min(other.line),
-            current.line.max(other.line)
-        )),
-        None => Ok(current),
     }
-}
-
-/// True unless the row names another kind of insurance or another area than the ledger has.
-fn names_insurance_of(row: &Facts, person: &v1::Person) -> bool {
-    [Insurance::Unspecified, person.insurance()].contains(&row.insurance)
-        && row.area.as_ref().is_none_or(|area| *area == person.area)
+    person
 }
 
 /// The status after a known person is enrolled. It is unspecified where it depends on the level of the rules.
@@ -324,7 +339,7 @@ pub(super) fn registered_as_dead() -> String {
 
 pub(super) fn insured_elsewhere() -> String {
     tr!(
-        "conflict: the ledger has an insurance in force with another agency. Load the row again when that has ended, or \
-         let the national agency decide with enrol_person"
+        "conflict: the ledger has the person with another agency. Load the row again when that insurance has ended, or \
+         have the file of conflicts decided"
     )
 }

@@ -111,8 +111,15 @@ pub(super) struct Facts {
 impl Facts {
     /// Reads the current row. None if it is about no insurance that the ledger could have.
     pub fn read(rows: &BookRows) -> Result<Option<Facts>, String> {
-        if is_void(rows)? || is_passed_over(rows) {
+        if is_void(rows)? {
             return Ok(None);
+        }
+        if is_passed_over(rows) {
+            // A death is the person's, whichever insurance has noted it.
+            let died_on = read_death_day(rows)?;
+            let has_died =
+                died_on.is_some() || rows.word("status", String::new, STATUSES) == Ok(Status::Deceased);
+            return Ok(has_died.then(|| Facts { status: Status::Deceased, died_on, ..Facts::default() }));
         }
         let insurance = if_filled(rows, "insurance", |name| {
             rows.word(name, || tr!("310 for employees, or 390 for residents"), INSURANCES)
@@ -128,12 +135,9 @@ impl Facts {
                 None => if_filled(rows, "psn_type", |name| Ok(is_retired(&rows.text(name))))?,
                 retired => retired,
             };
-        let died_on = if_filled(rows, "died_on", |name| {
-            rows.value(name, || tr!("a day with the year first, such as 2025-03-01"), parse_death_day)
-        })?;
 
         // The platform has no status for a death. It stops or terminates the insurance, and notes the day.
-        let died_on = died_on.flatten();
+        let died_on = read_death_day(rows)?;
         let status = match status.unwrap_or_default() {
             Status::Normal | Status::Arrears if died_on.is_some() => {
                 return Err(
@@ -145,6 +149,11 @@ impl Facts {
         };
         Ok(Some(Facts { insurance: insurance.unwrap_or_default(), area, status, retired, died_on }))
     }
+}
+
+fn read_death_day(rows: &BookRows) -> Result<Option<String>, String> {
+    let expected = || tr!("a day with the year first, such as 2025-03-01");
+    Ok(if_filled(rows, "died_on", |name| rows.value(name, expected, parse_death_day))?.flatten())
 }
 
 /// True for a supplementary insurance, one that has never begun, and an abolished one that has ended.

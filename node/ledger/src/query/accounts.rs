@@ -16,9 +16,9 @@ pub enum Keeper {
 }
 
 impl Keeper {
-    fn has(self, area: Area) -> bool {
+    fn has(self, state: &State, area: Area) -> bool {
         match self {
-            Keeper::Area(own) => area == own,
+            Keeper::Area(own) => state.agencies_of(area).contains(&own),
             Keeper::Province(province) => area.province() == province,
         }
     }
@@ -29,7 +29,7 @@ pub fn count_insured(state: &State, keeper: Keeper, range: Range<usize>) -> u64 
     let insured = state.persons.within(range).filter(|(.., record)| {
         record.life().joined_to.is_none()
             && !matches!(record.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
-            && keeper.has(state.effective_area(record.area))
+            && keeper.has(state, record.area)
     });
     insured.count() as u64
 }
@@ -42,11 +42,10 @@ pub fn accounts(
     range: Range<usize>,
 ) -> impl Iterator<Item = (Person, Account)> {
     let persons = state.persons.within(range).filter(|(.., record)| record.life().joined_to.is_none());
-    let accounts = persons.filter_map(|(person, _, record)| {
-        Some((person, Account { area: state.account_area(person), ..record.account? }))
-    });
-    let selected = accounts.filter(move |(_, account)| keeper.has(account.area));
-    selected.map(|(person, account)| (state.current_id(person), account))
+    persons.filter_map(move |(person, _, record)| {
+        let account = record.account.filter(|account| keeper.has(state, account.area))?;
+        Some((state.current_id(person), Account { area: state.account_area(person), ..account }))
+    })
 }
 
 /// The number of the accounts in a list, and the sums of their balances.

@@ -31,6 +31,8 @@ pub struct BookAccount {
     pub applications: Vec<OpenApplication>,
     /// True if the account's quotas do not pay (rule `outside-coverage`).
     pub uncovered: bool,
+    /// The office that keeps the account, and its pool, if they are in the province.
+    pub areas: Option<[Area; 2]>,
 }
 
 /// An application that has not ended, although its time may have passed.
@@ -44,6 +46,8 @@ pub struct OpenApplication {
     pub lapses: Stamp,
     /// The area that kept the account when it was made.
     pub area: Area,
+    /// The same without regard to mergers.
+    pub office: Area,
 }
 
 /// A part of the list.
@@ -122,6 +126,7 @@ impl Reader<'_> {
             spent,
             applications: self.applications(person),
             uncovered: is_frozen_here && record.life().uncovered.is_some(),
+            areas: is_frozen_here.then(|| [account.area, state.effective_area(account.area)]),
         })
     }
 
@@ -160,10 +165,8 @@ impl Reader<'_> {
         for (_, relation) in state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX)) {
             for number in state.applications_of(relation) {
                 self.records_read += 1;
-                let area = state.effective_area_in(
-                    state.area_applied_to(number),
-                    state.applications[number].made.month(),
-                );
+                let office = state.area_applied_to(number);
+                let area = state.effective_area_in(office, state.applications[number].made.month());
                 if self.has(area) {
                     let record = &state.applications[number];
                     let application = state.applications.key(number);
@@ -172,6 +175,7 @@ impl Reader<'_> {
                         amount: record.amount,
                         lapses: record.lapses,
                         area,
+                        office,
                     });
                 }
             }

@@ -35,6 +35,8 @@ pub struct FeedParty {
     pub role: PartyRole,
     /// The person's areas at that moment.
     pub areas: Areas,
+    /// The same without regard to mergers.
+    pub offices: Areas,
     /// The relation in which a donor gives.
     pub relation: Option<RelationId>,
 }
@@ -400,9 +402,10 @@ impl<'a> Resolver<'a> {
     ) -> FeedParty {
         let person = self.state.owner_before(person, before);
         let moment = if self.follows_move { self.context.position.next() } else { before };
-        let areas =
-            self.state.effective_areas_in(self.state.areas_before(person, moment), self.context.at.month());
-        let party = FeedParty { person: self.state.id_before(person, before), role, areas, relation };
+        let offices = self.state.areas_before(person, moment);
+        let areas = self.state.effective_areas_in(offices, self.context.at.month());
+        let party =
+            FeedParty { person: self.state.id_before(person, before), role, areas, offices, relation };
         self.found.parties.push(party);
         party
     }
@@ -433,9 +436,13 @@ impl<'a> Resolver<'a> {
     fn add_areas(&mut self, areas: impl IntoIterator<Item = Area>) {
         let state = self.state;
         let month = self.context.at.month();
-        self.found
-            .others
-            .extend(areas.into_iter().map(|area| Caller::Agency(state.effective_area_in(area, month))));
+        for area in areas {
+            let pool = state.effective_area_in(area, month);
+            self.found.others.push(Caller::Agency(pool));
+            if area != pool && state.office(area) == area {
+                self.found.others.push(Caller::Agency(area));
+            }
+        }
     }
 
     /// Adds a person whose areas change with this event. The party has the new ones, and the old ones are

@@ -42,10 +42,10 @@ impl Verb for ApplyTransfer {
         let &ApplyTransfer { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.require_person(id)?;
-        let from = state.account_area(person);
-        let to = state.effective_area(to);
+        let from = state.offices(person).account;
+        let to = state.office_named(person, to);
         let record = &state.persons[person];
-        let moves_account_only = is_left_behind(state, person) && to == state.home_area(person);
+        let moves_account_only = is_left_behind(state, person) && to == state.offices(person).insurance;
         let checked =
             if moves_account_only { check_account(record) } else { check_insurance(state, person, to) };
         let expired_holds = ensure_no_open_hold(state, person);
@@ -85,7 +85,8 @@ impl Verb for ApplyTransfer {
 
 /// True if another area than that of the insurance keeps the account, and can transfer it.
 fn is_left_behind(state: &State, person: PersonNo) -> bool {
-    state.rule_level() >= level::LEFT_ACCOUNTS && state.account_area(person) != state.home_area(person)
+    state.rule_level() >= level::LEFT_ACCOUNTS
+        && state.offices(person).account != state.offices(person).insurance
 }
 
 /// Checks that an account can follow its owner, whatever the kind and the status of the insurance are.
@@ -99,13 +100,13 @@ fn check_account(owner: &PersonRecord) -> RuleResult<()> {
 /// Checks that an employee insurance can go to another province, together with its account.
 fn check_insurance(state: &State, person: PersonNo, to: Area) -> RuleResult<()> {
     let record = &state.persons[person];
-    let from = state.home_area(person);
+    let from = state.offices(person).insurance;
     ensure_none(&[record.why_not_insured(), why_not_transferable(record.status)])?;
     ensure(!record.retired, Refusal::RetireeStays)?;
     ensure(from != to, Refusal::SameArea)?;
     ensure(from.province() != to.province(), Refusal::SameProvince)?;
     let has_account = record.insurance == Insurance::Employee && record.account.is_some();
-    ensure(has_account && state.account_area(person) == from, Refusal::AccountMissing)
+    ensure(has_account && state.offices(person).account == from, Refusal::AccountMissing)
 }
 
 /// The reason for which the insurance cannot be transferred. It must have been stopped in the old

@@ -3,7 +3,7 @@
 //!
 //! This file has no verb. `ProposeRelation`, `AcceptRelation` and `ImportRelation` share it.
 
-use super::insurer::Claimant;
+use super::insurer::may_replace;
 use super::{EnrolPerson, RuleResult, ensure, release};
 use crate::command::{Caller, Enrolment};
 use crate::decision::{Event, Events, Refusal};
@@ -36,10 +36,11 @@ impl<'a> Candidate<'a> {
         named: Option<Enrolment>,
     ) -> RuleResult<Candidate<'a>> {
         let known = state.find_person(id);
-        let claimant = Claimant::of_binding(caller);
+        // At a counter, a clerk types the insurance. The app takes it from the national register.
         let moves = |person: PersonNo| {
             state.rule_level() >= level::INSURER_TABLE
-                && named.is_some_and(|named| claimant.may_replace(state, person, named))
+                && matches!(caller, Caller::Person(_))
+                && named.is_some_and(|named| may_replace(state, caller, person, named))
                 && release::all_end_at_once(state, person)
         };
         if let Some(person) = known.filter(|person| !moves(*person)) {
@@ -48,13 +49,12 @@ impl<'a> Candidate<'a> {
 
         let Enrolment { insurance, area } = named.ok_or(Refusal::PersonUnknown)?;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        let enrolment =
-            EnrolPerson { person: id, insurance, area: state.effective_area(area), retired: false };
+        let enrolment = EnrolPerson { person: id, insurance, area: state.office(area), retired: false };
         // Nobody can activate a wallet before being enrolled, so the proposal does not ask for that.
         let mut record = PersonRecord { wallet_active: true, ..PersonRecord::new(insurance, area) };
         if let Some(person) = known {
             let present = &state.persons[person];
-            if !enrolment.check(state, claimant, person)?.takes_account() {
+            if !enrolment.check(state, caller, person)?.takes_account() {
                 record.account = present.account;
             }
             record.wallet_active = present.wallet_active;
@@ -77,7 +77,7 @@ pub(super) fn enrol_provisionally(
     let position = state.position;
     if let Some(known) = state.find_person(person) {
         // The move of the other party may have released a hold of both, so the first check's result is not kept.
-        let replacement = enrolment.check(state, Claimant::of_binding(caller), known);
+        let replacement = enrolment.check(state, caller, known);
         events.extend(enrolment.replace(
             state,
             known,

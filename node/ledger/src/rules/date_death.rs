@@ -26,8 +26,12 @@ impl Verb for DateDeath {
         is_agency(caller)
     }
 
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
+        *caller == Caller::National
+    }
+
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        is_insurer_of(state, caller, self.person)
+        is_insurer_of(state, caller, self.person) || super::insurer::decides_disputes(state, caller)
     }
 
     fn level(&self) -> u16 {

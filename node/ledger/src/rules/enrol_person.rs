@@ -1,7 +1,7 @@
 //! A person is enrolled (参保), or changes to another insurance.
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::insurer::Claimant;
+use super::insurer::{self, Claimant};
 use super::{RuleResult, Verb, booking, coverage, done, ensure, insures, insures_now, release, retention};
 use crate::command::{Caller, Enrolment, Insurance, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
@@ -43,12 +43,13 @@ impl Verb for EnrolPerson {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        let area = state.effective_area(area);
         if let Some(number) = state.find_person(person) {
-            return EnrolPerson { area, ..*self }.enrol_again(state, caller, number);
+            return EnrolPerson { area: state.office_named(number, area), ..*self }
+                .enrol_again(state, caller, number);
         }
 
         // From here on the enrolment must succeed.
+        let area = state.office(area);
         state.add_person(person, PersonRecord { retired, ..PersonRecord::new(insurance, area) });
         done(Event::PersonEnrolled { person, insurance, area })
     }
@@ -89,38 +90,41 @@ impl EnrolPerson {
         let &EnrolPerson { person, insurance, area, retired } = self;
         let record = &state.persons[number];
         // Only the insurer and the nation can name the present area.
-        if record.is_provisional() && record.insurance == insurance && state.home_area(number) == area {
+        if record.is_provisional() && record.insurance == insurance && state.offices(number).insurance == area
+        {
             state.persons[number].confirm_enrolment();
             state.persons[number].retired = retired;
             return done(Event::PersonEnrolled { person, insurance, area });
         }
-        let replacement = self.check(state, Claimant::of_enrolment(state, caller, number), number)?;
+        let replacement = self.check(state, caller, number)?;
 
         // From here on the enrolment must succeed.
         Ok(self.replace(state, number, replacement))
     }
 
-    /// Checks that a claimant can replace the insurance of a known person by this one.
-    pub(super) fn check(
-        &self,
-        state: &State,
-        claimant: Claimant,
-        number: PersonNo,
-    ) -> RuleResult<Replacement> {
+    /// Checks that the caller can replace the insurance of a known person by this one.
+    pub(super) fn check(&self, state: &State, caller: &Caller, number: PersonNo) -> RuleResult<Replacement> {
         let record = &state.persons[number];
-        let areas = state.effective_areas_in(record.areas(), state.month);
+        let areas = state.offices(number);
         ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
         let may_replace = if state.rule_level() >= level::INSURER_TABLE {
-            claimant.may_replace(state, number, Enrolment { insurance: self.insurance, area: self.area })
+            insurer::may_replace(
+                state,
+                caller,
+                number,
+                Enrolment { insurance: self.insurance, area: self.area },
+            )
         } else {
             !self.is_barred_by(record, areas)
         };
         ensure(may_replace, Refusal::PersonEnrolled)?;
         let expired_holds = ensure_no_open_hold(state, number)?;
-        let mut effects = if record.is_provisional() {
-            self.effects_of_correction(state, number, areas)
+        let corrects = state.rule_level() < level::INSURANCE_ORDER
+            || matches!(Claimant::of(state, caller, number), Claimant::Insurer | Claimant::Nation);
+        let mut effects = if record.is_provisional() && corrects {
+            self.effects_of_correction(state, caller, number, areas)
         } else {
             self.effects_of_change(state, record, areas)
         };
@@ -193,13 +197,21 @@ impl EnrolPerson {
 
     /// The effects of correcting a provisional enrolment (rule `person-provisional`). The person's insurance
     /// has not changed, so relations end only if they were begun under wrong conditions.
-    fn effects_of_correction(&self, state: &State, person: PersonNo, areas: Areas) -> Effects {
+    fn effects_of_correction(
+        &self,
+        state: &State,
+        caller: &Caller,
+        person: PersonNo,
+        areas: Areas,
+    ) -> Effects {
         let province = self.area.province();
         let has_money = state.persons[person].account.is_some_and(|account| !account.is_empty());
         let cannot_give = self.insurance == Insurance::Resident && release::is_donor(state, person);
         // After a join, the account may be one that another insurance has left behind.
         let takes_account = self.insurance == Insurance::Employee || areas.account == areas.insurance;
-        let leaves_money = takes_account && has_money && areas.account.province() != province;
+        let may_follow =
+            areas.account.province() == province && super::keeper::may_give(state, caller, person);
+        let leaves_money = takes_account && has_money && !may_follow;
         let ends_relations = areas.insurance.province() != province || cannot_give || leaves_money;
         Effects { ends_relations, leaves_money, takes_account }
     }

@@ -1,11 +1,83 @@
 //! Who may give a person another insurance, from [`level::INSURER_TABLE`](crate::level::INSURER_TABLE) on (rule
-//! `person-insurer`).
+//! `person-insurer`), and the order of insurances (rule `person-order`).
 //!
-//! This file has no verb. `EnrolPerson` and `ProposeRelation` consult the table, and the rule book prints it.
+//! This file has no verb. `EnrolPerson` and `ProposeRelation` consult the table, and the rule book prints it. The
+//! loader of exports uses the order.
 
-use super::insures;
-use crate::command::{Caller, Enrolment, InsuranceStatus};
+use super::{insures_now, release};
+use crate::command::{Caller, Enrolment, Insurance, InsuranceStatus};
+use crate::level;
 use crate::state::{PersonNo, PersonRecord, State};
+use core::cmp::Ordering;
+
+/// The order of insurances, from the lowest to the highest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rank {
+    /// Stopped or terminated.
+    Ended,
+    /// In arrears.
+    Arrears,
+    /// A resident insurance without arrears.
+    Resident,
+    /// An employee insurance without arrears.
+    Employee,
+}
+
+impl Rank {
+    /// The rank of an insurance.
+    pub fn of(insurance: Insurance, status: InsuranceStatus) -> Rank {
+        use InsuranceStatus::{Arrears, Deceased, Frozen, Normal, Stopped, Terminated};
+        match (status, insurance) {
+            (Stopped | Terminated | Deceased, _) => Rank::Ended,
+            (Arrears, _) => Rank::Arrears,
+            (Normal | Frozen, Insurance::Resident) => Rank::Resident,
+            (Normal | Frozen, Insurance::Employee) => Rank::Employee,
+        }
+    }
+}
+
+/// What the order needs to know of the insurance that a person has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Present {
+    /// Its kind.
+    pub insurance: Insurance,
+    /// Its status.
+    pub status: InsuranceStatus,
+    /// True if the person gives in a relation or a proposal.
+    pub is_donor: bool,
+}
+
+impl Present {
+    /// The insurance that the ledger has.
+    pub fn of(state: &State, person: PersonNo) -> Present {
+        let PersonRecord { insurance, status, .. } = state.persons[person];
+        Present { insurance, status, is_donor: release::is_donor(state, person) }
+    }
+
+    /// True for a donor who keeps her employee insurance until she has the next one (rule `person-between-jobs`).
+    pub fn is_between_jobs(self) -> bool {
+        self.is_donor
+            && self.insurance == Insurance::Employee
+            && matches!(self.status, InsuranceStatus::Stopped | InsuranceStatus::Arrears)
+    }
+
+    /// Compares an insurance of another area with this one. A greater one replaces it, and an equal one is a conflict.
+    pub fn weigh(self, other: Rank) -> Ordering {
+        let order = other.cmp(&Rank::of(self.insurance, self.status));
+        match self.status {
+            // Nobody need decide about an insurance that is not being paid.
+            InsuranceStatus::Arrears | InsuranceStatus::Deceased if other <= Rank::Arrears => Ordering::Less,
+            InsuranceStatus::Frozen | InsuranceStatus::Deceased => order.min(Ordering::Equal),
+            _ if self.is_between_jobs() && other < Rank::Employee => Ordering::Less,
+            _ => order,
+        }
+    }
+}
+
+/// True if the caller may register a death that one agency reports and the insurer does not.
+pub(super) fn decides_disputes(state: &State, caller: &Caller) -> bool {
+    *caller == Caller::National && state.rule_level() >= level::INSURANCE_ORDER
+}
 
 /// The state of the insurance that the ledger has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,8 +105,6 @@ pub enum Claimant {
     Nation,
     /// The request for a relation in the app, which takes the insurance from the national register.
     App,
-    /// The request for a relation at a counter, where a clerk types it.
-    Counter,
 }
 
 /// The insurances by which a claimant may replace the present one.
@@ -57,12 +127,12 @@ pub fn right(standing: Standing, claimant: Claimant) -> Right {
     use Right::{Any, AnyOther, Nothing, OtherArea, OtherKind};
     #[rustfmt::skip]
     let row = match standing {
-        //                        Insurer    OtherAgency Nation    App        Counter
-        Standing::Provisional => [Any,       Nothing,    Any,      Nothing,   Nothing],
-        Standing::InForce     => [OtherKind, Nothing,    AnyOther, Nothing,   Nothing],
-        Standing::Stopped     => [AnyOther,  OtherArea,  AnyOther, OtherArea, Nothing],
-        Standing::Terminated  => [Any,       OtherArea,  Any,      OtherArea, Nothing],
-        Standing::Deceased    => [Nothing,   Nothing,    Nothing,  Nothing,   Nothing],
+        //                        Insurer    OtherAgency Nation    App
+        Standing::Provisional => [Any,       Nothing,    Any,      Nothing],
+        Standing::InForce     => [OtherKind, Nothing,    AnyOther, Nothing],
+        Standing::Stopped     => [AnyOther,  OtherArea,  AnyOther, OtherArea],
+        Standing::Terminated  => [Any,       OtherArea,  Any,      OtherArea],
+        Standing::Deceased    => [Nothing,   Nothing,    Nothing,  Nothing],
     };
     row[claimant as usize]
 }
@@ -81,29 +151,36 @@ impl Standing {
 }
 
 impl Claimant {
-    pub(super) fn of_enrolment(state: &State, caller: &Caller, person: PersonNo) -> Claimant {
+    /// The role of a caller who enrols a person. A person sends only bindings.
+    pub(super) fn of(state: &State, caller: &Caller, person: PersonNo) -> Claimant {
         match caller {
             Caller::National => Claimant::Nation,
-            _ if insures(caller, state.home_area(person)) => Claimant::Insurer,
+            Caller::Person(_) => Claimant::App,
+            _ if insures_now(state, caller, state.persons[person].area) => Claimant::Insurer,
             _ => Claimant::OtherAgency,
         }
     }
+}
 
-    pub(super) fn of_binding(caller: &Caller) -> Claimant {
-        if matches!(caller, Caller::Person(_)) { Claimant::App } else { Claimant::Counter }
-    }
-
-    /// True if it may replace the insurance of a person by this one.
-    pub(super) fn may_replace(self, state: &State, person: PersonNo, named: Enrolment) -> bool {
-        let record = &state.persons[person];
-        let is_other_kind = named.insurance != record.insurance;
-        let is_other_area = state.effective_area(named.area) != state.home_area(person);
-        match right(Standing::of(record), self) {
-            Right::Nothing => false,
-            Right::OtherKind => is_other_kind && !is_other_area,
-            Right::OtherArea => is_other_area,
-            Right::AnyOther => is_other_kind || is_other_area,
-            Right::Any => true,
+/// True if the caller may replace the insurance of a person by this one, which is normal.
+pub(super) fn may_replace(state: &State, caller: &Caller, person: PersonNo, named: Enrolment) -> bool {
+    let record = &state.persons[person];
+    let is_other_kind = named.insurance != record.insurance;
+    let is_other_area = state.office_named(person, named.area) != state.offices(person).insurance;
+    if is_other_area && state.rule_level() >= level::INSURANCE_ORDER {
+        let mut present = Present::of(state, person);
+        present.is_donor &= super::is_agency(caller);
+        match present.weigh(Rank::of(named.insurance, InsuranceStatus::Normal)) {
+            Ordering::Greater if matches!(caller, Caller::Province(_) | Caller::Person(_)) => return true,
+            Ordering::Less if present.is_between_jobs() => return false,
+            _ => {}
         }
+    }
+    match right(Standing::of(record), Claimant::of(state, caller, person)) {
+        Right::Nothing => false,
+        Right::OtherKind => is_other_kind && !is_other_area,
+        Right::OtherArea => is_other_area,
+        Right::AnyOther => is_other_kind || is_other_area,
+        Right::Any => true,
     }
 }

@@ -24,6 +24,10 @@ impl Verb for LiftSuspension {
         matches!(caller, Caller::National | Caller::Province(_))
     }
 
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
+        matches!((caller, self.party), (Caller::Agency(_), Party::Person(_)))
+    }
+
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         let suspension = match self.party {
             Party::Person(person) => {
@@ -34,6 +38,9 @@ impl Verb for LiftSuspension {
             }
         };
         match suspension.and_then(|suspension| suspension.by) {
+            Some(Caller::Agency(area)) => {
+                *caller == Caller::National || super::insures_now(state, caller, area)
+            }
             Some(by) => *caller == by || *caller == Caller::National,
             None => supervises(state, caller, &self.party),
         }

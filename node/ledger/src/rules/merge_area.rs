@@ -1,7 +1,7 @@
 //! A pooling area is merged into another one of its province.
 
-use super::{RuleResult, Verb, done, ensure};
-use crate::command::Caller;
+use super::{RuleResult, Verb, done, ensure, ensure_none};
+use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
 use crate::level;
@@ -44,6 +44,9 @@ impl Verb for MergeArea {
         ensure(pool == area || state.mergers.get(pool).is_none(), Refusal::AreaMerged)?;
         ensure(pool != area || planned.is_some(), Refusal::SameArea)?;
         ensure(pool.province() == area.province(), Refusal::OtherProvince)?;
+        if state.rule_level() >= level::MERGERS_KEEP_OFFICES {
+            self.ensure_aid_goes_on(state)?;
+        }
 
         // From here on the merger must succeed.
         if pool == area {
@@ -52,5 +55,34 @@ impl Verb for MergeArea {
             state.mergers.set(area, MergerRecord { pool, month });
         }
         done(Event::AreaMergerSet { area, pool, month, file })
+    }
+}
+
+impl MergeArea {
+    /// Refuses unless the pool will allow, on the first day, all aid that the area would.
+    fn ensure_aid_goes_on(&self, state: &State) -> RuleResult<()> {
+        let start = self.month.start();
+        let allowed = |area| {
+            let record = state.areas.get(area).expect("both areas are registered");
+            let terms = record.terms_at(start);
+            let offers = |premium, years_ahead| {
+                let tariffs = state.tariffs.get((area, premium, self.month.year.saturating_add(years_ahead)));
+                let tariff = tariffs.and_then(|tariffs| tariffs.in_force(start));
+                tariff.map_or(premium == Premium::Resident, |tariff| tariff != Tariff::NotOffered)
+            };
+            [
+                (record.is_open_at(start), Refusal::AreaClosed),
+                (terms.pays_here, Refusal::QuotaClosed),
+                (terms.pays_elsewhere, Refusal::QuotaClosed),
+                (terms.pays_premiums, Refusal::QuotaClosed),
+                (offers(Premium::Resident, 0), Refusal::PremiumNotOffered),
+                (offers(Premium::Resident, 1), Refusal::PremiumNotOffered),
+                (offers(Premium::Care, 0), Refusal::PremiumNotOffered),
+                (offers(Premium::Care, 1), Refusal::PremiumNotOffered),
+            ]
+        };
+        let both = allowed(self.area).into_iter().zip(allowed(self.pool));
+        let lost = both.map(|((before, _), (after, reason))| (before && !after).then_some(reason));
+        ensure_none(&lost.collect::<alloc::vec::Vec<_>>())
     }
 }

@@ -34,8 +34,8 @@ impl Verb for MoveInstitution {
         let &MoveInstitution { institution, area, file } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
         let number = state.institutions.find(institution).ok_or(Refusal::InstitutionUnknown)?;
-        let from = state.effective_area(state.institutions[number].area);
-        let to = state.effective_area(area);
+        let from = state.office(state.institutions[number].area);
+        let to = state.office(area);
         ensure(from != to, Refusal::SameArea)?;
 
         // From here on the move must succeed.

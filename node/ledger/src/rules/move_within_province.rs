@@ -33,8 +33,8 @@ impl Verb for MoveWithinProvince {
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.require_person(id)?;
         let record = &state.persons[person];
-        let from = state.home_area(person);
-        let to = state.effective_area(to);
+        let from = state.offices(person).insurance;
+        let to = state.office_named(person, to);
         ensure_none(&[record.why_not_insured()])?;
         let expired_holds = ensure_no_open_hold(state, person)?;
         ensure(from != to, Refusal::SameArea)?;
@@ -42,7 +42,7 @@ impl Verb for MoveWithinProvince {
 
         // From here on the move must succeed.
         let previous_areas = record.areas();
-        let takes_account = state.account_area(person) == from;
+        let takes_account = state.offices(person).account == from;
         let mut events = release_expired(state, expired_holds);
         delayed_return::return_all_delayed(state, person, &mut events);
         let record = &mut state.persons[person];

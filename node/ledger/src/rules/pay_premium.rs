@@ -112,7 +112,9 @@ impl PayPremium {
             area,
             usage,
             amount,
-            use_own_account: self.use_own_account && only_relation.is_none(),
+            use_own_account: self.use_own_account
+                && only_relation.is_none()
+                && super::keeper::may_give(state, caller, beneficiary),
             only_relation,
             all_or_nothing: self.all_or_nothing || must_cover,
             quota_first: self.quota_first,

@@ -23,7 +23,7 @@ pub(super) fn insures(caller: &Caller, area: Area) -> bool {
 
 /// True if the caller insures people in this area, or in the pool into which it was merged (rule `area-merger`).
 pub(super) fn insures_now(state: &State, caller: &Caller, area: Area) -> bool {
-    insures(caller, state.effective_area(area))
+    state.agencies_of(area).into_iter().any(|area| insures(caller, area))
 }
 
 /// True if the caller is this person, under any id.
@@ -33,13 +33,18 @@ pub(super) fn is_person(state: &State, caller: &Caller, person: Person) -> bool 
 
 /// True if the person is insured with the caller.
 pub(super) fn is_insurer_of(state: &State, caller: &Caller, person: Person) -> bool {
-    state.find_person(person).is_some_and(|person| insures(caller, state.home_area(person)))
+    state.find_person(person).is_some_and(|person| insures_now(state, caller, state.persons[person].area))
 }
 
 /// True if the caller keeps the person's account. A resident's account may be in another area than
 /// the insurance.
 pub(super) fn keeps_account_of(state: &State, caller: &Caller, person: Person) -> bool {
-    state.find_person(person).is_some_and(|person| insures(caller, state.account_area(person)))
+    state.find_person(person).is_some_and(|person| keeps_account(state, caller, person))
+}
+
+/// The same for a record.
+pub(super) fn keeps_account(state: &State, caller: &Caller, person: PersonNo) -> bool {
+    insures_now(state, caller, state.persons[person].paying_area())
 }
 
 /// True if the caller is this person, or the agency that insures the person.
@@ -49,7 +54,7 @@ pub(super) fn acts_for(state: &State, caller: &Caller, person: Person) -> bool {
 
 /// True if the caller keeps the account of the relation's donor.
 pub(super) fn keeps_donor_account(state: &State, caller: &Caller, relation: RelationId) -> bool {
-    let keeps = |record: &RelationRecord| insures(caller, state.account_area(state.owner(record.donor)));
+    let keeps = |record: &RelationRecord| keeps_account(state, caller, state.owner(record.donor));
     state.relations.get(relation).map_or(state.is_in_future(relation.0), keeps)
 }
 

@@ -34,13 +34,14 @@ impl Verb for RegisterInstitution {
         let &RegisterInstitution { institution, kind, area, wallet_open } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
         let existing = state.institutions.find(institution);
-        let area = state.effective_area(area);
+        let area = state.office(area);
         if let Some(existing) = existing {
             let record = &state.institutions[existing];
             let corrects_kind =
                 state.rule_level() >= level::KIND_CORRECTIONS && kind == kind_of_code(institution);
             ensure(
-                (record.kind == kind || corrects_kind) && state.effective_area(record.area) == area,
+                (record.kind == kind || corrects_kind)
+                    && state.effective_area(record.area) == state.effective_area(area),
                 Refusal::InstitutionDiffers,
             )?;
         }

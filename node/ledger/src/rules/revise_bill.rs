@@ -59,6 +59,10 @@ impl Verb for ReviseBill {
         let standing = aid_of(state, last);
         self.ensure_same_bill(state, caller, last)?;
         if let Some(known) = state.revisions.get((issuer, bill)).filter(|known| known.revision >= revision) {
+            if let Some(last) = last.filter(|_| self.premium.is_none()) {
+                // Its sender would book the smaller aid, and finance would deduct the recovery once more.
+                invoice::ensure_not_recovered(state, last)?;
+            }
             let is_repeated = amount == standing || amount == known.amount && !self.exact;
             ensure(known.revision > revision || is_repeated, Refusal::BillDiffers)?;
             return done(Event::BillRevised { revision: known.revision, aid: standing });
@@ -94,8 +98,8 @@ impl ReviseBill {
         Invoice { bill: Some(bill), reference, total, fund, ..Invoice::default() }
     }
 
-    /// Refuses an unknown issuer, and a number that another bill has. Zero may name any person, because
-    /// the id of the payment's beneficiary may have been freed since.
+    /// Refuses an unknown issuer, and a number that another bill has. Zero may name an id that the payment's
+    /// beneficiary has lost since.
     fn ensure_same_bill(&self, state: &State, caller: &Caller, last: Option<PaymentNo>) -> RuleResult<()> {
         match *caller {
             Caller::Institution(code) => {
@@ -109,8 +113,12 @@ impl ReviseBill {
             let is_same_area = state.effective_area(area) == state.effective_area(paid.area);
             ensure(is_same_area && paid.payee == Payee::Premium(premium, self.year), Refusal::BillDiffers)?;
         }
-        let is_same_person = state.find_person(self.beneficiary) == Some(state.owner(paid.beneficiary));
-        ensure(is_same_person || self.amount.is_zero(), Refusal::BillDiffers)
+        let person = state.owner(paid.beneficiary);
+        let has_lost_id = || state.lost_ids(person).iter().any(|lost| lost.id == self.beneficiary);
+        ensure(
+            state.find_person(self.beneficiary) == Some(person) || self.amount.is_zero() && has_lost_id(),
+            Refusal::BillDiffers,
+        )
     }
 
     /// Refuses a bill that was recovered, or that other transaction types have in hand.

@@ -27,6 +27,10 @@ impl Verb for Suspend {
         matches!(caller, Caller::National | Caller::Province(_))
     }
 
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
+        matches!((caller, self.party), (Caller::Agency(_), Party::Person(_)))
+    }
+
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         supervises(state, caller, &self.party)
     }
@@ -59,8 +63,16 @@ impl Verb for Suspend {
     }
 }
 
-/// The nation supervises everybody, and a province everybody who is insured or designated in it.
+/// The nation supervises everybody, and a province everybody who is insured or designated in it. An office that keeps the
+/// account of somebody whom it does not insure has no other way to stop it (rule `rights-keeper`).
 pub(super) fn supervises(state: &State, caller: &Caller, party: &Party) -> bool {
+    if let Party::Person(person) = *party
+        && state.rule_level() >= level::ONLY_KEEPERS_GIVE
+        && super::keeps_account_of(state, caller, person)
+        && !super::is_insurer_of(state, caller, person)
+    {
+        return true;
+    }
     let area = match *party {
         Party::Person(person) => state.find_person(person).map(|person| state.home_area(person)),
         Party::Institution(institution) => state.institutions.get(institution).map(|record| record.area),

@@ -1,7 +1,7 @@
 //! Two records that were joined by mistake become two persons again.
 
 use super::replace_id::may_change;
-use super::{RuleResult, Verb, ensure, insures, is_agency};
+use super::{RuleResult, Verb, ensure, insures_now, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person, Position};
@@ -31,7 +31,7 @@ impl Verb for UndoJoin {
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         let join = || last_join(state, state.find_person(self.person)?);
-        let may_return = |join: Separation| insures(caller, state.home_area(join.absorbed));
+        let may_return = |join: Separation| insures_now(state, caller, state.persons[join.absorbed].area);
         may_change(state, caller, self.person)
             && (*caller == Caller::National || join().is_none_or(may_return))
     }

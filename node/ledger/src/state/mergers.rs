@@ -3,9 +3,13 @@
 //! A merger changes no person and no institution. Their records keep the old area, and every reader looks up
 //! its effective area: the pool into which it was merged. A merger begins with a month in which nothing was
 //! decided yet, so the effective area of a month with decisions never changes.
+//!
+//! The effective area pays and clears. The area in a record is the *office*, which goes on acting for its persons (rule
+//! `area-office`).
 
 use super::{Areas, PersonNo, State};
 use crate::id::Area;
+use crate::level;
 use crate::stamp::Month;
 use core::iter::successors;
 use serde::{Deserialize, Serialize};
@@ -31,6 +35,27 @@ impl State {
     /// The effective area at the current ledger time.
     pub fn effective_area(&self, area: Area) -> Area {
         if self.mergers.is_empty() { area } else { self.effective_area_in(area, self.time().month()) }
+    }
+
+    /// The office of an area. Below `level::MERGERS_KEEP_OFFICES`, a pool replaces it.
+    pub fn office(&self, area: Area) -> Area {
+        if self.rule_level() >= level::MERGERS_KEEP_OFFICES { area } else { self.effective_area(area) }
+    }
+
+    /// The offices that insure a person and keep the account.
+    pub fn offices(&self, person: PersonNo) -> Areas {
+        let Areas { insurance, account } = self.persons[person].areas();
+        Areas { insurance: self.office(insurance), account: self.office(account) }
+    }
+
+    /// The office that a request means for a known person. The code of the person's own pool changes nothing.
+    pub(crate) fn office_named(&self, person: PersonNo, named: Area) -> Area {
+        if named == self.home_area(person) { self.offices(person).insurance } else { self.office(named) }
+    }
+
+    /// The areas whose agencies act for the persons and institutions of an area: its office and its pool.
+    pub fn agencies_of(&self, area: Area) -> [Area; 2] {
+        [self.office(area), self.effective_area(area)]
     }
 
     /// An area, and all pools into which it was or will be merged.

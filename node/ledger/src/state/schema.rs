@@ -62,6 +62,7 @@ pub(super) const TABLE_SPECS: &[TableSpec] = &[
     table(44, level::SENDERS, &Field(|s| &s.sender_keys, |s| &mut s.sender_keys)),
     table(45, level::RESTRICTIONS, &Field(|s| &s.restrictions, |s| &mut s.restrictions)),
     table(46, level::BILL_REVISIONS, &Field(|s| &s.revisions, |s| &mut s.revisions)),
+    table(47, level::EXPORT_REPORTS, &Field(|s| &s.exports, |s| &mut s.exports)),
 ];
 
 // The numbers of the tables whose records are in indexes.

@@ -66,6 +66,8 @@ refusals! {
     /// The caller may not do this. The answer is the same if the record does not exist, so that
     /// callers cannot find out which records there are.
     NotPermitted = 201,
+    /// The caller insures the person, but another office keeps the account.
+    AccountElsewhere = 202,
     // The ledger and its registers (3xx).
     /// The ledger has begun already.
     AlreadyBegun = 301,

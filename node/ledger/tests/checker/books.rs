@@ -74,7 +74,7 @@ impl Books {
                 for (province, book) in
                     self.books.iter_mut().filter(|(province, _)| receives(**province, audience))
                 {
-                    apply_event(book, *province, event, &audience.postings);
+                    apply_event(book, *province, event, audience);
                     if let Event::IdFreed { id, .. } = *event {
                         self.freed.entry(*province).or_default().insert((context.position, id));
                     }
@@ -136,9 +136,9 @@ fn receives(province: Province, audience: &Concerned) -> bool {
     })
 }
 
-fn apply_event(book: &mut Book, province: Province, event: &Event, postings: &[Posting]) {
+fn apply_event(book: &mut Book, province: Province, event: &Event, audience: &Concerned) {
     let is_own = |area: Area| area.province() == province;
-    for posting in postings.iter().filter(|posting| is_own(posting.area)) {
+    for posting in audience.postings.iter().filter(|posting| is_own(posting.area)) {
         apply_posting(book.entry(posting.person).or_default(), posting);
     }
     match *event {
@@ -148,6 +148,7 @@ fn apply_event(book: &mut Book, province: Province, event: &Event, postings: &[P
                 amount,
                 lapses,
                 area,
+                office: audience.parties[0].offices.account,
             });
         }
         Event::ApplicationDeclined { application, .. }

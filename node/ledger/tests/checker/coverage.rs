@@ -99,6 +99,12 @@ impl Coverage {
                 }
                 let verb = equivalent_verb(&transaction.call);
                 if verb == Verb::Plain {
+                    // A revision may be the first payment, so the verbs before and after it are no pair.
+                    if matches!(transaction.call, ledger::Call::ReviseBill(_)) {
+                        for relation in touched_relations(model, &transaction.call, events) {
+                            self.last.remove(&relation);
+                        }
+                    }
                     return;
                 }
                 for relation in touched_relations(model, &transaction.call, events) {

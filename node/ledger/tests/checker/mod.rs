@@ -302,6 +302,9 @@ pub fn play_flood(kind: u8, report: &mut Coverage) -> Result<u64, String> {
 /// Shrinks a history with a difference. The result ends at the first difference, and none of its steps can be left
 /// out.
 fn shrink(start: Start, mut steps: Vec<Step>, mut difference: String) -> String {
+    if std::env::var_os("LAWS_UNSHORTENED").is_some() {
+        return difference;
+    }
     // Shortening takes minutes, and the test runner would hold back a printed line until then.
     writeln!(std::io::stderr(), "a difference, whose history is being shortened: {difference}")
         .expect("written");

@@ -161,7 +161,7 @@ fn transition(verb: Verb) -> Option<Transition> {
         Genesis | RegisterProvince | RegisterArea | SetAreaOpen | SetPolicy | RegisterInstitution
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing
         | FundPrepayment | AdjustPrepayment | SetTimeBack | SetAreaTerms | SetProvinceTerms
-        | ActivateRules | SetAccountKeeping | SetRestrictions | Plain => return None,
+        | ActivateRules | SetAccountKeeping | SetRestrictions | ReportExport | Plain => return None,
         DateDeath | RevokeDeath | MoveInstitution | ReplaceInstitution | MergeArea | ReturnPayout
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their equivalent verbs.

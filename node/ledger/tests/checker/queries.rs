@@ -10,7 +10,7 @@ use ledger::query::relations;
 use ledger::query::statistics::{Figure, ReportLine, report};
 use ledger::state::{ObligationRecord, RelationNo, Scope, Use};
 use ledger::{Area, Month, PaymentId, Position, Province, Sum};
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 /// The number of months, up to the current one, whose queries are compared.
 const MONTHS_COMPARED: usize = 4;
@@ -292,7 +292,7 @@ impl Checker {
         let model = &self.model;
         let Some((day, first)) = model.days.last_key_value() else { return Ok(()) };
         // A revision may have a refund and then a payment.
-        let mut expected: std::collections::BTreeSet<(Position, i128)> = Default::default();
+        let mut expected: BTreeSet<(Position, i128)> = Default::default();
         for (id, payment) in
             model.payments.iter().filter(|(id, payment)| id.0.index >= *first && payment.area == area)
         {

@@ -25,16 +25,19 @@ pub fn of(call: &Call, refusal: Refusal) -> Option<&'static str> {
         {
             "may-give"
         }
+        (_, AccountElsewhere) => "keeps-account",
         (_, MoneyRetained) => "not-retained",
         (Call::ReplaceId(_), BothIdsInUse | PersonDeceased) => "may-join",
         (_, HoldOpen) => "no-hold",
         (_, PersonSuspended | InstitutionSuspended) => "not-suspended",
         (Call::Reverse(_), OriginalOutOfWindow) => "remembered",
         (Call::Reverse(_), ReversalImpossible) => "still-there",
-        (Call::MergeArea(_), AreaMerged | EffectiveInPast) => "merger-ahead",
+        (Call::MergeArea(_), AreaMerged | EffectiveInPast | AreaClosed | QuotaClosed | PremiumNotOffered) => {
+            "merger-ahead"
+        }
         (Call::FundPrepayment(_), FundExceeded) => "within-size",
         (Call::RecallPrepayment(_), CorrectionTooLarge) => "not-owed",
-        (Call::RecallClearing(_), CorrectionTooLarge) => "still-in-fund",
+        (Call::RecallClearing(_), CorrectionTooLarge) => "still-paid",
         (Call::PayClearing(_), LineUnconfirmed) => "line-confirmed",
         _ => return None,
     })

@@ -117,7 +117,10 @@ pub fn verbs_of_agencies() -> BTreeSet<String> {
     let (_, table) =
         text.split_once("| transaction | national | province | agency |").expect("the table of rights");
     let rows = table_rows(table).filter(|cells| cells.iter().skip(1).take(3).any(|cell| !cell.is_empty()));
-    rows.flat_map(|cells| verbs(cells[0])).collect()
+    // Programs send these, and the next one replaces a wrong one.
+    rows.flat_map(|cells| verbs(cells[0]))
+        .filter(|verb| !["revise_bill", "report_export"].contains(&&**verb))
+        .collect()
 }
 
 /// The name of a verb in the API.

@@ -19,7 +19,7 @@ pub fn record(state: &State, person: Person) -> &PersonRecord {
 }
 
 fn home(state: &State, person: Person) -> Area {
-    state.home_area(number(state, person))
+    state.offices(number(state, person)).insurance
 }
 
 /// The agency that insures a person.
@@ -29,7 +29,7 @@ pub fn insurer(state: &State, person: Person) -> Caller {
 
 /// The agency that keeps a person's account.
 pub fn keeper(state: &State, person: Person) -> Caller {
-    Caller::Agency(state.account_area(number(state, person)))
+    Caller::Agency(state.offices(number(state, person)).account)
 }
 
 pub fn is_outside(state: &State, person: Person) -> bool {
@@ -55,12 +55,7 @@ struct Transfer {
 
 fn open_transfer(state: &State, person: Person) -> Option<Transfer> {
     let case = &state.cases[record(state, person).transfer?];
-    Some(Transfer {
-        from: state.effective_area(case.from),
-        to: state.effective_area(case.to),
-        state: case.state,
-        kept_status: case.kept_status,
-    })
+    Some(Transfer { from: case.from, to: case.to, state: case.state, kept_status: case.kept_status })
 }
 
 /// The correction of one person.

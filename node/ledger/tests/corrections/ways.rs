@@ -213,12 +213,16 @@ fn correct_suspension(mistake: &Transaction, wanted: &State, ledger: &mut Ledger
                 }
             };
             let suspension = suspension.expect("a suspension");
+            let again = Suspend { party, reason: suspension.reason, file: suspension.file };
             // A province cannot suspend a person who has left it.
             let by = suspension
                 .by
-                .filter(|by| *by == Caller::Province(area.province()))
+                .filter(|by| {
+                    *by == Caller::Province(area.province())
+                        || matches!(ledger.probe(ledger.now(), *by, again.clone()), Outcome::Done(_))
+                })
                 .unwrap_or(Caller::National);
-            ledger.send(by, Suspend { party, reason: suspension.reason, file: suspension.file })?;
+            ledger.send(by, again)?;
         }
         _ => {}
     }
@@ -259,7 +263,8 @@ fn pay_premium_again(ledger: &mut LedgerCopy, payment: PaymentId, amount: Fen, r
     let Payee::Premium(premium, year) = record.payee else { panic!("an agency pays only premiums") };
     let beneficiary = ledger.state.current_id(record.beneficiary);
     let agency = insurer(&ledger.state, beneficiary);
-    let is_same_area = agency == Caller::Agency(ledger.state.effective_area(record.area));
+    let is_same_area = ledger.state.home_area(ledger.state.owner(record.beneficiary))
+        == ledger.state.effective_area(record.area);
     let again = PayPremium {
         beneficiary,
         premium,

@@ -308,6 +308,7 @@ fn senders(state: &mut State) {
         lists_set_at: ledger::Stamp(903),
     };
     state.restrictions.set((), restrictions);
+    state.exports.set(ledger::Caller::Province(ledger::Province::new(32).expect("a province")), AT);
     let name = SenderKey::Name(Reference::new("gateway/41").expect("a name"));
     let key = state.sender_keys.add(name, SenderKeyRecord { latest });
     let links = [Some(SenderLink { key, previous: None }), None, None, None];

@@ -180,6 +180,7 @@ impl Model {
             let payment = payment.and_then(|payment| state.payments.find(payment));
             Some(ledger::state::RevisionRecord { revision: last.revision, amount: last.amount, payment })
         });
+        same!(exports, self.exports.len(), |office| self.exports.get(&office).copied());
         same!(portability, self.portability.len(), |at| self.expected_portability(state, at));
         same_on_shelf!(premiums, self.premiums.len(), |(person, premium, year)| {
             let payment = self.premiums.get(&(state.persons.key(person), premium, year))?;

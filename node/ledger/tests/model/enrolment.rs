@@ -1,7 +1,7 @@
 //! The beginning, the status and the end of an insurance.
 
 use super::relations::MAX_RELEASES_PER_STEP;
-use super::rights::acts_for;
+use super::rights::is_agency;
 use super::{Insured, LifeFacts, Model, Reasons, RecordedAreas, RuleResult, level};
 use ledger::command::{Enrolment, Insurance, InsuranceStatus, Termination};
 use ledger::decision::ReleaseCause;
@@ -35,7 +35,7 @@ impl Model {
         reasons.check()?;
         let new_account = (insurance == Insurance::Employee).then_some(area);
         let enrolled = Event::PersonEnrolled { person, insurance, area };
-        let Some(insured) = self.persons.get(&person).cloned() else {
+        let Some(insured) = self.at_offices(person) else {
             let fresh = Insured {
                 number: self.persons.len(),
                 insurance,
@@ -58,12 +58,16 @@ impl Model {
             return Ok(vec![enrolled]);
         };
         let follows_table = self.rule_level >= level::INSURER_TABLE;
-        if insured.life.provisional.is_some() {
-            if follows_table && *caller != Caller::National && !acts_for(caller, insured.area) {
+        let is_stranger = *caller != Caller::National && !self.insures(caller, person);
+        let outranks = insured.area != area
+            && !matches!(caller, Caller::Agency(_))
+            && self.outranks(insurance, &insured);
+        if insured.life.provisional.is_some() && !(is_stranger && outranks) {
+            if follows_table && is_stranger {
                 reasons.check_insured(&insured);
                 return reasons.refuse(Refusal::PersonEnrolled);
             }
-            return self.replace_provisional(at, person, insurance, area, retired);
+            return self.replace_provisional(at, caller, person, insurance, area, retired);
         }
         let moves = insured.area != area;
         let ended = insured.status == InsuranceStatus::Terminated;
@@ -73,8 +77,12 @@ impl Model {
         reasons.add_if(insured.releasing.is_some(), Refusal::ReleaseUnderWay);
         reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
         let stopped = insured.status == InsuranceStatus::Stopped;
+        let is_between_jobs = self.rule_level >= level::INSURANCE_ORDER
+            && insured.insurance == Insurance::Employee
+            && self.open_relations(person).iter().any(|id| self.relations[id].donor == person);
         let gives_way = match follows_table {
-            true => stopped || *caller == Caller::National,
+            true if is_between_jobs && insurance == Insurance::Resident && is_agency(caller) => false,
+            true => stopped || outranks || *caller == Caller::National,
             false => stopped && insured.insurance == Insurance::Employee,
         };
         let conflicts = if moves { !gives_way } else { insured.insurance == insurance };
@@ -114,25 +122,37 @@ impl Model {
         insured.recorded_areas.insurance = area;
         insured.recorded_areas.account = new_account.or(insured.recorded_areas.account);
         insured.life.termination = None;
+        insured.life.provisional = None;
         events.push(enrolled);
         Ok(events)
+    }
+
+    /// True if a normal insurance of this kind comes before one that is in force.
+    fn outranks(&self, insurance: Insurance, insured: &Insured) -> bool {
+        let finds_work = insured.insurance == Insurance::Resident && insurance == Insurance::Employee;
+        self.rule_level >= level::INSURANCE_ORDER
+            && (insured.status == InsuranceStatus::Arrears
+                || insured.status == InsuranceStatus::Normal && finds_work)
     }
 
     /// Replaces the enrolment of a binding by the word of the insuring province (rule `person-provisional`).
     fn replace_provisional(
         &mut self,
         at: Position,
+        caller: &Caller,
         person: Person,
         insurance: Insurance,
         area: Area,
         retired: bool,
     ) -> RuleResult {
-        let insured = self.insured(person).clone();
+        let insured = self.at_offices(person).expect("known");
         let mut events = vec![];
         if (insured.insurance, insured.area) != (insurance, area) {
             let account_follows = insurance == Insurance::Employee || insured.account == Some(insured.area);
             let changes_book = insured.account.is_some_and(|kept| kept.province() != area.province());
-            let stranded = account_follows && changes_book && self.has_money(person);
+            let stranded = account_follows
+                && (changes_book || self.is_foreign_office(caller, person))
+                && self.has_money(person);
             let relations = self.open_relations(person);
             let mut reasons = Reasons::new();
             reasons.check_insured(&insured);
@@ -172,11 +192,12 @@ impl Model {
 
     /// True if the request for a relation moves a known party to the insurance that it names.
     pub(super) fn is_moved_by(&self, caller: &Caller, person: Person, named: Option<Enrolment>) -> bool {
-        let (Some(insured), Some(named)) = (self.persons.get(&person), named) else { return false };
+        let (Some(insured), Some(named)) = (self.at_offices(person), named) else { return false };
         self.rule_level >= level::INSURER_TABLE
             && matches!(caller, Caller::Person(_))
-            && [InsuranceStatus::Stopped, InsuranceStatus::Terminated].contains(&insured.status)
-            && self.counts_as(named.area) != insured.area
+            && ([InsuranceStatus::Stopped, InsuranceStatus::Terminated].contains(&insured.status)
+                || self.outranks(named.insurance, &insured))
+            && self.office_for(person, named.area) != insured.area
             && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP
     }
 
@@ -188,7 +209,7 @@ impl Model {
         named: Option<Enrolment>,
     ) -> Option<Refusal> {
         let Enrolment { insurance, area } = named.filter(|_| self.is_moved_by(caller, person, named))?;
-        self.clone().enrol(Position::MAX, caller, person, insurance, self.counts_as(area), false).err()
+        self.clone().enrol(Position::MAX, caller, person, insurance, self.office(area), false).err()
     }
 
     /// Notes that the insuring province has spoken of a person.

@@ -106,7 +106,7 @@ impl Model {
             }
             (Call::PayPremium(params), Refusal::NotCovered) => {
                 let area = self.insured(params.beneficiary).area;
-                Some(missing(self.split(&Demand::premium(caller, params, area))))
+                Some(missing(self.split(&Demand::premium(self, caller, params, area))))
             }
             (Call::ReviseBill(params), Refusal::NotCovered) => {
                 Some(missing(self.plan_revision(caller, params).ok()?.1))

@@ -53,3 +53,6 @@ pub const PUBLISHED_CALENDARS: u16 = 7;
 pub const RETURN_NEEDS_BOOK: u16 = 7;
 pub const PREMIUM_NEEDS_INSURER: u16 = 8;
 pub const RECOVERIES_STAND: u16 = 8;
+pub const INSURANCE_ORDER: u16 = 8;
+pub const ONLY_KEEPERS_GIVE: u16 = 8;
+pub const MERGERS_KEEP_OFFICES: u16 = 8;

@@ -1,9 +1,10 @@
 //! Areas that are merged, and institutions that move or get another code. The model moves every person when a
 //! merger begins, which the ledger cannot afford.
 
-use super::{Model, Reasons, RuleResult, level};
+use super::{Insured, Model, Reasons, RuleResult, level};
+use ledger::command::{Premium, Tariff};
 use ledger::rules::{MergeArea, MoveInstitution, ReplaceInstitution};
-use ledger::{Area, Event, Institution, Refusal};
+use ledger::{Area, Event, Institution, Person, Refusal};
 
 /// The most predecessors of a code.
 const MAX_PREDECESSORS: usize = 16;
@@ -15,6 +16,24 @@ impl Model {
             Some((pool, month)) if month.start() <= self.now => self.counts_as(*pool),
             _ => area,
         }
+    }
+
+    pub(super) fn office(&self, area: Area) -> Area {
+        if self.rule_level < level::MERGERS_KEEP_OFFICES { self.counts_as(area) } else { area }
+    }
+
+    /// A person with the offices in place of the pools.
+    pub(super) fn at_offices(&self, person: Person) -> Option<Insured> {
+        let insured = self.persons.get(&person)?.clone();
+        let recorded = insured.recorded_areas;
+        let account = recorded.account.map(|area| self.office(area));
+        Some(Insured { area: self.office(recorded.insurance), account, ..insured })
+    }
+
+    /// The office that a request means by an area.
+    pub(super) fn office_for(&self, person: Person, named: Area) -> Area {
+        let own = self.at_offices(person).map(|insured| insured.area);
+        own.filter(|own| self.counts_as(*own) == named).unwrap_or(self.office(named))
     }
 
     /// Puts everybody into the areas of today.
@@ -48,6 +67,24 @@ impl Model {
         reasons.add_if(withdraws && !self.mergers.contains_key(&area), Refusal::SameArea);
         reasons.add_if(area.province() != pool.province(), Refusal::OtherProvince);
         reasons.check()?;
+        if self.rule_level >= level::MERGERS_KEEP_OFFICES {
+            let then = Model { now: month.start(), ..self.clone() };
+            let mut check =
+                |allows: &dyn Fn(Area) -> bool, reason| reasons.add_if(allows(area) && !allows(pool), reason);
+            check(&|area| then.is_open_at(area, then.now), Refusal::AreaClosed);
+            check(&|area| then.area_terms_in_force(area).pays_here, Refusal::QuotaClosed);
+            check(&|area| then.area_terms_in_force(area).pays_elsewhere, Refusal::QuotaClosed);
+            check(&|area| then.area_terms_in_force(area).pays_premiums, Refusal::QuotaClosed);
+            for premium in [Premium::Resident, Premium::Care] {
+                for year in [month.year, month.year + 1] {
+                    check(
+                        &|area| then.tariff(area, premium, year) != Tariff::NotOffered,
+                        Refusal::PremiumNotOffered,
+                    );
+                }
+            }
+            reasons.check()?;
+        }
         self.mergers.remove(&area);
         if !withdraws {
             self.mergers.insert(area, (pool, month));
@@ -62,8 +99,8 @@ impl Model {
         let Some(code) = self.institutions.get(&institution) else {
             return reasons.refuse(Refusal::InstitutionUnknown);
         };
-        let from = self.counts_as(code.area);
-        let to = self.counts_as(area);
+        let from = self.office(code.area);
+        let to = self.office(area);
         reasons.add_if(from == to, Refusal::SameArea);
         reasons.check()?;
         let code = self.institutions.get_mut(&institution).expect("known");

@@ -216,6 +216,7 @@ pub struct Model {
     /// The highest revision of each bill, with its last payment.
     pub revisions:
         BTreeMap<(ledger::state::Issuer, Reference), (ledger::rules::ReviseBill, Option<PaymentId>)>,
+    pub exports: BTreeMap<Caller, Stamp>,
     pub cases: BTreeMap<CaseId, CaseRecord>,
     pub portability: BTreeMap<Position, PortabilityRecord>,
     pub periods: BTreeMap<Month, PeriodRecord>,
@@ -274,6 +275,7 @@ impl Model {
             premiums: BTreeMap::new(),
             billed: BTreeMap::new(),
             revisions: BTreeMap::new(),
+            exports: BTreeMap::new(),
             cases: BTreeMap::new(),
             portability: BTreeMap::new(),
             periods: BTreeMap::new(),

@@ -101,8 +101,9 @@ impl Model {
     pub(super) fn move_within_province(&mut self, person: Person, to: Area) -> RuleResult {
         let mut reasons = Reasons::new();
         reasons.add_if(!self.areas.contains_key(&to), Refusal::AreaUnknown);
-        let Some(insured) = self.persons.get(&person) else { return reasons.refuse(Refusal::PersonUnknown) };
+        let Some(insured) = &self.at_offices(person) else { return reasons.refuse(Refusal::PersonUnknown) };
         let from = insured.area;
+        let takes_account = insured.account == Some(from);
         reasons.check_insured(insured);
         reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
         reasons.add_if(from == to, Refusal::SameArea);
@@ -113,7 +114,7 @@ impl Model {
         let insured = self.insured_mut(person);
         insured.area = to;
         insured.recorded_areas.insurance = to;
-        if insured.account == Some(from) {
+        if takes_account {
             insured.account = Some(to);
             insured.recorded_areas.account = Some(to);
         }

@@ -197,7 +197,9 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.add_if(!self.areas.contains_key(&area), Refusal::AreaUnknown);
         reasons.add_if(
-            known.is_some_and(|code| code.kind != kind && !may_correct || self.counts_as(code.area) != area),
+            known.is_some_and(|code| {
+                code.kind != kind && !may_correct || self.counts_as(code.area) != self.counts_as(area)
+            }),
             Refusal::InstitutionDiffers,
         );
         reasons.check()?;

@@ -154,14 +154,8 @@ impl Model {
         let before = (!enrolled.is_empty()).then(|| self.clone());
         for (person, named) in enrolled {
             let named = named.expect("checked");
-            events.extend(self.enrol(
-                at,
-                caller,
-                person,
-                named.insurance,
-                self.counts_as(named.area),
-                false,
-            )?);
+            events.extend(self.enrol(at, caller, person, named.insurance, self.office(named.area), false)?);
+            self.apply_mergers();
             events.push(Event::EnrolledProvisionally { person });
             self.insured_mut(person).life.provisional = Some(at);
             // A newcomer needs no active wallet yet.

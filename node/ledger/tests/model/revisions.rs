@@ -46,12 +46,20 @@ impl Model {
         claimed.filter(has_bill).or_else(|| self.revisions.get(&(issuer(caller), params.bill))?.1)
     }
 
-    pub(super) fn revise_bill(&mut self, at: Position, caller: &Caller, params: &ReviseBill) -> RuleResult {
+    pub(super) fn revise_bill(
+        &mut self,
+        at: Position,
+        caller: &Caller,
+        params: &ReviseBill,
+        sent: &ledger::Call,
+    ) -> RuleResult {
         let key = (issuer(caller), params.bill);
         let last = self.revised_payment(caller, params);
         let wanted = params.amount.get();
         let standing = self.aid(last);
-        self.check_identity_of_bill(caller, params, last)?;
+        self.check_identity_of_bill(caller, params, last, sent)?;
+        let is_recovered = last.is_some_and(|id| self.has_standing_recovery(id));
+        refuse_if(is_recovered && params.premium.is_none(), Refusal::BillRecovered)?;
         if let Some((known, _)) =
             self.revisions.get(&key).filter(|(known, _)| known.revision >= params.revision)
         {
@@ -59,8 +67,7 @@ impl Model {
             refuse_if(known.revision == params.revision && would_differ, Refusal::BillDiffers)?;
             return Ok(vec![Event::BillRevised { revision: known.revision, aid: fen(standing) }]);
         }
-        let is_recovered = last.is_some_and(|id| self.has_standing_recovery(id));
-        refuse_if(is_recovered && (params.premium.is_none() || wanted > standing), Refusal::BillRecovered)?;
+        refuse_if(is_recovered && wanted > standing, Refusal::BillRecovered)?;
         refuse_if(self.is_in_other_hands(caller, params, last), Refusal::BillPaid)?;
 
         let mut events = vec![];
@@ -88,6 +95,7 @@ impl Model {
         caller: &Caller,
         params: &ReviseBill,
         last: Option<PaymentId>,
+        sent: &ledger::Call,
     ) -> Result<(), Refusal> {
         let last = last.map(|id| &self.payments[&id]);
         let mut reasons = Reasons::new();
@@ -103,7 +111,11 @@ impl Model {
             );
         }
         let is_other = last.is_some_and(|paid| self.first_id(paid.beneficiary) != params.beneficiary);
-        reasons.add_if(is_other && !params.amount.is_zero(), Refusal::BillDiffers);
+        let records = last.into_iter().flat_map(|paid| self.records(self.first_id(paid.beneficiary)));
+        let mut lost = records.flat_map(|record| &self.insured(record).life.lost);
+        let was_hers =
+            lost.any(|lost| matches!(sent, ledger::Call::ReviseBill(sent) if sent.beneficiary == lost.id));
+        reasons.add_if(is_other && !(params.amount.is_zero() && was_hers), Refusal::BillDiffers);
         reasons.check()
     }
 

@@ -95,6 +95,7 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
             is_agency(caller) && !matches!(status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
         }
         Call::CreditAccount(_)
+        | Call::ReportExport(_)
         | Call::BookCredit(_)
         | Call::DebitAccount(_)
         | Call::SetCoverage(_)
@@ -170,9 +171,8 @@ impl Model {
             | Call::DebitAccount(DebitAccount { person, .. })
             | Call::SetCoverage(SetCoverage { person, .. })
             | Call::ReturnPayout(ReturnPayout { person, .. })
-            | Call::Payout(Payout { person, .. }) => {
-                self.persons.get(person).is_some_and(|insured| acts_for(caller, account_area(insured)))
-            }
+            | Call::Payout(Payout { person, .. }) => self.keeps(caller, *person),
+            Call::RegisterDeath(_) | Call::DateDeath(_) if *caller == Caller::National => true,
             Call::SetInsuranceStatus(SetInsuranceStatus { person, .. })
             | Call::SetRetired(SetRetired { person, .. })
             | Call::TerminateInsurance(TerminateInsurance { person, .. })
@@ -189,8 +189,7 @@ impl Model {
                     || self.speaks_for_party(caller, params.beneficiary, params.beneficiary_enrolment)
             }
             Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
-                let keeps =
-                    self.persons.get(person).is_some_and(|insured| acts_for(caller, account_area(insured)));
+                let keeps = self.keeps(caller, *person);
                 matches!(caller, Caller::Person(_))
                     || self.insures(caller, *person)
                     || keeps && self.rule_level >= level::LEFT_ACCOUNTS
@@ -217,7 +216,7 @@ impl Model {
                 &[CaseParty::OldArea, CaseParty::NewArea, CaseParty::Person],
             ),
             Call::EnrolPerson(EnrolPerson { area, .. }) => {
-                *caller == Caller::National || acts_for(caller, self.counts_as(*area))
+                *caller == Caller::National || self.serves(caller, *area)
             }
             Call::ReplaceId(ReplaceId { person, .. }) => {
                 *caller == Caller::National || self.insures(caller, *person)
@@ -232,9 +231,12 @@ impl Model {
             Call::Recover(Recover { payment, .. }) => self
                 .payments
                 .get(payment)
-                .map_or(payment.0 >= at, |payment| acts_for(caller, self.counts_as(payment.area))),
+                .map_or(payment.0 >= at, |payment| self.serves(caller, payment.area)),
             Call::LiftSuspension(LiftSuspension { party, .. }) if self.suspended_by(*party).is_some() => {
-                *caller == Caller::National || self.suspended_by(*party) == Some(*caller)
+                let by = self.suspended_by(*party);
+                *caller == Caller::National
+                    || by == Some(*caller)
+                    || matches!(by, Some(Caller::Agency(area)) if self.serves(caller, area))
             }
             Call::Suspend(Suspend { party, .. }) | Call::LiftSuspension(LiftSuspension { party, .. }) => {
                 let area = match party {
@@ -243,7 +245,10 @@ impl Model {
                         self.institutions.get(institution).map(|institution| institution.area)
                     }
                 };
-                *caller == Caller::National || area.is_some_and(|area| acts_for(caller, area))
+                let only_keeps = matches!(*party, Party::Person(id) if self.keeps(caller, id) && !self.insures(caller, id));
+                *caller == Caller::National
+                    || area.is_some_and(|area| *caller == Caller::Province(area.province()))
+                    || only_keeps && self.rule_level >= level::ONLY_KEEPERS_GIVE
             }
             Call::AcceptRelation(AcceptRelation { relation }) => {
                 self.acts_in_relation(at, *relation, caller, |relation, who| {
@@ -303,7 +308,50 @@ impl Model {
     }
 
     pub(super) fn insures(&self, caller: &Caller, person: Person) -> bool {
-        self.persons.get(&person).is_some_and(|insured| acts_for(caller, insured.area))
+        self.persons.get(&person).is_some_and(|insured| self.serves(caller, insured.recorded_areas.insurance))
+    }
+
+    fn serves(&self, caller: &Caller, area: Area) -> bool {
+        acts_for(caller, self.office(area)) || acts_for(caller, self.counts_as(area))
+    }
+
+    fn keeps(&self, caller: &Caller, person: Person) -> bool {
+        self.at_offices(person).is_some_and(|insured| self.serves(caller, account_area(&insured)))
+    }
+
+    /// True for an office that insures a person, and may not touch the account.
+    pub(super) fn is_foreign_office(&self, caller: &Caller, person: Person) -> bool {
+        self.rule_level >= level::ONLY_KEEPERS_GIVE
+            && self.insures(caller, person)
+            && !self.keeps(caller, person)
+    }
+
+    pub(super) fn reaches_foreign_account(&self, caller: &Caller, call: &Call) -> bool {
+        let gives = |person| self.is_foreign_office(caller, self.first_id(person));
+        let renames = |person| self.is_foreign_office(caller, person) && self.has_money(person);
+        match call {
+            Call::SetQuota(SetQuota { relation, .. })
+            | Call::SetDirectLimits(SetDirectLimits { relation, .. }) => {
+                self.relations.get(relation).is_some_and(|relation| gives(relation.donor))
+            }
+            Call::AcceptRelation(AcceptRelation { relation }) => {
+                self.relations.get(relation).is_some_and(|relation| {
+                    let awaits_donor =
+                        relation.phase == RelationPhase::Proposed && relation.proposer != relation.donor;
+                    relation.direct.is_some() && awaits_donor && gives(relation.donor)
+                })
+            }
+            Call::ProposeRelation(ProposeRelation { donor, direct, .. })
+            | Call::ImportRelation(ImportRelation { donor, direct, .. }) => direct.is_some() && gives(*donor),
+            Call::ReplaceId(ReplaceId { person, new_id, .. }) => {
+                renames(*person) || renames(self.leads_to(*new_id))
+            }
+            Call::FreeId(FreeId { id, new_id, .. }) => {
+                new_id.iter().chain([id]).any(|id| renames(self.leads_to(*id)))
+            }
+            Call::UndoJoin(UndoJoin { person, .. }) => renames(*person),
+            _ => false,
+        }
     }
 
     /// True for the person, and for the agencies that insure the person.
@@ -315,22 +363,21 @@ impl Model {
     /// The same for a party to a new relation. The request names the insurer of an unknown one.
     pub(super) fn speaks_for_party(&self, caller: &Caller, person: Person, named: Option<Enrolment>) -> bool {
         let named = named.filter(|_| !self.persons.contains_key(&person));
-        self.speaks_for(caller, person)
-            || named.is_some_and(|named| acts_for(caller, self.counts_as(named.area)))
+        self.speaks_for(caller, person) || named.is_some_and(|named| self.serves(caller, named.area))
     }
 
     fn keeps_donor(&self, at: Position, id: RelationId, caller: &Caller) -> bool {
-        self.relations.get(&id).map_or(id.0 >= at, |relation| {
-            acts_for(caller, account_area(self.insured(self.first_id(relation.donor))))
-        })
+        self.relations
+            .get(&id)
+            .map_or(id.0 >= at, |relation| self.keeps(caller, self.first_id(relation.donor)))
     }
 
     /// True if the caller is one of these parties to the transfer.
     fn acts_in_case(&self, at: Position, id: CaseId, caller: &Caller, parties: &[CaseParty]) -> bool {
         let Some(case) = self.cases.get(&id) else { return id.0 >= at };
         parties.iter().any(|party| match party {
-            CaseParty::OldArea => acts_for(caller, self.counts_as(case.from)),
-            CaseParty::NewArea => acts_for(caller, self.counts_as(case.to)),
+            CaseParty::OldArea => self.serves(caller, case.from),
+            CaseParty::NewArea => self.serves(caller, case.to),
             CaseParty::Person => *caller == Caller::Person(self.first_id(case.person)),
         })
     }

@@ -43,7 +43,7 @@ impl Demand {
         }
     }
 
-    pub fn premium(caller: &Caller, params: &PayPremium, area: Area) -> Demand {
+    pub fn premium(model: &Model, caller: &Caller, params: &PayPremium, area: Area) -> Demand {
         let donor = match *caller {
             Caller::Person(sender) if sender != params.beneficiary => Some(sender),
             _ => None,
@@ -53,7 +53,9 @@ impl Demand {
             area,
             is_premium: true,
             amount: params.amount.get(),
-            use_own: donor.is_none() && params.use_own_account,
+            use_own: donor.is_none()
+                && params.use_own_account
+                && !model.is_foreign_office(caller, params.beneficiary),
             donor,
             quota_first: params.quota_first,
             returning: BTreeMap::new(),
@@ -386,7 +388,7 @@ impl Model {
             insured.life.provisional.is_some() && self.rule_level >= level::PREMIUM_NEEDS_INSURER;
         reasons.add_if(is_unconfirmed && matches!(caller, Caller::Person(_)), Refusal::InsuranceProvisional);
         let area = insured.area;
-        let demand = Demand::premium(caller, params, area);
+        let demand = Demand::premium(self, caller, params, area);
         let split = self.split(&demand);
         reasons.add_if(demand.donor.is_some() && split.cash == amount.get(), Refusal::NotCovered);
         let must_cover = demand.donor.is_some() && self.rule_level >= level::DONOR_PAYS_WHOLE_PREMIUM;

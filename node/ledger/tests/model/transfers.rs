@@ -30,7 +30,7 @@ impl Model {
     pub(super) fn apply_transfer(&mut self, at: Position, person: Person, to: Area) -> RuleResult {
         let mut reasons = Reasons::new();
         reasons.add_if(!self.areas.contains_key(&to), Refusal::AreaUnknown);
-        let Some(insured) = self.persons.get(&person) else { return reasons.refuse(Refusal::PersonUnknown) };
+        let Some(insured) = &self.at_offices(person) else { return reasons.refuse(Refusal::PersonUnknown) };
         let from = insured.account.unwrap_or(insured.area);
         let follows_owner = self.rule_level >= level::LEFT_ACCOUNTS && insured.area == to && from != to;
         reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);

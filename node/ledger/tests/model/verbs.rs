@@ -21,7 +21,12 @@ impl Model {
         let enrols = *caller == Caller::National && matches!(call, Call::EnrolPerson(_));
         let pays_premium =
             matches!(call, Call::PayPremium(_)) && (is_agency(caller) || matches!(caller, Caller::Person(_)));
+        let decides =
+            *caller == Caller::National && matches!(call, Call::RegisterDeath(_) | Call::DateDeath(_));
+        let stops = is_agency(caller) && matches!(call, Call::Suspend(_) | Call::LiftSuspension(_));
         kind_may_send(caller, call)
+            || self.rule_level >= level::INSURANCE_ORDER && decides
+            || self.rule_level >= level::ONLY_KEEPERS_GIVE && stops
             || self.rule_level >= level::PREMIUMS_FOR_RELATIVES && pays_premium
             || self.rule_level >= level::AGENCY_COUNTERS
                 && (enrols || is_agency(caller) && is_counter_verb(call))
@@ -41,6 +46,9 @@ impl Model {
         if !self.owns_subject(at, &caller, &call) {
             return Err(Refusal::NotPermitted);
         }
+        if self.reaches_foreign_account(&caller, &call) {
+            return Err(Refusal::AccountElsewhere);
+        }
         let caller = &caller;
         let is_refund = matches!(call, Call::Refund(_) | Call::Recover(_));
         let events = match call {
@@ -58,10 +66,10 @@ impl Model {
                 self.set_calendar(year, holidays, workdays)
             }
             Call::RegisterInstitution(RegisterInstitution { institution, kind, area, wallet_open }) => {
-                self.register_institution(institution, kind, self.counts_as(area), wallet_open)
+                self.register_institution(institution, kind, self.office(area), wallet_open)
             }
             Call::EnrolPerson(EnrolPerson { person, insurance, area, retired }) => {
-                self.enrol(at, caller, person, insurance, self.counts_as(area), retired)
+                self.enrol(at, caller, person, insurance, self.office_for(person, area), retired)
             }
             Call::CreditAccount(CreditAccount { person, amount, .. }) => {
                 self.credit(person, amount.get(), None)
@@ -88,10 +96,10 @@ impl Model {
                 self.payout(person, reason, amount.map(Fen::get))
             }
             Call::MoveWithinProvince(MoveWithinProvince { person, to }) => {
-                self.move_within_province(person, self.counts_as(to))
+                self.move_within_province(person, self.office_for(person, to))
             }
             Call::ApplyTransfer(ApplyTransfer { person, to }) => {
-                self.apply_transfer(at, person, self.counts_as(to))
+                self.apply_transfer(at, person, self.office_for(person, to))
             }
             Call::AcceptTransfer(AcceptTransfer { case }) => self.accept_transfer(case),
             Call::SendTransfer(SendTransfer { case }) => self.send_transfer(at, case),
@@ -163,11 +171,19 @@ impl Model {
             Call::RecallPrepayment(params) => self.recall_prepayment(&params),
             Call::RecallImport(params) => self.recall_import(&params),
             Call::TrackCancellation(params) => self.track_cancellation(at, caller, &params),
-            Call::ReviseBill(params) => self.revise_bill(at, caller, &params),
+            Call::ReviseBill(params) => self.revise_bill(at, caller, &params, &transaction.call),
             Call::SetRestrictions(params) => {
                 self.restrictions.push((at.index, self.now, params.clone()));
                 Ok(Vec::new())
             }
+            Call::ReportExport(ReportExport { written_at }) => match caller {
+                Caller::Agency(area) if !self.areas.contains_key(area) => Err(Refusal::AreaUnknown),
+                Caller::Province(code) if !self.provinces.contains_key(code) => Err(Refusal::ProvinceUnknown),
+                _ => {
+                    self.exports.insert(*caller, written_at.min(self.now));
+                    Ok(Vec::new())
+                }
+            },
             Call::Tick(Tick) => Ok(self.tick()),
             Call::SetTimeBack(SetTimeBack) => self.set_time_back(at),
             Call::ActivateRules(ActivateRules { level }) => {

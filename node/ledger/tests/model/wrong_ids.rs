@@ -99,7 +99,7 @@ impl Model {
     }
 
     /// The records that stand behind one, and itself.
-    fn records(&self, person: Person) -> Vec<Person> {
+    pub(super) fn records(&self, person: Person) -> Vec<Person> {
         [person].into_iter().chain(self.insured(person).life.joined.iter().copied()).collect()
     }
 

@@ -37,6 +37,9 @@ impl Sender {
             {
                 self.by_fields(model, &RequestPlan { verb: Verb::SetRestrictions, ..*plan })
             }
+            Verb::Genesis if model.rule_level >= ledger::level::EXPORT_REPORTS && plan.picks[0] % 4 == 1 => {
+                self.by_fields(model, &RequestPlan { verb: Verb::ReportExport, ..*plan })
+            }
             Verb::Genesis
             | Verb::RegisterProvince
             | Verb::SetAreaOpen
@@ -116,6 +119,7 @@ impl Sender {
             | Verb::RegisterDeath
             | Verb::RegisterArea
             | Verb::SetRestrictions
+            | Verb::ReportExport
             | Verb::Plain => self.by_fields(model, plan),
             Verb::Tick => (Caller::Node, Call::Tick(Tick)),
             Verb::SetTimeBack => (Caller::National, Call::SetTimeBack(SetTimeBack)),

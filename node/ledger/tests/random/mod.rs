@@ -141,6 +141,7 @@ verbs! {
     6 UndoJoin,
     0 SetRestrictions,
     24 ReviseBill,
+    0 ReportExport,
 }
 
 /// The start of a history.

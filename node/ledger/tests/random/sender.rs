@@ -224,6 +224,11 @@ impl Sender {
             0..238 => usual,
             number => self.any_caller(number, plan.picks[7]),
         };
+        // The office of a merged area goes on working.
+        if model.rule_level >= ledger::level::MERGERS_KEEP_OFFICES && plan.id.is_multiple_of(3) {
+            let merged = model.mergers.keys().find(|area| caller == Caller::Agency(model.counts_as(**area)));
+            caller = merged.map_or(caller, |area| Caller::Agency(*area));
+        }
         if plan.deadline.is_multiple_of(2) {
             map_persons(&mut caller, &mut call, |id| model.current_id(id));
         }

@@ -11,8 +11,7 @@ const ROWS: [(Standing, [&str; 2]); 5] = [
     (Standing::Terminated, ["terminated", "终止"]),
     (Standing::Deceased, ["deceased", "死亡"]),
 ];
-const COLUMNS: [Claimant; 5] =
-    [Claimant::Insurer, Claimant::OtherAgency, Claimant::Nation, Claimant::App, Claimant::Counter];
+const COLUMNS: [Claimant; 4] = [Claimant::Insurer, Claimant::OtherAgency, Claimant::Nation, Claimant::App];
 
 fn words(right: Right) -> [&'static str; 2] {
     match right {

@@ -91,6 +91,7 @@ type Roles = &'static [(&'static str, Label)];
 
 const INSURER: Roles = &[("32", OF_THE_INSURED), ("suzhou", OF_THE_INSURED)];
 const KEEPER: Roles = &[("32", OF_THE_ACCOUNT), ("suzhou", OF_THE_ACCOUNT)];
+const STOPPERS: Roles = &[("37", OF_THE_PARTY), ("32", OF_THE_ACCOUNT), ("suzhou", OF_THE_ACCOUNT)];
 const INSURED_OR_INSURER: Roles = &[("32", OF_THE_INSURED), ("suzhou", OF_THE_INSURED), ("son", THE_INSURED)];
 const DONORS_AGENCY: Roles = &[("32", OF_THE_DONOR), ("suzhou", OF_THE_DONOR)];
 const DONORS_SIDE: Roles = &[("32", OF_THE_DONOR), ("suzhou", OF_THE_DONOR), ("son", THE_DONOR)];
@@ -165,6 +166,10 @@ fn commands() -> Vec<(String, Roles)> {
         ),
         ("suspend party=son reason=impersonation".into(), &[("32", OF_THE_PARTY)]),
         ("suspend party=hospital reason=impersonation".into(), &[("41", OF_THE_PARTY)]),
+        ("suspend party=leaver reason=other".into(), STOPPERS),
+        ("lift-suspension party=leaver".into(), STOPPERS),
+        ("report-export written-at=now".into(), &[]),
+        ("revise-bill bill=B9 revision=1 beneficiary=nobody amount=0 premium=resident year=2026".into(), &[]),
         ("lift-suspension party=son".into(), &[("32", OF_THE_PARTY)]),
         ("lift-suspension party=hospital".into(), &[("41", OF_THE_PARTY)]),
         ("activate-wallet person=son".into(), INSURED_OR_INSURER),

@@ -1,7 +1,7 @@
 //! The query for those of many persons who are enrolled. An export has millions who take no part.
 
 use super::{Answered, QueryCall, invalid_field};
-use ::ledger::rules::insurer::Standing;
+use ::ledger::rules::insurer::{Present, Standing};
 use proto::status;
 use proto::v1 as pb;
 
@@ -35,7 +35,11 @@ impl QueryCall<'_> {
             if let Some(person) = state.find_person(person) {
                 let in_force =
                     matches!(Standing::of(&state.persons[person]), Standing::Provisional | Standing::InForce);
-                enrolled.push(pb::Enrolled { person: id.clone(), in_force });
+                let present = Present::of(&state, person);
+                let (insurance, status) = wire::insurance_to_proto(present.insurance, present.status);
+                let is_donor =
+                    present.is_between_jobs() || present.is_donor && self.viewer.may_see(&state, person);
+                enrolled.push(pb::Enrolled { person: id.clone(), in_force, insurance, status, is_donor });
             }
         }
         Ok(())

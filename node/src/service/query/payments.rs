@@ -84,7 +84,9 @@ impl QueryCall<'_> {
         payments.iter().for_each(|payment| self.note_payment(payment));
         let restore = Restore::of(&self.shared.cluster_text());
         let lost_after = restore.map(|restore| wire::stamp_to_proto(last_payment_until(&state, restore.to)));
-        Ok(pb::FindPaymentResponse { header, payments, lost_after })
+        let is_revised = self.viewer.is_party(&state, &Parties::institution(institution))
+            && state.revisions.get((::ledger::state::Issuer::Institution(institution), reference)).is_some();
+        Ok(pb::FindPaymentResponse { header, payments, lost_after, is_revised })
     }
 
     /// True if the viewer may know a payment's reference and the number of its bill. Others must not find them by

@@ -142,6 +142,7 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
             ("set_restrictions", Read::read(message).map(Call::SetRestrictions))
         }
         PbCall::ReviseBill(message) => ("revise_bill", Read::read(message).map(Call::ReviseBill)),
+        PbCall::ReportExport(message) => ("report_export", Read::read(message).map(Call::ReportExport)),
     };
     result.map_err(|error| error.within(name))
 }
@@ -231,6 +232,7 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::UndoJoin(verb) => PbCall::UndoJoin(verb.write()),
         Call::SetRestrictions(verb) => PbCall::SetRestrictions(verb.write()),
         Call::ReviseBill(verb) => PbCall::ReviseBill(verb.write()),
+        Call::ReportExport(verb) => PbCall::ReportExport(verb.write()),
     }
 }
 
@@ -304,6 +306,7 @@ conversions! {
     FreeId { id, new_id, file }
     UndoJoin { person, file }
     SetRestrictions { seals_from, removed_nodes, revocation_lists }
+    ReportExport { written_at }
 }
 
 /// A random call of each verb.
@@ -392,5 +395,6 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::UndoJoin(Random::random(source)),
         Call::SetRestrictions(Random::random(source)),
         Call::ReviseBill(Random::random(source)),
+        Call::ReportExport(Random::random(source)),
     ]
 }

@@ -45,6 +45,7 @@ pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
         amount: format_yuan(open.amount),
         lapses_at: Some(stamp_to_proto(open.lapses)),
         area: format_area(open.area),
+        office: crate::text::format_office(open.office, open.area),
     });
     let freed_ids = account.freed_ids.iter().map(|lost| pb::FreedId {
         id: format_person(lost.id),
@@ -59,6 +60,11 @@ pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
         spent: format_fen(account.spent),
         applications: applications.collect(),
         uncovered: account.uncovered,
+        area: account.areas.map(|[_, pool]| format_area(pool)).unwrap_or_default(),
+        office: account
+            .areas
+            .map(|[office, pool]| crate::text::format_office(office, pool))
+            .unwrap_or_default(),
         freed_ids: freed_ids.collect(),
     }
 }

@@ -21,6 +21,7 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         person: format_person(state.current_id(person)),
         insurance: write_insurance(record.insurance),
         area: format_area(state.home_area(person)),
+        office: crate::text::format_office(state.offices(person).insurance, state.home_area(person)),
         wallet_active: record.wallet_active,
         account: record.account.as_ref().map(|account| account_to_proto(state, record, account)),
         donors: record
@@ -78,6 +79,7 @@ fn account_to_proto(state: &State, owner: &PersonRecord, account: &Account) -> p
         reserved: format_yuan(account.reserved),
         credited: format_yuan(account.credited),
         area: format_area(state.effective_area(account.area)),
+        office: crate::text::format_office(state.office(account.area), state.effective_area(account.area)),
         held: format_yuan(account.held),
         paid_out: format_yuan(account.paid_out),
         raised_on: raised_on.map(format_day).unwrap_or_default(),

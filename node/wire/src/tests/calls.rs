@@ -69,6 +69,7 @@ fn make_readable(call: &mut Call) {
         Call::SetCalendar(verb) => &mut verb.year,
         Call::SetTariff(verb) => &mut verb.year,
         Call::PayPremium(verb) => &mut verb.year,
+        Call::ReviseBill(verb) if verb.premium.is_some() => &mut verb.year,
         Call::ActivateRules(verb) => {
             verb.level = verb.level.max(1);
             return;

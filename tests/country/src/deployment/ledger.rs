@@ -23,6 +23,8 @@ pub enum Role {
     Nation,
     Province(&'static str),
     Agency(&'static str),
+    /// An agency's own system.
+    System(&'static str),
     Institution(String),
     /// The platform of a province, for the institution with this code.
     Platform(String),
@@ -38,6 +40,7 @@ impl Role {
         match self {
             Role::Nation => "staff/national/clerk".into(),
             Role::Province(code) | Role::Agency(code) => format!("staff/{code}/clerk"),
+            Role::System(area) => format!("agency/{area}"),
             Role::Institution(code) => format!("institution/{code}"),
             Role::Platform(code) => format!("gateway/{}", &code[1..3]),
             Role::Insurer(area) => format!("gateway/{}", &area[..2]),
@@ -50,7 +53,9 @@ impl Role {
         match self {
             Role::Nation => "auditor".into(),
             Role::Province(code) | Role::Agency(code) => format!("reader/{code}"),
-            Role::Institution(_) | Role::Platform(_) | Role::Insurer(_) | Role::App(_) => self.name(),
+            Role::System(_) | Role::Institution(_) | Role::Platform(_) | Role::Insurer(_) | Role::App(_) => {
+                self.name()
+            }
         }
     }
 
@@ -58,7 +63,7 @@ impl Role {
         match self {
             Role::Nation => json!({"national": {}}),
             Role::Province(code) => json!({"province": code}),
-            Role::Agency(area) | Role::Insurer(area) => json!({"agency": area}),
+            Role::Agency(area) | Role::System(area) | Role::Insurer(area) => json!({"agency": area}),
             Role::Institution(code) | Role::Platform(code) => json!({"institution": code}),
             Role::App(person) => json!({"person": person}),
         }

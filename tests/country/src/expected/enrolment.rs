@@ -16,34 +16,72 @@ pub enum Verdict {
     Arrives(Entry),
 }
 
+/// The place of an insurance in the order of the rule book.
+pub fn rank(insurance: Insurance, status: Status) -> u8 {
+    match status {
+        Status::Normal | Status::Provisional => 2 + u8::from(insurance == Insurance::Employee),
+        Status::Arrears => 1,
+        _ => 0,
+    }
+}
+
+pub fn is_out_of_work(insurance: Insurance, status: Status) -> bool {
+    insurance == Insurance::Employee && matches!(status, Status::Stopped | Status::Arrears)
+}
+
 /// Judges the rows of a person whom the ledger knows.
-pub fn verdict(person: &Person, province: &str, rows: &[Entry]) -> Verdict {
-    use Status::{Deceased, Normal, NotEnrolled, Provisional, Terminated};
-    let present = Entry { insurance: person.insurance, area: person.area, status: person.status };
-    let latest = *rows.last().expect("a row");
+pub fn verdict(person: &Person, gives: bool, province: &str, rows: &[Entry]) -> Verdict {
+    use Status::{Deceased, Normal, NotEnrolled, Provisional, Stopped, Terminated};
+    let rank = |entry: &Entry| rank(entry.insurance, entry.status);
+    let in_ledger = Entry { insurance: person.insurance, area: person.area, status: person.status };
+    let own = rows.iter().copied().find(|row| (row.insurance, row.area) == (person.insurance, person.area));
+    let present = own.unwrap_or(in_ledger);
+    let waits_for_job = gives && is_out_of_work(present.insurance, present.status);
+    let least = if waits_for_job { 3 } else { rank(&present) + u8::from(rank(&present) < 2) };
     let is_elsewhere = !person.area.starts_with(province);
-    let row = match (latest.status, person.status) {
-        (Normal, Deceased) => return Verdict::Rejected("death"),
-        (_, NotEnrolled | Deceased) => return Verdict::Nothing,
-        (Normal | Deceased, Provisional | Normal) if is_elsewhere => return Verdict::Rejected("conflict"),
-        (Normal | Deceased, _) if is_elsewhere => return Verdict::Arrives(latest),
-        _ if is_elsewhere => return Verdict::Nothing,
-        (Deceased, _) => Entry { status: Deceased, ..present },
-        (Normal, _) => latest,
-        _ => match rows.iter().find(|row| (row.insurance, row.area) == (person.insurance, person.area)) {
-            Some(row) => *row,
-            None if person.status != Terminated => return Verdict::Rejected("another insurance"),
-            None if latest.status == Terminated => present,
-            None => latest,
-        },
+    let death = rows.iter().copied().find(|row| row.status == Deceased);
+
+    let is_weak = own.is_none() && !is_elsewhere && matches!(person.status, Provisional | Terminated);
+    let is_move = |row: &Entry| !is_elsewhere && own.is_none() && !gives && row.insurance == person.insurance;
+    let counts =
+        |row: &&Entry| is_weak || Some(**row) == own || rank(row) >= if is_move(row) { 1 } else { least };
+    let best = rows
+        .iter()
+        .rev()
+        .filter(counts)
+        .max_by_key(|row| (rank(row), Some(**row) == own, row.status == Stopped));
+    let row = match (death, best.copied(), person.status) {
+        (None, Some(Entry { status: Normal, .. }), Deceased) => return Verdict::Rejected("death"),
+        (.., NotEnrolled | Deceased) | (None, None, _) => return Verdict::Nothing,
+        (Some(death), ..) if is_elsewhere => {
+            let is_disputed = rank(&present) > 0 || waits_for_job && death.insurance == Insurance::Resident;
+            return if is_disputed { Verdict::Rejected("conflict") } else { Verdict::Arrives(death) };
+        }
+        (Some(_), ..) => Entry { status: Deceased, ..in_ledger },
+        (_, Some(row), _) if is_elsewhere => {
+            return if rank(&row) > rank(&present) {
+                Verdict::Arrives(row)
+            } else {
+                Verdict::Rejected("conflict")
+            };
+        }
+        (_, Some(row), Provisional) if is_weak && rank(&row) == 0 => {
+            return Verdict::Rejected("another insurance");
+        }
+        (_, Some(Entry { status: Terminated, .. }), Terminated) => in_ledger,
+        (_, Some(row), _) => row,
     };
-    if row == present { Verdict::Nothing } else { Verdict::Changes(row) }
+    if row == in_ledger { Verdict::Nothing } else { Verdict::Changes(row) }
 }
 
 impl Country {
     /// The insurance that a person really has. None after a death.
     pub fn insurance_of(&self, person: usize) -> Option<Entry> {
         self.provinces.iter().find_map(|province| province.register.in_force(person))
+    }
+
+    pub fn gives(&self, person: usize) -> bool {
+        self.relations.iter().any(|relation| relation.is_active && relation.donor == person)
     }
 
     /// True if the ledger must have a person as the insuring province has.
@@ -78,7 +116,7 @@ impl Country {
         let wants_account = entry.insurance == Insurance::Employee
             && (changes_kind || status == Status::Terminated || is_provisional && moves);
         let is_stranded = self.balance_inside(person) > 0 && self.province(area).systems.is_some();
-        let gives = self.relations.iter().any(|relation| relation.is_active && relation.donor == person);
+        let gives = self.gives(person);
         let ends_relations =
             if is_provisional { changes_kind && gives || wants_account && is_stranded } else { changes_kind };
         if ends_relations {

@@ -97,6 +97,13 @@ impl Country {
         }
     }
 
+    /// Notes that a platform may have paid a bill, and revised it to nothing. Such a refund is retained like any other.
+    pub fn note_abandoned_bill(&mut self, patient: usize) {
+        for leg in self.due_legs(patient, Fen::MAX) {
+            self.people[self.relations[leg.relation].donor].refunded_on = Some(self.clock.today());
+        }
+    }
+
     pub fn may_retain(&self, person: usize) -> bool {
         self.people[person].refunded_on >= Some(calendar::add_days(self.clock.today(), -RETENTION_DAYS))
     }

@@ -27,8 +27,6 @@ pub struct Application {
     pub amount: Fen,
     pub expires: Option<Date>,
     pub area: &'static str,
-    /// True if the bridge may take the account for a stranger's.
-    pub may_be_shared: bool,
 }
 
 #[derive(Clone, Copy, Debug)]

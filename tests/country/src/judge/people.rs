@@ -3,8 +3,9 @@
 use super::Finding;
 use super::readings::Readings;
 use crate::country::Country;
+use crate::expected::enrolment::is_out_of_work;
 use crate::money::{Fen, fen, text};
-use crate::parties::people::{Person, Status};
+use crate::parties::people::{Insurance, Person, Status};
 use crate::story::Subject;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -31,6 +32,11 @@ pub fn compare(country: &Country, readings: &Readings) -> Vec<Finding> {
     findings
 }
 
+/// The city of a person or an account, whichever pool it has joined.
+fn office(record: &Value) -> &Value {
+    Some(&record["office"]).filter(|office| office.as_str() > Some("")).unwrap_or(&record["area"])
+}
+
 fn compare_record(person: &Person, record: &Value) -> Option<String> {
     let status = match person.status {
         Status::NotEnrolled => {
@@ -47,10 +53,10 @@ fn compare_record(person: &Person, record: &Value) -> Option<String> {
     let is_uncovered = account["uncovered"] == true;
     let shown = json!([
         record["insurance"],
-        record["area"],
+        office(record),
         record["status"],
         record["provisional"] == true,
-        account["area"],
+        office(account),
         is_uncovered
     ]);
     (shown != expected).then(|| format!("the ledger has {shown}, instead of {expected}"))
@@ -60,7 +66,11 @@ fn compare_record(person: &Person, record: &Value) -> Option<String> {
 pub fn compare_registers(country: &Country) {
     for (index, person) in country.people.iter().enumerate() {
         let has_died = person.status == Status::Deceased && country.insurance_of(index).is_none();
-        let is_followed = person.status == Status::NotEnrolled || has_died || country.is_current(index);
+        let waits_for_job = country.gives(index)
+            && is_out_of_work(person.insurance, person.status)
+            && country.insurance_of(index).is_some_and(|entry| entry.insurance == Insurance::Resident);
+        let is_followed =
+            person.status == Status::NotEnrolled || has_died || waits_for_job || country.is_current(index);
         assert!(
             is_followed,
             "person {index} is left as {person:?}:\n{}",

@@ -41,12 +41,10 @@ pub struct Book {
     pub accounts: BTreeMap<usize, Account>,
     /// The owners by the ledger's ids.
     pub owners: HashMap<String, usize>,
-    /// True for a book that was written against 0.4.0. It knows no areas, and its new accounts begin with zeros.
+    /// True for a book that knows no areas, and whose new accounts begin with zeros.
     pub is_old: bool,
     /// The result for each application that the book has refused, by its reference.
     pub declined: HashMap<String, &'static str>,
-    /// The persons who have shared an id with a stranger, and whose balance a transfer has brought.
-    pub arrivals: Vec<usize>,
     pub down_until: Option<Instant>,
     /// Each account as it was before the calls that have followed the province's last own entry.
     copies: BTreeMap<usize, Account>,
@@ -105,21 +103,21 @@ impl Book {
         loses_version
     }
 
-    /// True if the bridge cannot tell a person's account from another one.
-    pub fn has_twin(&self, person: usize) -> bool {
-        let Some(own) = self.accounts.get(&person) else { return false };
-        let is_alike = |other: &&Account| (other.balance, &other.version) == (own.balance, &own.version);
-        self.accounts.values().filter(is_alike).count() > 1
+    /// The reason for which an account takes no new quota of an area.
+    pub fn why_no_quota(&self, person: usize, area: Option<&str>) -> Option<&'static str> {
+        let account = self.accounts.get(&person)?;
+        let is_foreign = !self.is_old && account.area.is_some_and(|own| Some(own) != area);
+        account.is_closed.then_some("ACCOUNT_BLOCKED").or(is_foreign.then_some("OTHER"))
     }
 
     fn decide(&mut self, action: &str, area: Option<&str>, call: &Value) -> Value {
         let Some(&owner) = self.owners.get(text(&call["person"])) else {
             return json!({"result": "ACCOUNT_UNKNOWN"});
         };
+        let refusal = self.why_no_quota(owner, area).filter(|_| call["is_application"] == true);
         let account = self.accounts.get_mut(&owner).expect("every owner has an account");
         let amount = call["amount"].as_i64().expect("an amount");
         let reference = text(&call["reference"]).to_owned();
-        let is_application = call["is_application"] == true;
         let (spent, frozen) = match action {
             "freeze" => (0, amount),
             "spend" => (amount, -amount),
@@ -131,10 +129,8 @@ impl Book {
             "OK"
         } else if call["expected_version"] != account.version {
             "VERSION_DIFFERS"
-        } else if is_application && account.is_closed {
-            "ACCOUNT_BLOCKED"
-        } else if is_application && !self.is_old && account.area.is_some_and(|own| Some(own) != area) {
-            "OTHER"
+        } else if let Some(refusal) = refusal {
+            refusal
         } else if !(0..=account.balance - spent).contains(&(account.frozen + frozen)) {
             "BALANCE_EXCEEDED"
         } else {
@@ -149,12 +145,14 @@ impl Book {
             account.references.insert(reference.clone());
             "OK"
         };
-        // An application without its area is a fault of the bridge, which excuses nothing.
-        if area.is_some() && !["OK", "VERSION_DIFFERS"].contains(&result) {
+        // An application without the code of a city is a fault of the bridge, which excuses nothing.
+        if area.is_some_and(|area| area != crate::steps::founding::POOL)
+            && !["OK", "VERSION_DIFFERS"].contains(&result)
+        {
             self.declined.insert(reference, result);
         }
         let Account { balance, frozen, spent, version, .. } = account;
-        json!({"result": result, "account": {"balance": balance, "frozen": frozen, "spent": spent, "version": version}})
+        json!({"result": result, "account": {"account_id": owner, "balance": balance, "frozen": frozen, "spent": spent, "version": version}})
     }
 }
 

@@ -48,7 +48,9 @@ impl Team {
         let office = match role {
             Role::Nation => NATIONAL,
             Role::Province(code) | Role::Agency(code) => code,
-            Role::Institution(_) | Role::Platform(_) | Role::Insurer(_) | Role::App(_) => return None,
+            Role::System(_) | Role::Institution(_) | Role::Platform(_) | Role::Insurer(_) | Role::App(_) => {
+                return None;
+            }
         };
         let clerk = |role| Clerk { office, role };
         let approver = Some(clerk(Clerk::APPROVER));

@@ -40,6 +40,7 @@ pub enum Status {
     NotEnrolled,
     Provisional,
     Normal,
+    Arrears,
     Stopped,
     Terminated,
     Deceased,
@@ -62,8 +63,6 @@ pub struct Person {
     pub barred: Option<&'static str>,
     /// True while the book cannot freeze all of the person's quotas.
     pub is_uncovered: bool,
-    /// True if a stranger has had one of the person's ids.
-    pub has_shared_id: bool,
     /// What the account has paid while the ledger kept it, less the refunds.
     pub spent_inside: Fen,
     /// The last day on which money may have come back to the account or to its quotas.
@@ -82,7 +81,6 @@ impl Person {
             status: Status::NotEnrolled,
             barred: None,
             is_uncovered: false,
-            has_shared_id: false,
             spent_inside: 0,
             refunded_on: None,
         }
@@ -94,7 +92,7 @@ impl Person {
             Status::NotEnrolled => Some("PERSON_UNKNOWN"),
             Status::Terminated => Some("INSURANCE_TERMINATED"),
             Status::Deceased => Some("PERSON_DECEASED"),
-            Status::Provisional | Status::Normal | Status::Stopped => self.barred,
+            Status::Provisional | Status::Normal | Status::Arrears | Status::Stopped => self.barred,
         }
     }
 

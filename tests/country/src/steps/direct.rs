@@ -222,6 +222,14 @@ async fn pay_premium_as(
         Some(relation) => {
             book_legs(country, &bill, vec![Leg { relation, amount: PREMIUM }], done.event("settled"))
         }
+        None if matches!(role, Role::Agency(office) if country.people[patient].account_area != Some(office)) =>
+        {
+            country.ensure(
+                fen(&done.event("settled")["own"]) == 0,
+                "a counter has paid from another area's account",
+            );
+            book_legs(country, &bill, country.due_legs(patient, PREMIUM), done.event("settled"))
+        }
         None => book_payment(country, &bill, &fields, done.event("settled")),
     }
 

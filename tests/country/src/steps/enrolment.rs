@@ -24,6 +24,14 @@ pub fn add_person(country: &mut Country, family: usize, number: String, insuranc
 
 /// A province begins an insurance, in its register and in its book.
 pub fn insure(country: &mut Country, index: usize, insurance: Insurance, area: &'static str) {
+    // No one area insures a person twice, and nobody pays two resident premiums.
+    for register in country.provinces.iter_mut().map(|province| &mut province.register) {
+        if insurance == Insurance::Resident
+            || register.at_home.get(&index).is_some_and(|second| second.area == area)
+        {
+            register.end_at_home(index);
+        }
+    }
     country.province_mut(area).register.enter(index, Entry { insurance, area, status: Status::Normal });
     country.tell(format!("{area} insures person {index} as {insurance:?}"));
     if let Some(systems) = &country.province(area).systems

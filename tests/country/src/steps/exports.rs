@@ -58,11 +58,16 @@ pub async fn catch_up(country: &mut Country) {
     let mut codes = codes(country);
     codes.shuffle(&mut country.rng);
     for code in codes {
-        let register = &mut country.province_mut(code).register;
-        register.outbox.clear();
-        register.export(true);
-        deliver(country, code).await;
+        deliver_latest(country, code).await;
     }
+}
+
+/// A province drops the files that wait, and loads one of everybody.
+pub async fn deliver_latest(country: &mut Country, code: &'static str) {
+    let register = &mut country.province_mut(code).register;
+    register.outbox.clear();
+    register.export(true);
+    deliver(country, code).await;
 }
 
 pub async fn load_newcomer(country: &mut Country, index: usize) {
@@ -80,6 +85,7 @@ fn command(country: &Country, code: &'static str, export: &Export) -> Invocation
         let number = &country.people[*person].number;
         for entry in entries {
             let status = match entry.status {
+                Status::Arrears => "欠费",
                 Status::Stopped => "2",
                 Status::Terminated => "4",
                 Status::Deceased => "死亡",
@@ -124,7 +130,9 @@ async fn load(country: &mut Country, code: &'static str) {
     let export = country.province(code).register.last_loaded.clone();
     let verdicts: Vec<(usize, Verdict)> = export
         .iter()
-        .map(|(person, rows)| (*person, verdict(&country.people[*person], code, rows)))
+        .map(|(person, rows)| {
+            (*person, verdict(&country.people[*person], country.gives(*person), code, rows))
+        })
         .collect();
     let family = |person: usize| country.people[person].family;
     let is_unconcerned = |patient: &usize| {

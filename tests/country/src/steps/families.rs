@@ -5,6 +5,7 @@ use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
 use crate::expected::Refusals;
+use crate::expected::enrolment::rank;
 use crate::expected::relation::Relation;
 use crate::money::text;
 use crate::parties::people::{Insurance, Status};
@@ -60,8 +61,8 @@ async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Opt
         fields[side] = person.id.clone().into();
         fields[format!("{side}_enrolment")] =
             json!({"insurance": entry.insurance.name(), "area": entry.area});
-        let has_left =
-            matches!(person.status, Status::Stopped | Status::Terminated) && entry.area != person.area;
+        let has_left = rank(entry.insurance, entry.status) > rank(person.insurance, person.status)
+            && entry.area != person.area;
         if person.status == Status::NotEnrolled || has_left && matches!(role, Role::App(_)) {
             arrivals.push((index, Entry { status: Status::Provisional, ..entry }));
             refusals = refusals.possible(country.may_be_held_back(index), "MONEY_RETAINED");
@@ -69,6 +70,7 @@ async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Opt
             refusals = refusals
                 .certain(person.status == Status::Terminated, "INSURANCE_TERMINATED")
                 .certain(index == donor && person.status == Status::Stopped, "INSURANCE_STOPPED")
+                .certain(index == donor && person.status == Status::Arrears, "IN_ARREARS")
                 .certain(index == donor && person.insurance == Insurance::Resident, "DONOR_NOT_ELIGIBLE");
         }
     }

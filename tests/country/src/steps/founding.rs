@@ -21,6 +21,8 @@ use tests::program;
 
 /// The provinces that keep their accounts in their own books, and their areas.
 pub const OUTSIDE: [(&str, [&str; 2]); 2] = [("32", ["320100", "320500"]), ("41", ["410100", "410300"])];
+/// The provincial pool of Henan. Its book, its register and its offices keep the codes of the cities.
+pub const POOL: &str = "419900";
 const INSIDE: (&str, [&str; 2]) = ("44", ["440100", "440300"]);
 /// The first code of each institution, and its area.
 const INSTITUTIONS: [(&str, &str); 4] = [
@@ -120,11 +122,29 @@ pub async fn register(country: &mut Country) {
         register_code(country, hospital, code).await;
     }
 
-    let next_month = calendar::first_of_next_month(today).to_string();
+    let next_month = calendar::first_of_next_month(calendar::add_days(today, 1)).to_string();
     let policy =
         Invocation::new(program::gongji(), &[&"scheme", &"policy", &"2026-10", &"--from", &next_month]);
     let mut policy: Value = serde_json::from_str(&policy.run(&country.clock).await).expect("a transaction");
     country.demand(&Role::Nation, "set_policy", policy["set_policy"].take()).await;
+}
+
+/// One city of Henan joins the pool with the next month, and the other one a month later.
+pub async fn plan_mergers(country: &mut Country) {
+    let (province, cities) = OUTSIDE[1];
+    let first = calendar::first_of_next_month(country.clock.today());
+    let merger =
+        |area, day| json!({"area": area, "pool": POOL, "month": calendar::month(day), "file": "GZ-1"});
+    let role = Role::Province(province);
+    country.demand(&Role::Nation, "register_area", json!({"area": POOL})).await;
+    let closed = crate::expected::Refusals::default().certain(true, "AREA_CLOSED");
+    country.ask(&role, "merge_area", merger(cities[0], first), closed).await;
+    country
+        .demand(&Role::Nation, "set_area_open", json!({"area": POOL, "from": calendar::midnight(first)}))
+        .await;
+    for (city, day) in cities.into_iter().zip([first, calendar::first_of_next_month(first)]) {
+        country.demand(&role, "merge_area", merger(city, day)).await;
+    }
 }
 
 pub async fn register_code(country: &mut Country, hospital: usize, code: &str) {

@@ -29,11 +29,23 @@ fn hand_out_card(country: &mut Country, index: usize, number: String) -> String 
     id
 }
 
+/// The insurer changes an id. Money that another area keeps would follow it, so the nation does it then.
+async fn change_id(country: &mut Country, index: usize, verb: &str, fields: Value) {
+    let person = &country.people[index];
+    let is_left = person.account_area.is_some_and(|area| area != person.area);
+    let refusals = crate::expected::Refusals::default()
+        .certain(is_left && country.balance_inside(index) > 0, "ACCOUNT_ELSEWHERE")
+        .possible(is_left, "ACCOUNT_ELSEWHERE");
+    if country.ask(&person.agency(), verb, fields.clone(), refusals).await.is_none() {
+        country.demand(&Role::Nation, verb, fields).await;
+    }
+}
+
 pub async fn get_new_card(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_person(|_| true)?;
     let id = hand_out_card(country, index, country.card_number());
     let fields = json!({"person": person.id, "new_id": id, "file": country.case_number()});
-    country.demand(&person.agency(), "replace_id", fields).await;
+    change_id(country, index, "replace_id", fields).await;
     Some(())
 }
 
@@ -51,7 +63,7 @@ pub async fn mistype_number(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_person(|_| true)?;
     let number = country.card_number();
     let fields = json!({"person": person.id, "new_id": id_of(&number), "file": country.case_number()});
-    country.demand(&person.agency(), "replace_id", fields).await;
+    change_id(country, index, "replace_id", fields).await;
     till::work_meanwhile(country, Some(index)).await;
     let fields = json!({"id": id_of(&number), "new_id": person.id, "file": country.case_number()});
     free_number(country, index, number, fields).await;
@@ -60,11 +72,13 @@ pub async fn mistype_number(country: &mut Country) -> Option<()> {
 
 /// Frees a number. Before that, each province that has ever insured the person has an account, as the manual demands.
 async fn free_number(country: &mut Country, index: usize, number: String, fields: Value) {
-    let insurers = country.provinces.iter().filter(|province| province.register.entries.contains_key(&index));
+    let insurers = country.provinces.iter().filter(|province| {
+        province.register.entries.contains_key(&index) || province.register.at_home.contains_key(&index)
+    });
     for systems in insurers.filter_map(|province| province.systems.as_ref()) {
         systems.book.lock().open(index, &country.people[index].id);
     }
-    country.demand(&country.people[index].agency(), "free_id", fields).await;
+    change_id(country, index, "free_id", fields).await;
     country.freed_numbers.push(number);
 }
 
@@ -85,7 +99,6 @@ async fn enrol_stranger(country: &mut Country, number: String) -> usize {
     let family = country.rng.random_range(0..FAMILIES);
     let insurance = if country.chance(0.7) { Insurance::Employee } else { Insurance::Resident };
     let index = enrolment::add_person(country, family, number, insurance);
-    country.people[index].has_shared_id = true;
     enrolment::enrol(country, index).await;
     index
 }
@@ -94,7 +107,6 @@ async fn enrol_stranger(country: &mut Country, number: String) -> usize {
 pub async fn join_strangers(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_person(|_| true)?;
     read_answers(country).await;
-    country.people[index].has_shared_id = true;
     let other = enrol_stranger(country, country.card_number()).await;
     let mut ids = [person.id, country.people[other].id.clone()];
     let mut active = country.relations.iter().filter(|relation| relation.is_active);

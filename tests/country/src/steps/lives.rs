@@ -64,7 +64,8 @@ async fn change_province(
 ) -> Option<()> {
     read_answers(country).await;
     let from = country.province(country.insurance_of(index)?.area).code;
-    let status = if country.chance(0.5) { Status::Stopped } else { Status::Terminated };
+    let status =
+        [Status::Stopped, Status::Terminated, Status::Arrears].into_iter().choose(&mut country.rng)?;
     end_insurance(country, index, status);
     if country.chance(0.6) {
         exports::deliver(country, from).await;
@@ -130,14 +131,6 @@ async fn transfer_account(country: &mut Country, index: usize, to: &'static str)
     country.province_mut(to).book(index, amount);
     country.demand(&Role::Agency(to), "complete_transfer", case).await;
     country.people[index].account_area = Some(to);
-    // The bridge cannot tell an empty account from that of a stranger who has had the id. The first contribution ends its wait.
-    if let Some(systems) = country.province(to).systems.as_ref().filter(|_| person.has_shared_id) {
-        let mut book = systems.book.lock();
-        book.arrivals.extend((amount > 0).then_some(index));
-        while book.has_twin(index) {
-            book.credit(index, 100);
-        }
-    }
     if amount > 0 {
         country.story.counts.add(BALANCE_TRANSFERRED);
     }
@@ -165,6 +158,7 @@ async fn register_death(country: &mut Country, index: usize, person: &Person) ->
 pub async fn die(country: &mut Country) -> Option<()> {
     let (index, _) = country.pick_living(|_, _| true)?;
     end_insurance(country, index, Status::Deceased);
+    country.provinces.iter_mut().for_each(|province| province.register.note_death(index));
     Some(())
 }
 

@@ -12,6 +12,7 @@ pub mod families;
 pub mod founding;
 pub mod ids;
 mod institutions;
+mod jobs;
 mod lives;
 pub mod quotas;
 pub mod revisions;
@@ -75,6 +76,8 @@ pub static STEPS: &[Step] = steps![
     1 lives::die,
     2 lives::register_death_by_mistake,
     2 lives::suspend_for_a_while,
+    4 jobs::insure_at_home,
+    10 jobs::change_employer,
     4 exports::write,
     12 exports::load_next,
     2 ids::get_new_card,
@@ -96,6 +99,8 @@ pub fn rare_outcomes() -> Vec<String> {
         exports::CONFLICT,
         exports::REPEATED,
         families::MOVED_BY_BINDING,
+        jobs::AID_IN_GAP,
+        jobs::RESIDENT_IN_GAP,
         RETURNED_LATE,
         revisions::CASH_IN_OUTAGE,
         revisions::PREMIUM_COLLECTED,

@@ -15,7 +15,7 @@ use serde_json::json;
 use tests::harness::wait_for;
 
 pub const EXPIRY_SET: &str = "a quota gets an expiry";
-pub const UNCOVERED: &str = "a counter funds more than the account has";
+pub const UNCOVERED: &str = "a system funds a quota that the book does not freeze";
 
 /// Chooses a relation whose donor knows her quota.
 pub async fn pick(country: &mut Country) -> Option<(usize, Relation)> {
@@ -43,21 +43,22 @@ pub async fn raise(country: &mut Country, index: usize) -> Option<()> {
     }
 
     let area = country.people[donor].account_area.expect("a donor has an account");
-    let book = country.province(area).systems.as_ref().map(|systems| systems.book.clone());
-    let available = if book.is_some() { Fen::MAX..=Fen::MAX } else { country.available_inside(donor) };
+    let has_book = country.province(area).systems.is_some();
+    let available = if has_book { Fen::MAX..=Fen::MAX } else { country.available_inside(donor) };
+    let role = country.app_or_counter(donor);
     let refusals = Refusals::default()
+        .certain(matches!(role, Role::Agency(office) if office != area), "ACCOUNT_ELSEWHERE")
+        .certain(country.people[donor].status == Status::Arrears, "IN_ARREARS")
         .certain(country.people[donor].status == Status::Stopped, "INSURANCE_STOPPED")
         .certain(amount > *available.end(), "BALANCE_EXCEEDED")
         .possible(amount > *available.start(), "BALANCE_EXCEEDED");
-    let role = country.app_or_counter(donor);
     let done = country.ask(&role, "set_quota", fields, refusals).await?;
     if expires.is_some() {
         country.story.counts.add(EXPIRY_SET);
     }
-    if let Some(book) = book {
+    if has_book {
         let id = text(&done.event("application_made")["application"]).to_owned();
-        let may_be_shared = country.people[donor].has_shared_id && book.lock().has_twin(donor);
-        country.relations[index].application = Some(Application { id, amount, expires, area, may_be_shared });
+        country.relations[index].application = Some(Application { id, amount, expires, area });
     } else {
         country.relations[index].grant(amount, expires);
     }
@@ -77,24 +78,26 @@ pub async fn reduce(country: &mut Country) -> Option<()> {
     Some(())
 }
 
-/// A counter funds a quota with too large an amount, and takes the excess back. The bridge freezes such money only
-/// afterwards, so the account may not have it, or its owner may be faster.
+/// An agency's system funds a quota with too large an amount, and takes the excess back. The bridge freezes such money only
+/// afterwards, so the book may refuse it, or its owner may be faster.
 pub async fn fund_too_much(country: &mut Country) -> Option<()> {
     let (index, relation) = pick(country).await?;
     let donor = country.people[relation.donor].clone();
     let agency = Role::Agency(donor.account_area?);
     let book = country.province(donor.account_area?).systems.as_ref()?.book.clone();
     let meant = country.amount(90);
-    let is_uncovered = country.chance(0.5);
-    let excess = if is_uncovered { 100_000_000 } else { 9 * meant };
+    let is_refused = book.lock().why_no_quota(relation.donor, donor.account_area).is_some();
+    let is_too_much = country.chance(0.5);
+    let excess = if is_too_much { 100_000_000 } else { 9 * meant };
     let fields =
         json!({"relation": relation.id, "amount": yuan(meant + excess), "reference": country.case_number()});
     let refusals = Refusals::default()
+        .certain(donor.status == Status::Arrears, "IN_ARREARS")
         .certain(donor.status == Status::Stopped, "INSURANCE_STOPPED")
         .certain(!relation.is_open(country.clock.today()), "QUOTA_EXPIRED");
-    country.ask(&agency, "fund_quota", fields, refusals).await?;
+    country.ask(&Role::System(donor.account_area?), "fund_quota", fields, refusals).await?;
     country.relations[index].grant(meant + excess, relation.expires);
-    if is_uncovered {
+    if is_too_much || is_refused {
         let path = format!("/v1/persons/{}", donor.id);
         let is_marked = async || {
             (country.read(&agency, &path).await["person"]["account"]["uncovered"] == true).then_some(())
@@ -109,6 +112,7 @@ pub async fn fund_too_much(country: &mut Country) -> Option<()> {
         tokio::time::sleep(country.reaction_time()).await;
     }
 
+    let excess = if is_refused { meant + excess } else { excess };
     let fields = json!({"relation": relation.id, "amount": yuan(excess), "file": country.case_number()});
     country.demand(&agency, "recall_import", fields).await;
     country.relations[index].reduce(excess);

@@ -45,9 +45,7 @@ pub async fn outage(country: &mut Country) -> Option<()> {
         }
         country.run_timer().await;
     }
-    for leg in country.due_legs(patient, Fen::MAX) {
-        country.people[country.relations[leg.relation].donor].refunded_on = Some(country.clock.today());
-    }
+    country.note_abandoned_bill(patient);
     Some(())
 }
 

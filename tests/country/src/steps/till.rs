@@ -78,7 +78,11 @@ pub async fn settle_at(
     country.tell(format!("{} comes to {} with the bill {}", person.id, message.code, bill.number));
     read_answers(country).await;
     country.ledger.let_nodes_catch_up().await;
-    transact(country, &bill, "settlement", message, troubles).await.map(drop)
+    let settled = transact(country, &bill, "settlement", message, troubles).await;
+    if settled.is_none() && country.province(province).calls_ledger() {
+        country.note_abandoned_bill(patient);
+    }
+    settled.map(drop)
 }
 
 /// Checks that a settlement has the aid that the grants allow. Only a gateway that misses the ledger may give none.

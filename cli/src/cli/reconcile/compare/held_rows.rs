@@ -1,7 +1,7 @@
 //! Holds differences back, because a later row of the ledger may cancel one. A till keeps no row of a reversed settlement, or
 //! of a refused cancellation, while the ledger has two.
 
-use super::compare::Difference;
+use super::Difference;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most differences that are held. So many mean a wrong file, for which a few more do not matter.

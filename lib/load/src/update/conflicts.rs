@@ -1,0 +1,189 @@
+//! The file of conflicts: an update writes it, and the national agency reviews and loads it. It has no identity numbers,
+//! so it may leave the province.
+
+use super::change::{Change, ChangeKind};
+use super::row::Facts;
+use crate::agency::{describe_refusal, optional};
+use crate::book::cells::{PERSON, YES_OR_NO};
+use crate::book::{Book, BookRows};
+use crate::sorter::ExternalSorter;
+use client::{Caller, Client, Insurance, InsuranceStatus as Status, Outcome, Prepared, v1};
+use files::{PartialFile, with_suffix, write_error};
+use runtime::{CliError, Exit};
+use serde::{Deserialize, Serialize};
+use spreadsheet::sheet::PlainCsvWriter;
+use std::path::PathBuf;
+use uuid::Uuid;
+
+pub const LAYOUTS: &[&[&str]] = &[&["person", "insurance", "area", "status", "accept"]];
+const HEADINGS: [&str; 7] = ["person", "insurance", "area", "status", "retired", "died_on", "accept"];
+
+/// A row that contradicts another agency. Deaths come first, because the card goes on paying.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+pub(super) struct Conflict {
+    is_alive: bool,
+    person: uuid::Bytes,
+    facts: Facts,
+}
+
+impl Conflict {
+    pub fn new(person: uuid::Bytes, facts: Facts) -> Conflict {
+        Conflict { is_alive: facts.status != Status::Deceased, person, facts }
+    }
+}
+
+/// The cells for the kind, the area and the status.
+fn cells(insurance: Insurance, area: &str, status: Status) -> [String; 3] {
+    let kind = (insurance != Insurance::Unspecified).then(|| i32::from(insurance).to_string());
+    let word = status.as_str_name().trim_start_matches("INSURANCE_STATUS_").to_lowercase();
+    [kind, Some(area.to_owned()), (status != Status::Unspecified).then_some(word)]
+        .map(Option::unwrap_or_default)
+}
+
+/// Writes the file beside the export, if there are conflicts. An earlier one may have decisions, and is never replaced.
+pub(super) fn write(book: &Book, conflicts: ExternalSorter<Conflict>) -> Result<Option<PathBuf>, CliError> {
+    let mut conflicts = conflicts.into_sorted()?.peekable();
+    if conflicts.peek().is_none() {
+        return Ok(None);
+    }
+    let first = book.path.with_extension("conflicts.csv");
+    let temporary = with_suffix(&first, ".part");
+    let unwritten = |error| write_error(&temporary, &error);
+    let mut file = PartialFile::create(temporary.clone())?;
+    let mut csv = PlainCsvWriter::new(file.writer());
+    csv.write_row(&HEADINGS).map_err(unwritten)?;
+    for conflict in conflicts {
+        let Conflict { person, facts, .. } = conflict?;
+        let [kind, area, status] = cells(facts.insurance, &facts.area.unwrap_or_default(), facts.status);
+        let retired = facts.retired.map_or("", |retired| if retired { "yes" } else { "no" });
+        let id = Uuid::from_bytes(person).to_string();
+        csv.write_row(&[&id, &kind, &area, &status, retired, &facts.died_on.unwrap_or_default(), ""])
+            .map_err(unwritten)?;
+    }
+    csv.finish().map_err(unwritten)?;
+    let later = (2..=u32::MAX).map(|number| book.path.with_extension(format!("conflicts-{number}.csv")));
+    file.persist_as_any([first].into_iter().chain(later))
+}
+
+/// What has become of a row.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// It is not accepted, so the ledger stays as it is.
+    Open,
+    /// The ledger says the same.
+    Settled,
+    /// It is accepted, and was loaded unless this is a dry run.
+    Accepted,
+    Rejected(String),
+}
+
+/// A row beside what the ledger had.
+pub struct Review {
+    pub line: u64,
+    pub person: Uuid,
+    pub claim: String,
+    pub ledger: String,
+    pub decision: Decision,
+}
+
+/// The national agency's pass over a file of conflicts. It may be repeated.
+pub struct Arbiter {
+    pub client: Client,
+    pub clock: crate::ClusterClock,
+    pub is_dry_run: bool,
+}
+
+fn read(rows: &BookRows) -> Result<(Uuid, Facts, bool), String> {
+    let is_accepted = rows.word("accept", || tr!("yes or no"), YES_OR_NO)?;
+    Ok((rows.person(PERSON)?, Facts::read(rows)?.unwrap_or_default(), is_accepted))
+}
+
+impl Arbiter {
+    /// Sends nothing unless all rows can be read, and no person is accepted twice.
+    pub async fn load(&self, book: &Book, mut show: impl FnMut(Review)) -> Result<(), CliError> {
+        // Another certificate would find nobody, instead of being refused.
+        self.client.forecast(&self.prepare(Uuid::max(), &Change::RegisterDeath)).await?;
+
+        let mut rows = book.rows()?;
+        let mut claims = Vec::new();
+        let mut accepted = std::collections::HashMap::new();
+        while rows.advance()? {
+            let line = rows.line();
+            let unreadable = |cause: String| book.read_error(tr!("line {line}: {cause}", line, cause));
+            let (person, facts, is_accepted) = read(&rows).map_err(unreadable)?;
+            if is_accepted && let Some(first) = accepted.insert(person, line) {
+                return Err(unreadable(tr!("line {} accepts the same person", first)));
+            }
+            claims.push((line, person, facts, is_accepted));
+        }
+
+        for (line, person, facts, is_accepted) in claims {
+            let record = optional(self.client.person(person).await)?;
+            let decision = match record.as_ref().map(|record| changes(&facts, record)) {
+                None => Decision::Rejected(i18n::reason(client::Reason::PersonUnknown).to_string()),
+                Some(Ok(changes)) if changes.is_empty() => Decision::Settled,
+                _ if !is_accepted => Decision::Open,
+                Some(Err(reason)) => Decision::Rejected(reason),
+                Some(Ok(_)) if facts.died_on > Some(wire::format_day(self.clock.today())) => {
+                    Decision::Rejected(tr!("the day of the death is in the future"))
+                }
+                Some(Ok(changes)) => self.send(person, &changes).await?,
+            };
+            let record = record.unwrap_or_default();
+            let claim = cells(facts.insurance, &facts.area.unwrap_or_default(), facts.status).join(" ");
+            let ledger = cells(record.insurance(), &record.area, record.status()).join(" ");
+            show(Review { line, person, claim, ledger, decision });
+        }
+        Ok(())
+    }
+
+    fn prepare(&self, person: Uuid, change: &Change) -> Prepared {
+        let transaction = v1::Transaction {
+            request_id: self.clock.request_id().to_string(),
+            caller: Some(v1::Caller::from(&Caller::National)),
+            call: Some(change.call(person)),
+            ..Default::default()
+        };
+        Prepared::new(&transaction).expect("a fresh request id is well-formed")
+    }
+
+    async fn send(&self, person: Uuid, changes: &[Change]) -> Result<Decision, CliError> {
+        // A later change needs the first one, so a dry run cannot try it.
+        for change in changes.iter().take(if self.is_dry_run { 1 } else { usize::MAX }) {
+            let prepared = self.prepare(person, change);
+            let outcome = if self.is_dry_run {
+                self.client.forecast(&prepared).await?.value
+            } else {
+                self.client.submit(&prepared).await?
+            };
+            match outcome {
+                Outcome::Done(_) | Outcome::Reversed { .. } => {}
+                Outcome::Refused(refused) => return Ok(Decision::Rejected(describe_refusal(&refused))),
+                Outcome::Unknown(_) => {
+                    return Err(CliError::new(Exit::Unknown, tr!("the outcome of a batch is unknown"))
+                        .next(tr!("the same command goes on there, and does nothing twice")));
+                }
+            }
+        }
+        Ok(Decision::Accepted)
+    }
+}
+
+/// What the ledger lacks of a row. The new insurer's next export sets the status.
+fn changes(row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
+    if row.status == Status::Deceased {
+        let registration = (person.status() != Status::Deceased).then_some(Change::RegisterDeath);
+        let day = row.died_on.clone().filter(|_| row.died_on != person.died_on);
+        return Ok(registration.into_iter().chain(day.map(|day| Change::DateDeath { day })).collect());
+    }
+    let has_ended = matches!(row.status, Status::Stopped | Status::Terminated);
+    let Some(area) = row.area.clone().filter(|_| row.insurance != Insurance::Unspecified && !has_ended)
+    else {
+        return Err(tr!("the row has neither a death nor an insurance in force with its kind and its area"));
+    };
+    if row.insurance == person.insurance() && [&person.area, &person.office].contains(&&area) {
+        return Ok(Vec::new());
+    }
+    let retired = row.retired.unwrap_or(person.retired);
+    Ok(vec![Change::Enrol { kind: ChangeKind::Arrived, insurance: row.insurance, area, retired }])
+}

@@ -1,0 +1,103 @@
+//! Chooses the row that counts. An export has one for each insurance that a person has or had, in any order. The order of
+//! insurances is that of the contract (rule `person-order`).
+
+use super::row::Facts;
+use client::{Insurance, InsuranceStatus as Status, v1};
+use ledger::rules::insurer::{Present, Rank};
+use std::cmp::Ordering;
+
+/// A row that can be read.
+pub(super) struct Statement {
+    pub line: u64,
+    pub facts: Facts,
+}
+
+/// True unless the row names another kind of insurance or another area than the ledger has.
+pub(super) fn names_insurance_of(row: &Facts, person: &v1::Person) -> bool {
+    [Insurance::Unspecified, person.insurance()].contains(&row.insurance)
+        && row.area.as_ref().is_none_or(|area| *area == person.area)
+}
+
+/// The insurance in a row. None for a death, and without a status. A missing kind is the ledger's, or else the higher one.
+fn insurance_in(row: &Facts, person: Option<&v1::Person>, is_donor: bool) -> Option<Present> {
+    let kind = match row.insurance {
+        Insurance::Unspecified => person.map_or(Insurance::Employee, v1::Person::insurance),
+        named => named,
+    };
+    let (insurance, status) = wire::insurance_from_proto(kind.into(), row.status.into())?;
+    (row.status != Status::Deceased).then_some(Present { insurance, status, is_donor })
+}
+
+fn rank(row: &Facts, person: Option<&v1::Person>) -> Option<Rank> {
+    insurance_in(row, person, false).map(|named| Rank::of(named.insurance, named.status))
+}
+
+/// Compares a row with the insurance that a person has with another agency.
+pub(super) fn weigh(row: &Facts, present: Option<Present>) -> Option<Ordering> {
+    match rank(row, None)? {
+        Rank::Ended => Some(Ordering::Less),
+        rank => Some(present?.weigh(rank)),
+    }
+}
+
+/// Drops the rows that are lower than the insurance which the ledger has with this agency, as the file leaves it.
+pub(super) fn drop_lower(rows: &mut Vec<Statement>, person: &v1::Person, in_ledger: Present) {
+    let own = rows.iter().filter(|row| names_insurance_of(&row.facts, person));
+    let own = own.max_by_key(|row| precedence(&row.facts, Some(person)));
+    let own = own.and_then(|row| insurance_in(&row.facts, Some(person), in_ledger.is_donor));
+    // Nothing can be lower than a guess of a binding, or than an insurance that is over.
+    if own.is_none() && (person.provisional || person.status() == Status::Terminated) {
+        return;
+    }
+    let present = own.unwrap_or(in_ledger);
+    rows.retain(|Statement { facts, .. }| {
+        let status = if facts.status == Status::Unspecified { Status::Normal } else { facts.status };
+        let is_same_kind = [Insurance::Unspecified, person.insurance()].contains(&facts.insurance);
+        match rank(&Facts { status, ..facts.clone() }, Some(person)) {
+            _ if names_insurance_of(facts, person) => true,
+            Some(Rank::Ended) => false,
+            // This is a move, which ends nothing. It is all that remains of a row after an interrupted update.
+            _ if own.is_none() && is_same_kind && !present.is_donor => true,
+            rank => rank.is_none_or(|rank| present.weigh(rank) != Ordering::Less),
+        }
+    });
+}
+
+/// A death comes first, and then the rank. Of the insurances that are not being paid, the ledger's own says most.
+fn precedence(row: &Facts, person: Option<&v1::Person>) -> (bool, Rank, [bool; 3]) {
+    let rank = rank(row, person);
+    let is_own = matches!(rank, Some(Rank::Ended | Rank::Arrears))
+        && person.is_some_and(|person| names_insurance_of(row, person));
+    (
+        row.status == Status::Deceased,
+        rank.unwrap_or(Rank::Ended),
+        [rank.is_none(), is_own, row.status == Status::Stopped],
+    )
+}
+
+/// The highest row. Fails if an equal one says something else, or if one has a death and another a normal insurance.
+pub(super) fn current_row<'a>(
+    rows: &'a [Statement],
+    person: Option<&v1::Person>,
+) -> Result<&'a Statement, String> {
+    let details = |row: &Facts| (row.died_on.is_some(), row.insurance != Insurance::Unspecified);
+    let current = rows.iter().rev().max_by_key(|row| (precedence(&row.facts, person), details(&row.facts)));
+    let current = current.expect("a person has a row");
+
+    let agrees = |other: &Facts| match (current.facts.status, other.status) {
+        (Status::Deceased, Status::Normal | Status::Frozen) => false,
+        (Status::Deceased, _) => other.died_on.is_none() || other.died_on == current.facts.died_on,
+        _ if precedence(other, person) < precedence(&current.facts, person) => true,
+        (Status::Terminated | Status::Arrears, _) => true,
+        (Status::Stopped, _) if person.is_some_and(|person| names_insurance_of(other, person)) => true,
+        _ => *other == current.facts,
+    };
+    match rows.iter().find(|other| !agrees(&other.facts)) {
+        Some(other) => Err(tr!(
+            "lines {first} and {second} contradict each other about the same person: keep the one that is right",
+            current.line.min(other.line),
+            current.line.max(other.line)
+        )),
+        None => Ok(current),
+    }
+}

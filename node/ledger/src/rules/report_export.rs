@@ -1,0 +1,39 @@
+//! An office says that it has loaded its daily export.
+
+use super::{RuleResult, Verb, ensure, is_agency};
+use crate::command::Caller;
+use crate::decision::{Events, Refusal};
+use crate::level;
+use crate::stamp::Stamp;
+use crate::state::State;
+use serde::{Deserialize, Serialize};
+
+/// Notes the time of an export, so that every node can tell when the next one is late. No rule depends on it (rule
+/// `person-export`).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportExport {
+    /// The time at which the file was written. One in the future counts as now.
+    pub written_at: Stamp,
+}
+
+impl Verb for ReportExport {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn level(&self) -> u16 {
+        level::EXPORT_REPORTS
+    }
+
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        match *caller {
+            Caller::Agency(area) => ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?,
+            Caller::Province(code) => ensure(state.provinces.get(code).is_some(), Refusal::ProvinceUnknown)?,
+            _ => {}
+        }
+
+        // From here on the report must succeed.
+        state.exports.set(*caller, self.written_at.min(state.now));
+        Ok(Events::new())
+    }
+}

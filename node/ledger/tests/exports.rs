@@ -1,0 +1,20 @@
+//! The offices whose exports are watched (rule `person-export`).
+
+use crate::stage::Stage;
+use ledger::query::exports::last_exports;
+use ledger::stamp::DAY_MS;
+
+#[test]
+fn each_office_stays_watched_from_its_first_export() {
+    let mut stage = Stage::new();
+    stage
+        .run(&["world", "activate-rules level=8", "set-account-keeping province=41 outside=yes"])
+        .expect("valid");
+    for office in ["lianyungang", "32", "suzhou"] {
+        stage.run(&["wait 1d", &format!("report-export written-at=now by={office}")]).expect("valid");
+    }
+    let ages =
+        last_exports(&stage.state).into_iter().map(|(_, time)| (stage.state.time().0 - time.0) / DAY_MS);
+    // Suzhou, Lianyungang, Jiangsu, and Henan, which has never exported.
+    assert_eq!(Vec::from_iter(ages), [0, 1, 0, 3]);
+}
