@@ -340,11 +340,14 @@ fn calls_and_answers_are_those_of_the_openapi_document() {
         Vec::from_iter(Action::ALL.iter().map(|action| format!("/{}", action.word())))
     );
     assert_eq!(keys(&schemas["Call"]["properties"]), keys(&serde_json::json!(Call::read(PERSON))));
-    let account = serde_json::json!(Figures::default());
+    let mut account = serde_json::json!(Figures::default());
+    account["account_id"] = "A-1".into();
     assert_eq!(keys(&schemas["Account"]["properties"]), keys(&account));
     for result in schemas["Answer"]["properties"]["result"]["enum"].as_array().expect("the results") {
-        Answer::parse(format!(r#"{{"result":{result},"account":{account},"later":1}}"#).as_bytes())
-            .expect("an answer");
+        let answer =
+            Answer::parse(format!(r#"{{"result":{result},"account":{account},"later":1}}"#).as_bytes())
+                .expect("an answer");
+        assert!(answer.account.is_none_or(|account| account.account_id.as_deref() == Some("A-1")));
     }
     let example = schemas["Call"]["example"]["version"].as_str().expect("a version");
     assert_eq!(Version::parse(example).map(|version| version.to_string()).as_deref(), Some(example));

@@ -1,6 +1,5 @@
 //! Opens or creates the store's database, and tells a lost one from a new one.
 
-use super::file::FileResult;
 use i18n::tr;
 use redb::{Database, DatabaseError, StorageError};
 use std::fmt;
@@ -11,6 +10,8 @@ use std::panic::catch_unwind;
 use std::path::Path;
 
 const CACHE_BYTES: usize = 32 << 20;
+
+pub type FileResult<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
 /// The error for a store that only a backup can bring back.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! The file with the items, and its tables. Every commit is synced before it returns.
 
-use super::database;
+use super::database::{self, FileResult};
 use super::mark::Mark;
 use crate::item::{Item, ItemId, State};
 use client::trust::Office;
@@ -55,8 +55,6 @@ pub struct Page {
     pub items: Vec<Item>,
     pub next: Option<ItemId>,
 }
-
-pub type FileResult<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
 pub struct ItemFile {
     database: Database,

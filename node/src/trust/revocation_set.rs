@@ -182,8 +182,8 @@ mod tests {
                 invalidity_date: None,
             });
             let list = rcgen::CertificateRevocationListParams {
-                this_update: SystemTime::now().into(),
-                next_update: (SystemTime::now() + DAY).into(),
+                this_update: host::clock::time_of_day().into(),
+                next_update: (host::clock::time_of_day() + DAY).into(),
                 crl_number: 1.into(),
                 issuing_distribution_point: None,
                 revoked_certs: revoked.collect(),
