@@ -30,7 +30,7 @@ jobs:
         parts: >-
           ${{ fromJSON((github.event_name == 'schedule' || inputs.nightly) && '[
             "sim chaos power power-lie clients console",
-            "storage fuzz laws year hung-readers autopilot books country",
+            "storage fuzz laws keepers year hung-readers autopilot books country",
             "tests published builds upgrade mutants oldest-rust",
             "package deploy deploy-upgrade package-demo install"
           ]' || '[

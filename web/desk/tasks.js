@@ -23,7 +23,7 @@ export const served = { person: '' };
 /** @param {string} [area] True if the clerk's office acts for it. */
 export const isOurs = (area = '') => area.startsWith(me.office);
 
-/** @param {Message} [record] A person or an account. A city goes on serving it after a merger. */
+/** @param {Message | null} [record] A person or an account. A city goes on serving it after a merger. */
 export const weServe = record => isOurs(record?.area) || isOurs(record?.office);
 
 /** @param {Subject} subject */

@@ -6,32 +6,12 @@ use crate::money::{Fen, fen, yuan};
 use crate::parties::hospital::{Hospital, Message};
 use crate::parties::people::id_of;
 use crate::parties::platform::{self, Conduct, Platform, REVERSAL, TREATMENTS};
-use crate::parties::rows::Row;
+use crate::parties::rows::{AidRow, Row};
 use bytes::Bytes;
 use parking_lot::MutexGuard;
 use serde_json::{Value, json};
 
 pub const RECOVERED: &str = "REASON_BILL_RECOVERED";
-
-/// A settlement or a premium, with the columns that the guide adds.
-#[derive(Clone, Debug)]
-pub struct AidRow {
-    pub issuer: Role,
-    pub person: usize,
-    /// The kind of treatment, or the premium and its year.
-    pub kind: Value,
-    pub aid: Fen,
-    pub revision: u32,
-    pub is_unsent: bool,
-    /// For the judge only: the payment that the last answer has named as new.
-    pub new_payment: Option<String>,
-}
-
-impl AidRow {
-    pub fn new(issuer: Role, person: usize, kind: Value) -> AidRow {
-        AidRow { issuer, person, kind, aid: 0, revision: 0, is_unsent: false, new_payment: None }
-    }
-}
 
 impl Country {
     /// The platform that calls the ledger.

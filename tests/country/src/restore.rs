@@ -6,14 +6,14 @@ use crate::deployment::ledger::Role;
 use crate::deployment::processes::Processes;
 use crate::deployment::programs::Invocation;
 use crate::expected::relation::total;
-use crate::integration::AidRow;
 use crate::judge;
 use crate::money::{items, sum, text, yuan};
 use crate::parties::bill::Bill;
 use crate::parties::platform::patient;
+use crate::parties::rows::AidRow;
 use crate::parties::rows::Row;
 use crate::steps::founding::OUTSIDE;
-use crate::steps::{STEPS, quotas, revisions, till};
+use crate::steps::{STEPS, quotas, till};
 use crate::story::Subject;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
@@ -113,14 +113,13 @@ async fn resend(country: &mut Country, province: &str, before: &BTreeMap<String,
         let is_open =
             country.hospitals.iter().any(|hospital| row.issuer == Role::Platform(hospital.code().into()));
         let is_covered = is_open && total(&country.due_legs(bill.patient, row.aid)) == row.aid;
-        let must_stand =
-            row.aid <= bill.aid || is_covered || revisions::is_undoable(country, &number, row.aid);
+        let must_stand = row.aid <= bill.aid || is_covered || till::is_undoable(country, &number, row.aid);
         if !country.resend(&number).await {
             country.ensure(!must_stand, &format!("{number} must get its aid again"));
             collect_cash(country, province, &number);
             country.change_aid(&number, 0).await.expect("a bill can always become cash");
         } else if row.aid > bill.aid {
-            revisions::note_raise(country, &number, row.aid);
+            till::note_raise(country, &number, row.aid);
             country.story.counts.add(RESENT);
         } else {
             country.note_aid(&number, row.aid);

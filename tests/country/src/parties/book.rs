@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Instant;
 
+/// The provincial pool of Henan. Its book, its register and its offices keep the codes of the cities.
+pub const POOL: &str = "419900";
 /// The number of fields in a call of 0.4.0.
 const FIELDS: usize = 6;
 
@@ -146,9 +148,7 @@ impl Book {
             "OK"
         };
         // An application without the code of a city is a fault of the bridge, which excuses nothing.
-        if area.is_some_and(|area| area != crate::steps::founding::POOL)
-            && !["OK", "VERSION_DIFFERS"].contains(&result)
-        {
+        if area.is_some_and(|area| area != POOL) && !["OK", "VERSION_DIFFERS"].contains(&result) {
             self.declined.insert(reference, result);
         }
         let Account { balance, frozen, spent, version, .. } = account;

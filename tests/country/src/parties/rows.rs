@@ -1,5 +1,6 @@
 //! Settlements and cancellations as rows of a book, which tills and platforms each keep for themselves.
 
+use crate::deployment::ledger::Role;
 use crate::money::{Fen, fen, text, yuan};
 use serde_json::{Value, json};
 use std::io::{Cursor, Read, Write};
@@ -147,4 +148,24 @@ pub fn unpack(archive: &[u8]) -> String {
     let mut lines = String::new();
     archive.by_index(0).expect("a file").read_to_string(&mut lines).expect("a text");
     lines
+}
+
+/// A settlement or a premium, with the columns that the guide adds.
+#[derive(Clone, Debug)]
+pub struct AidRow {
+    pub issuer: Role,
+    pub person: usize,
+    /// The kind of treatment, or the premium and its year.
+    pub kind: Value,
+    pub aid: Fen,
+    pub revision: u32,
+    pub is_unsent: bool,
+    /// For the judge only: the payment that the last answer has named as new.
+    pub new_payment: Option<String>,
+}
+
+impl AidRow {
+    pub fn new(issuer: Role, person: usize, kind: Value) -> AidRow {
+        AidRow { issuer, person, kind, aid: 0, revision: 0, is_unsent: false, new_payment: None }
+    }
 }

@@ -8,6 +8,7 @@ use crate::deployment::desk::{Desk, NATIONAL};
 use crate::deployment::ledger::{Ledger, Role};
 use crate::deployment::programs::Invocation;
 use crate::expected::grants::LATE_AREAS;
+use crate::parties::book::POOL;
 use crate::parties::hospital::Hospital;
 use crate::parties::people::Insurance;
 use crate::parties::platform::{INPATIENT, OUTPATIENT, PHARMACY};
@@ -21,8 +22,6 @@ use tests::program;
 
 /// The provinces that keep their accounts in their own books, and their areas.
 pub const OUTSIDE: [(&str, [&str; 2]); 2] = [("32", ["320100", "320500"]), ("41", ["410100", "410300"])];
-/// The provincial pool of Henan. Its book, its register and its offices keep the codes of the cities.
-pub const POOL: &str = "419900";
 const INSIDE: (&str, [&str; 2]) = ("44", ["440100", "440300"]);
 /// The first code of each institution, and its area.
 const INSTITUTIONS: [(&str, &str); 4] = [

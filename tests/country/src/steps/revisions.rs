@@ -5,11 +5,11 @@ use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
 use crate::expected::relation::total;
-use crate::integration::AidRow;
 use crate::money::{Fen, fen, items};
 use crate::parties::bill::Bill;
 use crate::parties::people::Insurance;
 use crate::parties::platform::Conduct;
+use crate::parties::rows::AidRow;
 use rand::RngExt;
 use rand::seq::SliceRandom;
 use serde_json::json;
@@ -124,22 +124,4 @@ pub async fn collect_premium(country: &mut Country) -> Option<()> {
         country.bill_mut(&bill.number).premium_year = Some(year);
     }
     Some(())
-}
-
-/// Notes that a bill without aid has got it back: by the undoing of its refund where that is certain to work, and else perhaps from
-/// the quotas that the patient has now.
-pub fn note_raise(country: &mut Country, number: &str, aid: Fen) {
-    if is_undoable(country, number, aid) || country.integrated().bills[number].new_payment.is_none() {
-        return country.note_aid(number, aid);
-    }
-    let patient = country.bill_mut(number).patient;
-    let legs = country.due_legs(patient, aid);
-    country.ensure(total(&legs) == aid, &format!("the grants allow only {legs:?} for {number}"));
-    country.note_payment(number, legs);
-    country.bill_mut(number).last_refund.clear();
-}
-
-pub fn is_undoable(country: &mut Country, number: &str, aid: Fen) -> bool {
-    let refunded: Fen = country.bill_mut(number).last_refund.iter().map(|part| part.amount).sum();
-    refunded == aid && country.can_undo(number)
 }

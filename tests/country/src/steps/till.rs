@@ -3,7 +3,7 @@
 use crate::applications::read_answers;
 use crate::country::Country;
 use crate::expected::relation::total;
-use crate::money::{text, yuan};
+use crate::money::{Fen, text, yuan};
 use crate::parties::bill::Bill;
 use crate::parties::hospital::Message;
 use crate::parties::platform::{self, Conduct, PHARMACY, REVERSAL, TREATMENTS, Treatment};
@@ -329,8 +329,26 @@ fn change_rows(country: &mut Country, bill: &Bill, change: impl FnOnce(&mut Vec<
     change(rows);
     let aid = rows.iter().filter(|row| row.bill() == bill.number).map(|row| row.aid).sum();
     if country.province(bill.province).calls_ledger() && aid > country.bill_mut(&bill.number).aid {
-        super::revisions::note_raise(country, &bill.number, aid);
+        note_raise(country, &bill.number, aid);
     } else {
         country.note_aid(&bill.number, aid);
     }
+}
+
+/// Notes that a bill without aid has got it back: by the undoing of its refund where that is certain to work, and else perhaps from
+/// the quotas that the patient has now.
+pub fn note_raise(country: &mut Country, number: &str, aid: Fen) {
+    if is_undoable(country, number, aid) || country.integrated().bills[number].new_payment.is_none() {
+        return country.note_aid(number, aid);
+    }
+    let patient = country.bill_mut(number).patient;
+    let legs = country.due_legs(patient, aid);
+    country.ensure(total(&legs) == aid, &format!("the grants allow only {legs:?} for {number}"));
+    country.note_payment(number, legs);
+    country.bill_mut(number).last_refund.clear();
+}
+
+pub fn is_undoable(country: &mut Country, number: &str, aid: Fen) -> bool {
+    let refunded: Fen = country.bill_mut(number).last_refund.iter().map(|part| part.amount).sum();
+    refunded == aid && country.can_undo(number)
 }
