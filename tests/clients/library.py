@@ -11,8 +11,8 @@ and else the machine's own.
 
 import contextlib
 import datetime
-import http.client
 import hashlib
+import http.client
 import json
 import os
 import platform

@@ -169,10 +169,18 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     block_on_node(serve(settings, args.stop_with_stdin, args.clock_ahead))
 }
 
+/// Shortens an interval by up to a quarter, differently for each node, so that nodes do not write at the same time.
+fn staggered(interval: u64, node: u64) -> u64 {
+    // Fibonacci hashing spreads neighbouring ids.
+    let phase = node.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 56;
+    interval - interval / 1_024 * phase
+}
+
 /// Converts the settings for the node.
 pub fn settings(config: &Config) -> Result<Settings, CliError> {
+    let node = config.node()?;
     Ok(Settings {
-        node: config.node()?,
+        node,
         data_dir: PathBuf::from(config.required("data_dir")?),
         listen_peer: config.text("listen.peer").into(),
         listen_api: config.text("listen.api").into(),
@@ -183,7 +191,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         raft: node::raft::consensus::RaftSettings {
             heartbeat: config.duration("raft.heartbeat"),
             election: config.election(),
-            snapshot_entries: config.count("raft.snapshot_entries"),
+            snapshot_entries: staggered(config.count("raft.snapshot_entries"), node),
             keep_entries: config.count("raft.keep_entries"),
         },
         log: node::raft::log::LogSettings {
@@ -193,7 +201,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         state: node::state::StateSettings {
             store_cache_bytes: config.size("state.store_cache"),
             memory_bytes: config.optional_size("state.memory").map(addressable),
-            checkpoint_transactions: config.count("state.checkpoint_transactions"),
+            checkpoint_transactions: staggered(config.count("state.checkpoint_transactions"), node),
             journal_keep_bytes: config.optional_size("state.journal_keep"),
             snapshots_kept: addressable(config.count("state.snapshots_kept")),
             scrub_interval: config.duration("state.scrub"),

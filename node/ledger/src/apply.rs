@@ -3,6 +3,8 @@
 mod cpu_prefetch;
 mod prefetch;
 
+pub use prefetch::{is_on_disk, prefetch_from_disk};
+
 use crate::codec;
 use crate::decision::{Answer, Outcome, Refusal};
 use crate::level;
@@ -34,7 +36,7 @@ pub fn apply_with_senders(
     senders: &Senders,
 ) -> Vec<Answer> {
     assert!(transactions.len() <= MAX_ENTRY_TRANSACTIONS, "an entry of {} transactions", transactions.len());
-    prefetch::prefetch_from_disk(state, transactions);
+    prefetch_from_disk(state, at.stamp, transactions);
     state.begin_entry(at);
     let mut answers = Vec::with_capacity(transactions.len());
     for chunk in transactions.chunks(PREFETCH_WIDTH) {

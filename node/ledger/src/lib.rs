@@ -58,7 +58,9 @@ pub mod rules;
 pub mod state;
 mod types;
 
-pub use apply::{DryRun, apply, apply_with_senders, dry_run, forecast, needs_signature};
+pub use apply::{
+    DryRun, apply, apply_with_senders, dry_run, forecast, is_on_disk, needs_signature, prefetch_from_disk,
+};
 pub use audit::{Audit, audit};
 pub use command::{Caller, FundLevel, Policy};
 pub use decision::{Answer, Event, Hint, Outcome, Refusal};

@@ -166,6 +166,7 @@ pub use changeover::changeover_due;
 pub(crate) use hint::hint;
 pub(crate) use pay::usage;
 pub(crate) use reverse::TOMBSTONE_FINGERPRINT;
+pub(crate) use tick::prefetch_expired;
 pub use tick::tick_due;
 
 use crate::command::Caller;

@@ -8,6 +8,7 @@ use crate::raft::types::panicked_version;
 use host::fault::Fault;
 use ledger::{Stamp, Transaction};
 use state::State;
+use state::miss::retry_blocking;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
@@ -45,7 +46,7 @@ impl Screening {
         let transactions = transactions.to_vec();
         host::blocking(move || {
             let mut panics = BTreeSet::new();
-            while let Some(position) = next_panic(&state, now, &transactions, &panics)? {
+            while let Some(position) = retry_blocking(|| next_panic(&state, now, &transactions, &panics))? {
                 let call = transactions[position].call.name();
                 tracing::error!(call, "a transaction meets a bug in this version, and is not proposed");
                 panics.insert(position);

@@ -201,8 +201,9 @@ impl Consensus {
         applied: watch::Sender<u64>,
     ) -> Result<Consensus, Fault> {
         let config = settings.to_openraft()?;
-        let log = log.with_group_commit();
+        let mut log = log.with_group_commit();
         let machine = StateMachine::new(state.clone(), applied, pool.clone());
+        log.prefetcher = Arc::downgrade(&machine.prefetcher);
         let network = NetworkFactory::new(pool.clone());
         let raft = Raft::new(node, Arc::new(config), network, log.clone(), machine)
             .await

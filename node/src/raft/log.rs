@@ -28,6 +28,7 @@ pub(super) mod vote_copy;
 pub use records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes, StoredVote};
 
 use super::entry_format::entry_size;
+use super::prefetch::Prefetcher;
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
 use group_commit::GroupCommit;
@@ -50,7 +51,7 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use synced_mark::SyncedMark;
 use tokio::sync::oneshot;
@@ -122,6 +123,8 @@ pub struct LogStore {
     pub(super) progress: Arc<LogProgress>,
     page_cache: Arc<PageCacheAdvisor>,
     group_commit: Option<Arc<GroupCommit>>,
+    /// Learns of new entries, for as long as the state machine runs.
+    pub(super) prefetcher: Weak<Prefetcher>,
     /// The fault with which this log has stopped the node.
     fault: Arc<Mutex<Option<Fault>>>,
 }
@@ -175,6 +178,7 @@ impl LogStore {
             progress,
             page_cache: Arc::default(),
             group_commit: None,
+            prefetcher: Weak::new(),
             fault: Arc::default(),
         })
     }
@@ -465,7 +469,11 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     {
         let mut log = self.log.write();
         let mut bytes = 0;
+        let prefetcher = self.prefetcher.upgrade();
         log.append(entries.into_iter().map(|entry| {
+            if let Some(prefetcher) = &prefetcher {
+                prefetcher.start(&entry);
+            }
             bytes += entry_size(&entry);
             let id = types::from_raft_log_id(&entry.log_id());
             // The cache keeps only the bytes of a batch, because its limit counts only those.

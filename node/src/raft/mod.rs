@@ -47,6 +47,7 @@ mod memberships;
 mod message;
 pub mod network;
 mod peer_repair;
+mod prefetch;
 pub(crate) mod promises;
 mod runtime;
 mod snapshot_progress;

@@ -1,14 +1,16 @@
 //! The replicated state machine: applies committed log entries to the ledger, and builds and installs snapshots.
 
+use super::prefetch::Prefetcher;
 use super::transport::ConnectionPool;
 use super::types::{self, MembershipRecord, RaftLogId, SnapshotMeta, StoredMembership, TypeConfig};
-use futures::{Stream, TryStreamExt};
+use futures::{Stream, StreamExt, TryStreamExt};
 use host::fault::Fault;
 use ledger::codec;
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
 use state::batch::Answers;
 use state::{Entry, Snapshot, State};
+use std::collections::VecDeque;
 use std::io;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -25,6 +27,7 @@ pub struct StateMachine {
     state: State,
     applied: watch::Sender<u64>,
     pool: Arc<ConnectionPool>,
+    pub(super) prefetcher: Arc<Prefetcher>,
 }
 
 impl StateMachine {
@@ -34,7 +37,7 @@ impl StateMachine {
         if let Some(log_id) = state.applied().log {
             applied.send_replace(log_id.index);
         }
-        StateMachine { state, applied, pool }
+        StateMachine { prefetcher: Arc::new(Prefetcher::new(state.clone())), state, applied, pool }
     }
 
     fn apply_entry(&self, entry: &types::Entry) -> Result<Answers, Fault> {
@@ -90,11 +93,22 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         Ok((applied.log.map(types::to_raft_log_id), types::membership_from(&applied.membership)?))
     }
 
-    async fn apply<S>(&mut self, mut entries: S) -> Result<(), io::Error>
+    async fn apply<S>(&mut self, entries: S) -> Result<(), io::Error>
     where
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
-        while let Some((entry, responder)) = entries.try_next().await? {
+        let mut entries = entries.fuse();
+        let mut waiting: VecDeque<EntryResponder<TypeConfig>> = VecDeque::new();
+        loop {
+            // A node that catches up reads the records of several entries at once.
+            while waiting.back().is_none_or(|(last, _)| self.prefetcher.start(last))
+                && let Some(next) = entries.try_next().await?
+            {
+                waiting.push_back(next);
+            }
+            let Some((entry, responder)) = waiting.pop_front() else { return Ok(()) };
+            self.prefetcher.finish(&entry).await;
+
             // A rule that panics is a bug, and happens on every node. If it were ignored, the node
             // would lead without applying anything.
             let result = std::panic::catch_unwind(AssertUnwindSafe(|| self.apply_entry(&entry)));
@@ -108,7 +122,6 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 responder.send(answers);
             }
         }
-        Ok(())
     }
 
     async fn try_create_snapshot_builder(&mut self, _force: bool) -> Option<SnapshotBuilder> {

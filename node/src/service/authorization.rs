@@ -15,6 +15,7 @@ use ::ledger::{Area, Caller, Institution, Person, Position, Province, Transactio
 use heck::ToSnakeCase;
 use proto::status;
 use proto::v1::Reason;
+use state::miss::{overlap, retry};
 use tonic::{Request, Status};
 
 /// The metadata key for the person on whose behalf the platform asks.
@@ -195,16 +196,12 @@ fn registered_area(shared: &Shared, caller: &Caller) -> Option<[Area; 2]> {
 
 /// Waits for the newest register if an agency does not stand for an institution. That may have been registered a
 /// moment ago, and this node may lag.
-async fn refresh_register<'a>(
-    shared: &Shared,
-    identity: &Identity,
-    mut callers: impl Iterator<Item = &'a Caller>,
-) -> Result<(), Status> {
+async fn refresh_register(shared: &Shared, identity: &Identity, callers: &[Caller]) -> Result<(), Status> {
     let may_be_stale = |caller: &Caller| {
         matches!(caller, Caller::Institution(_))
             && !identity.speaks_for(caller, || registered_area(shared, caller))
     };
-    if identity.is_agency() && callers.any(may_be_stale) {
+    if identity.is_agency() && retry(|| async { overlap(callers, may_be_stale) }).await.contains(&true) {
         shared.wait_until_fresh(None).await?;
     }
     Ok(())
@@ -216,7 +213,10 @@ pub(super) async fn authorize_transactions(
     identity: &Identity,
     transactions: &[Transaction],
 ) -> Result<Vec<bool>, Status> {
-    refresh_register(shared, identity, transactions.iter().map(|transaction| &transaction.caller)).await?;
+    if identity.is_agency() {
+        let callers: Vec<Caller> = transactions.iter().map(|transaction| transaction.caller).collect();
+        refresh_register(shared, identity, &callers).await?;
+    }
     // A node that lags, or is still empty, must not take the level for a lower one.
     if identity.is_staff() && transactions.iter().any(|transaction| transaction.call.vouches_for_book()) {
         shared.wait_until_fresh(None).await?;
@@ -231,7 +231,7 @@ pub(super) async fn authorize_transactions(
         }
         is_allowed
     };
-    Ok(transactions.iter().map(may_send).collect())
+    Ok(retry(|| async { overlap(transactions, may_send) }).await)
 }
 
 /// Refuses a transaction that the sender may not send.
@@ -252,8 +252,8 @@ pub(super) async fn authorize_results(
     identity: &Identity,
     caller: &Caller,
 ) -> Result<(), Status> {
-    refresh_register(shared, identity, std::iter::once(caller)).await?;
-    if identity.speaks_for(caller, || registered_area(shared, caller)) {
+    refresh_register(shared, identity, &[*caller]).await?;
+    if retry(|| async { identity.speaks_for(caller, || registered_area(shared, caller)) }).await {
         return Ok(());
     }
     Err(unauthorized_caller(identity))

@@ -15,6 +15,7 @@ use ::ledger::{Answer, Caller, Event, Outcome, Position, Stamp, Transaction};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::v1::{self as pb, event::Kind};
+use state::miss::{overlap, retry_blocking};
 use state::{JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use tonic::{Request, Status};
@@ -55,10 +56,10 @@ impl StreamEncoder for FeedEncoder {
     fn encode_page(&self, state: &State, page: &JournalPage) -> Result<Vec<pb::FeedResponse>, Status> {
         let mut events = Vec::new();
         for record in &page.entries {
-            for_each_decision(state, record, |ledger, decision| {
-                events.extend(decision.visible_events(ledger, &self.viewer)?.events);
-                Ok(())
+            let visible = map_decisions(state, record, |ledger, decision| {
+                decision.visible_events(ledger, &self.viewer)
             })?;
+            events.extend(visible.into_iter().flat_map(|visible| visible.events));
         }
         Ok(split_into_messages(events, page.covered, page.next, MAX_MESSAGE_BYTES))
     }
@@ -98,21 +99,23 @@ pub(super) struct Decision<'a> {
     at: Stamp,
 }
 
-/// Visits the decisions of an entry. Answers that only repeat an earlier decision are left out.
-pub(super) fn for_each_decision(
+/// Converts the decisions of an entry. Answers that only repeat an earlier decision are left out. After a read from disk,
+/// `convert` gets a decision again.
+pub(super) fn map_decisions<T>(
     state: &State,
     record: &JournalRecord,
-    mut visit: impl FnMut(&::ledger::State, Decision<'_>) -> Result<(), Status>,
-) -> Result<(), Status> {
+    mut convert: impl FnMut(&::ledger::State, &Decision<'_>) -> Result<T, Status>,
+) -> Result<Vec<T>, Status> {
     let times = feed::times(&record.answers, Stamp(record.stamp));
     let decisions = transactions_of(record)?.transactions.iter().zip(&record.answers).zip(times);
     let decisions = decisions.map(|((transaction, answer), at)| Decision { transaction, answer, at });
-    let mut originals = decisions.filter(|decision| !decision.answer.repeated).peekable();
-    while originals.peek().is_some() {
-        let reader = state.reader().map_err(fault_status)?;
-        originals.by_ref().take(TRANSACTIONS_PER_LOCK).try_for_each(|decision| visit(&reader, decision))?;
+    let originals: Vec<_> = decisions.filter(|decision| !decision.answer.repeated).collect();
+    let mut converted = Vec::with_capacity(originals.len());
+    for step in originals.chunks(TRANSACTIONS_PER_LOCK) {
+        let read = || state.reader().map(|reader| overlap(step, |decision| convert(&reader, decision)));
+        converted.extend(retry_blocking(read).map_err(fault_status)?);
     }
-    Ok(())
+    converted.into_iter().collect()
 }
 
 /// The part of a decision that a viewer may know.

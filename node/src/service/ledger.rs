@@ -76,12 +76,13 @@ impl ledger_server::Ledger for LedgerService {
         }
 
         self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
-        let reader = self.shared.reader()?;
-        // An empty result is valid, too. The header says at which index nothing was found.
-        let record = reader.requests.get(reader.request_identity(request_id, caller));
-        let result = record.map(|record| wire::answer_to_proto(request_id, &record.first().into()));
-        let header = Some(self.shared.reply_header(&reader));
-        drop(reader);
+        let read = self.shared.read(|reader| {
+            // An empty result is valid, too. The header says at which index nothing was found.
+            let record = reader.requests.get(reader.request_identity(request_id, caller));
+            let result = record.map(|record| wire::answer_to_proto(request_id, &record.first().into()));
+            (result, Some(self.shared.reply_header(reader)))
+        });
+        let (result, header) = read.await?;
         if let Some(pb::Result { index, place, .. }) = &result {
             viewer.record_access(&self.shared, &format!("decision {index}-{place}"));
         }

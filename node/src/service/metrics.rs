@@ -172,6 +172,17 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
     metrics.0.register("log_sync_duration_seconds", help, shared.consensus.sync_times());
     let help = "The time that an entry took to be applied";
     metrics.0.register("apply_duration_seconds", help, shared.state.apply_times());
+    let reads = shared.state.read_metrics();
+    metrics.0.register("cache_misses", "Blocks of the ledger that were read from disk", reads.misses);
+    metrics.0.register(
+        "locked_reads",
+        "Reads from disk during which the ledger was locked",
+        reads.locked_reads,
+    );
+    let help = "The time to read a block of the ledger from disk, and to verify it";
+    metrics.0.register("read_duration_seconds", help, reads.read_times);
+    let help = "The time that a query, a dry run or an entry waited for the ledger's lock";
+    metrics.0.register("lock_wait_duration_seconds", help, reads.lock_waits);
     let help = "The time until a call was answered, or until the answers to a stream began";
     metrics.0.register("rpc_duration_seconds", help, shared.call_times.family());
     let help = "Answers that a patient has no donors, given while the node had no leader";

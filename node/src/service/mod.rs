@@ -218,6 +218,11 @@ impl Shared {
         self.state.reader().map_err(fault_status)
     }
 
+    /// Reads the ledger, with as many attempts as the reads from disk take.
+    async fn read<T>(&self, mut read: impl FnMut(&Reader<'_>) -> T) -> Result<T, Status> {
+        state::miss::retry(|| std::future::ready(self.reader().map(|reader| read(&reader)))).await
+    }
+
     /// Reads a page of the journal, and converts it, outside of the runtime's threads. Fails if the entries
     /// were compacted away.
     async fn read_journal<T: Send + 'static>(

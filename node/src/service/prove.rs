@@ -39,7 +39,8 @@ pub(super) async fn prove(
     let entry = read.await?.ok_or_else(unknown)?;
     let position =
         entry.decisions.iter().position(|decision| decision.position == place).ok_or_else(unknown)?;
-    let disclosure = disclosure(&*shared.reader()?, viewer, index, &entry.decisions[position]);
+    let disclosure =
+        shared.read(|state| disclosure(state, viewer, index, &entry.decisions[position])).await?;
     // The nodes have signed the hash of the whole decision, so a part of it cannot be proved.
     if let Disclosure::Parts(_) = disclosure.ok_or_else(unknown)? {
         let message =

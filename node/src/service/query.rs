@@ -3,6 +3,8 @@
 //! Every query takes the same steps. It waits until this node's state is as fresh as the client wants. It
 //! finds the records, and leaves out those that the client may not see. Then it converts the rest to
 //! messages. Long lists come in pages: see `pagination`.
+//!
+//! A query that needs the disk begins anew once its records are in memory: see [`state::miss`]. So it must be safe to repeat.
 
 mod accounts;
 mod activity;
@@ -33,7 +35,8 @@ use proto::v1::{self as pb, Reason};
 use state::Reader;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use tonic::Status;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tonic::{Request, Response, Status};
 
 /// The gRPC service `gongji.v1.Query`.
 pub struct QueryService {
@@ -56,6 +59,17 @@ type Answered<T> = Result<T, Status>;
 struct QueryCall<'a> {
     shared: &'a Arc<Shared>,
     viewer: Viewer,
+    /// True once the state is as fresh as the client wants. A further attempt need not ask the leader again.
+    is_fresh: AtomicBool,
+}
+
+/// Answers a request, with as many attempts as its reads from disk take.
+async fn answer<Q: Clone, A, F: Future<Output = Answered<A>>>(
+    asked: Request<Q>,
+    query: impl Fn(Q) -> F,
+) -> Answered<Response<A>> {
+    let request = asked.into_inner();
+    state::miss::retry(|| query(request.clone())).await.map(Response::new)
 }
 
 impl Drop for QueryCall<'_> {
@@ -100,14 +114,26 @@ records! {
         cases, case_from_proto, case_to_proto, "there is no such case, or this certificate may not see it";
 }
 
-impl QueryCall<'_> {
-    /// Waits until this node's state has the requested consistency. Returns it with the header of the
-    /// response.
+impl<'a> QueryCall<'a> {
+    fn new(shared: &'a Arc<Shared>, viewer: Viewer) -> QueryCall<'a> {
+        QueryCall { shared, viewer, is_fresh: AtomicBool::new(false) }
+    }
+
+    /// Waits until this node's state has the requested consistency.
+    async fn wait_until_fresh(&self, consistency: Option<&pb::Consistency>) -> Answered<()> {
+        if !self.is_fresh.load(Ordering::Relaxed) {
+            self.shared.wait_until_fresh(consistency).await?;
+            self.is_fresh.store(true, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
+    /// Returns the state with the header of the response, once it has the requested consistency.
     async fn read_state(
         &self,
         consistency: Option<pb::Consistency>,
     ) -> Answered<(Reader<'_>, Option<pb::ReplyHeader>)> {
-        self.shared.wait_until_fresh(consistency.as_ref()).await?;
+        self.wait_until_fresh(consistency.as_ref()).await?;
         let state = self.shared.reader()?;
         let header = Some(self.shared.reply_header(&state));
         Ok((state, header))

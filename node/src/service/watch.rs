@@ -1,7 +1,7 @@
 //! Sends the decisions of the ledger to watchers, in the order of the log.
 
 use super::authorization::Viewer;
-use super::feed::{Decision, for_each_decision};
+use super::feed::{Decision, map_decisions};
 use super::sender::sender_runs;
 use super::subscription::{self, StreamEncoder, transactions_of};
 use super::{Reply, fault_status};
@@ -14,6 +14,7 @@ use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, watch_response::Kind};
 use state::batch::SealedTransactions;
+use state::miss::retry_blocking;
 use state::{JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use tonic::metadata::MetadataValue;
@@ -83,11 +84,8 @@ impl StreamEncoder for WatchEncoder {
 impl WatchEncoder {
     /// Converts a journal record.
     fn entry(&self, state: &State, record: &JournalRecord) -> Result<pb::Entry, Status> {
-        let mut decisions = Vec::new();
-        for_each_decision(state, record, |ledger, decision| {
-            decisions.extend(self.decision(ledger, &decision)?);
-            Ok(())
-        })?;
+        let decisions = map_decisions(state, record, |ledger, decision| self.decision(ledger, decision))?;
+        let decisions: Vec<_> = decisions.into_iter().flatten().collect();
         let senders = if self.request.with_transactions && self.viewer.identity().sees_senders() {
             sender_runs(&transactions_of(record)?.senders, &decisions)
         } else {
@@ -96,11 +94,12 @@ impl WatchEncoder {
         let mut visible_seals = Vec::new();
         if self.request.with_seals {
             let SealedTransactions { transactions, seals, .. } = transactions_of(record)?;
-            let reader = state.reader().map_err(fault_status)?;
             let position = Position::first_of(record.index);
-            let may_watch = |caller: &Caller| self.viewer.may_watch(&reader, caller, position);
-            visible_seals
-                .extend(seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, may_watch)));
+            visible_seals = retry_blocking(|| -> Result<_, Status> {
+                let reader = state.reader().map_err(fault_status)?;
+                let may_watch = |caller: &Caller| self.viewer.may_watch(&reader, caller, position);
+                Ok(seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, may_watch)).collect())
+            })?;
         }
         let stamp = Some(wire::stamp_to_proto(Stamp(record.stamp)));
         Ok(pb::Entry { index: record.index, stamp, decisions, seals: visible_seals, more: false, senders })

@@ -8,6 +8,7 @@ use host::clock::unsigned_transaction;
 use ledger::rules::Tick;
 use ledger::{Call, Caller, Outcome, Reference, Sender, Stamp, State};
 use state::batch::SealedTransactions;
+use state::miss::retry_blocking;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,7 +50,8 @@ async fn tick_if(shared: &Shared, is_due: fn(&State, Stamp) -> bool) -> bool {
     let Some(now) = shared.consensus.stamp().await else { return false };
     // A worker of an idle runtime that waits for a hung ledger can stop all timers and sockets, and so the health checks.
     let state = shared.state.clone();
-    let check = host::blocking(move || state.reader().is_ok_and(|reader| is_due(&reader, now)));
+    let check =
+        host::blocking(move || retry_blocking(|| state.reader().is_ok_and(|reader| is_due(&reader, now))));
     // If the state is gone, the node stops and reports the reason elsewhere.
     if !check.await.unwrap_or(false) {
         return false;

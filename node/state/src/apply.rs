@@ -1,9 +1,11 @@
 //! Applies committed log entries to the ledger in memory, and appends them to the journal.
 
 pub(crate) mod decisions;
+mod prefetch;
 
 use crate::batch::{Answers, Batch};
 use crate::inner::Inner;
+use crate::miss::OnMiss;
 use crate::settings::MemoryPressure;
 use crate::{Entry, JournalRecord, State};
 use host::TaskError;
@@ -34,6 +36,7 @@ impl State {
         };
 
         inner.pending_transactions.fetch_add(answers.len() as u64, Ordering::Relaxed);
+        inner.pacer.note_entry(inner.is_checkpoint_urgent());
         inner.request_checkpoint()?;
         if inner.needs_backpressure() {
             let transactions = answers.len() as u32; // an entry has 65,536 at most
@@ -61,7 +64,8 @@ impl Inner {
         let content = entry.batch.as_ref().map(Batch::sealed).transpose();
         let content = content.map_err(|error| Fault::undecodable(format!("log entry {index}"), error))?;
 
-        let mut memory = self.memory.write();
+        let mut memory = self.settings.reads.time_lock(|| self.memory.write());
+        let _on_miss = OnMiss::Stall.enter();
         if memory.applied.log.is_some_and(|last| index <= last.index) {
             let what = format!("it comes after entry {} was applied", memory.applied.index());
             let hint = "report this: entries must be applied in order";
@@ -82,6 +86,7 @@ impl Inner {
                 .map_err(|panic| Fault::Panicked { index, panic: TaskError::panicked(&*panic).to_string() })
         })?;
         *self.memory_pressure.lock() = self.settings.evict(&mut memory.ledger);
+        self.is_on_disk.store(ledger::is_on_disk(&memory.ledger), Ordering::Relaxed);
 
         memory.applied.log = Some(entry.log);
         memory.applied.digest = memory.ledger.digest;

@@ -3,6 +3,8 @@
 //! A checkpoint takes a copy-on-write image of the ledger's dirty parts and keys, and hands it to the store
 //! (`store/writer.rs`) in small steps. It holds the lock of the ledger only during each step.
 
+pub(crate) mod pacer;
+
 use crate::inner::{CheckpointState, Inner};
 use crate::poison::StallDetector;
 use crate::settings::{EVICTION_ATTEMPTS, MemoryPressure};
@@ -82,6 +84,12 @@ impl Inner {
         self.pending_transactions.load(Ordering::Relaxed) >= threshold.max(1)
     }
 
+    /// True if a running checkpoint must hurry: memory is short, or the next one is half due.
+    pub(crate) fn is_checkpoint_urgent(&self) -> bool {
+        *self.memory_pressure.lock() == MemoryPressure::Critical
+            || self.pending_transactions.load(Ordering::Relaxed) >= self.settings.checkpoint_transactions / 2
+    }
+
     /// Wakes the checkpoint thread if a checkpoint is due. Fails if that thread has stalled.
     pub(crate) fn request_checkpoint(self: &Arc<Inner>) -> Result<(), Fault> {
         if !self.is_checkpoint_due() {
@@ -124,7 +132,8 @@ impl Inner {
         writing: &mut CheckpointState,
         mut inspector: Option<PartVisitor<'_>>,
     ) -> Result<Applied, Fault> {
-        let steps = &self.settings.steps;
+        let pacer = self.pacer.clone();
+        let steps = &self.settings.steps.clone().after(move |_| pacer.pace());
 
         // Begin the image between two entries, when the journal has been handed everything that was applied.
         let applied = {
@@ -193,6 +202,7 @@ impl Inner {
         let mut memory = self.memory.write();
         let result = step(&mut memory.ledger);
         RwLockWriteGuard::unlock_fair(memory);
+        self.pacer.pace();
         result
     }
 }

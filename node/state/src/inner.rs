@@ -2,6 +2,7 @@
 
 use crate::Applied;
 use crate::apply::decisions::Decisions;
+use crate::checkpoint::pacer::Pacer;
 use crate::journal::Journal;
 use crate::poison::{Poison, Progress, StallDetector};
 use crate::repair::Repairs;
@@ -32,7 +33,7 @@ pub const DIGEST_HISTORY_LEN: usize = 4096;
 /// | 2 | `applying` | one entry, the start of a checkpoint, or the installing of a snapshot |
 /// | 3 | `memory` | one entry, one query, or one step of a checkpoint |
 /// | 4 | `store`, `snapshots`, `stall_detector`, `KeyStore::merges` | a look-up, the removal of old snapshots, or a merge of keys |
-/// | 5 | `applied`, `digests`, `decisions`, `memory_pressure`, and all other locks of [`Store`], [`Journal`], [`Repairs`] and [`Progress`] | one access |
+/// | 5 | `applied`, `digests`, `decisions`, `memory_pressure`, `pacer`, the block cache, and all other locks of [`Store`], [`Journal`], [`Repairs`] and [`Progress`] | one access |
 ///
 /// No thread holds two locks of the same level. The locks of level 4 are held while these are taken:
 ///
@@ -62,6 +63,8 @@ pub(crate) struct Inner {
     pub(crate) applied: Mutex<Applied>,
     /// The memory pressure after the last entry.
     pub(crate) memory_pressure: Mutex<MemoryPressure>,
+    /// True if the ledger was not all in memory after the last entry.
+    pub(crate) is_on_disk: AtomicBool,
     pub(crate) journal: Journal,
 
     // Checkpoints (`checkpoint.rs`).
@@ -75,6 +78,7 @@ pub(crate) struct Inner {
     pub(crate) checkpoint_index: AtomicU64,
     /// The thread that writes checkpoints when they are due.
     pub(crate) checkpoint_worker: Worker<Weak<Inner>>,
+    pub(crate) pacer: Arc<Pacer>,
     /// The progress of the thread that holds `writing`.
     pub(crate) progress: Arc<Progress>,
     /// Watches that progress while a checkpoint is due or running.

@@ -22,8 +22,9 @@
 //! | module | job | files in the data directory |
 //! |---|---|---|
 //! | `inner` | the shared data of a [`State`], and the order of its locks | |
-//! | `apply` | applies log entries, with backpressure | |
+//! | `apply` | prefetches and applies log entries, with backpressure | |
 //! | `read` | queries, forecasts, read views and audits | |
+//! | [`miss`] | retries a query after its records were read from disk | |
 //! | `checkpoint` | decides when a checkpoint is due, and drives its steps | |
 //! | `store` | the files of checkpoints: parts, pages, the LSM tree of keys, sled, compaction | `sm/gen-N/` |
 //! | `journal` | entries with their answers, for watchers | `journal/`, `backfill/` |
@@ -43,12 +44,14 @@ mod checkpoint;
 pub mod files;
 mod inner;
 mod journal;
+pub mod miss;
 mod poison;
 mod read;
 mod recovery;
 mod repair;
 mod settings;
 mod snapshot;
+mod steps;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -62,13 +65,15 @@ pub use journal::segment::backfill::{BackfillWriter, FetchedRecords};
 pub use journal::{JournalPage, JournalRecord};
 pub use read::Reader;
 pub use read::audit::DiskCheck;
+pub use read::metrics::ReadMetrics;
 pub use read::view::ReadView;
 pub use recovery::salvage;
 pub use repair::scrub::StateScrub;
 pub use repair::{PartId, RepairRequest, ScrubStep, ScrubTarget};
-pub use settings::{StateSettings, Steps};
+pub use settings::StateSettings;
 pub use snapshot::Snapshot;
 pub use snapshot::incoming::IncomingSnapshot;
+pub use steps::Steps;
 pub use store::parts::{Parts, verify_part};
 
 use batch::Batch;
@@ -178,7 +183,8 @@ impl State {
         }
 
         let progress = Arc::new(Progress::default());
-        settings.steps = settings.steps.recorded_in(progress.clone());
+        let recorded = progress.clone();
+        settings.steps = settings.steps.after(move |step| recorded.record(step));
         let checkpoint_worker = Worker::start("checkpoint", 1, checkpoint_on_request)
             .map_err(|e| Fault::io("start thread", dir, e))?;
 
@@ -194,6 +200,7 @@ impl State {
             settings,
 
             applying: Mutex::default(),
+            is_on_disk: AtomicBool::new(ledger::is_on_disk(&ledger)),
             memory: RwLock::new(Memory { ledger, applied: applied.clone() }),
             applied: Mutex::new(applied),
             memory_pressure: Mutex::new(MemoryPressure::Low),
@@ -205,6 +212,7 @@ impl State {
             checkpoint_index: AtomicU64::new(checkpoint_index),
             checkpoint_worker,
             progress,
+            pacer: Arc::default(),
             stall_detector: Mutex::default(),
 
             snapshots: Mutex::new(snapshots),
@@ -296,6 +304,11 @@ impl State {
     /// The times that entries took to be applied, for monitoring.
     pub fn apply_times(&self) -> Histogram {
         self.inner.apply_times.clone()
+    }
+
+    /// The figures of reads from disk, for monitoring.
+    pub fn read_metrics(&self) -> ReadMetrics {
+        self.inner.settings.reads.clone()
     }
 
     /// Sizes for monitoring.

@@ -1,13 +1,15 @@
 //! Reads the ledger.
 //!
-//! A short query locks the ledger in memory, with a [`Reader`]. A long query (`read/view.rs`) and an audit
+//! A short query locks the ledger in memory, with a [`Reader`], inside [`retry`](crate::miss::retry). A long query (`read/view.rs`) and an audit
 //! (`read/audit.rs`) read a checkpoint instead, so that entries are applied meanwhile.
 
 pub(crate) mod audit;
+pub(crate) mod metrics;
 mod sheet;
 pub(crate) mod view;
 
 use crate::inner::Memory;
+use crate::miss::{Miss, OnMiss, OnMissGuard};
 use crate::{Applied, State};
 use host::fault::Fault;
 use ledger::{At, DryRun, Outcome, Stamp, Transaction};
@@ -19,12 +21,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 ///
 /// No entry is applied while a reader exists, so use one for a short query only. A thread that holds a reader must not
 /// take a second one, ask for a forecast, or write a checkpoint or snapshot, because that may deadlock.
-pub struct Reader<'a>(RwLockReadGuard<'a, Memory>);
+pub struct Reader<'a> {
+    memory: RwLockReadGuard<'a, Memory>,
+    _on_miss: OnMissGuard,
+}
 
 impl Reader<'_> {
     /// The position of the ledger that is read.
     pub fn applied(&self) -> &Applied {
-        &self.0.applied
+        &self.memory.applied
     }
 }
 
@@ -32,14 +37,14 @@ impl Deref for Reader<'_> {
     type Target = ledger::State;
 
     fn deref(&self) -> &ledger::State {
-        &self.0.ledger
+        &self.memory.ledger
     }
 }
 
 impl State {
     /// Locks the ledger for reading. Fails if the state is poisoned.
     pub fn reader(&self) -> Result<Reader<'_>, Fault> {
-        let mut memory = self.inner.memory.read();
+        let mut memory = self.inner.settings.reads.time_lock(|| self.inner.memory.read());
 
         // Usually, the next entry trims the chunks that readers have fetched. But there may be no entry for a long time.
         if memory.ledger.needs_trim() {
@@ -53,7 +58,7 @@ impl State {
 
         // This check must be made under the lock, because a panic may have left half an entry.
         self.inner.poison.check()?;
-        Ok(Reader(memory))
+        Ok(Reader { memory, _on_miss: OnMiss::Unwind.enter() })
     }
 
     /// Runs some work in an entry of this time, and rolls it back. Returns the last applied index, and the result. There is
@@ -64,17 +69,25 @@ impl State {
         work: impl FnOnce(&mut DryRun<'_>) -> T,
     ) -> Result<(u64, Option<T>), Fault> {
         let inner = &*self.inner;
-        let mut memory = inner.memory.write();
+        let mut memory = inner.settings.reads.time_lock(|| inner.memory.write());
         inner.poison.check()?;
+        if memory.ledger.needs_trim() {
+            inner.settings.evict(&mut memory.ledger);
+        }
         let index = memory.applied.index();
         let at = At { index: index + 1, stamp };
-        let caught = |entry: &mut DryRun<'_>| catch_unwind(AssertUnwindSafe(|| work(entry))).ok();
+        // A miss, too, must not pass the rollback.
+        let caught = |entry: &mut DryRun<'_>| {
+            let _on_miss = OnMiss::Unwind.enter();
+            catch_unwind(AssertUnwindSafe(|| Miss::catch(|| work(entry)))).ok()
+        };
         let result = inner
             .poison
             .run("forecast", &inner.dir, || Ok(ledger::dry_run(&mut memory.ledger, at, caught)))?;
         // A record that cannot be read unwinds the work, too.
         inner.poison.check()?;
-        Ok((index, result))
+        drop(memory);
+        Ok((index, result.transpose().unwrap_or_else(|miss| miss.unwind())))
     }
 
     /// Returns the outcome that a transaction would have as the next entry, or none if its rule panics. Nothing changes.

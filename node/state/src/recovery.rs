@@ -54,7 +54,7 @@ impl Generation {
         poison: &Arc<Poison>,
         on_progress: &mut dyn FnMut(),
     ) -> Result<Generation, Fault> {
-        let disk = Arc::new(CheckpointReader::latest(store.clone(), poison.clone()));
+        let disk = Arc::new(CheckpointReader::latest(store.clone(), poison.clone()).with_cache(settings));
         let ledger = load::lazily(&disk, settings, on_progress)?;
         if ledger.digest != manifest.applied.digest {
             let index = manifest.applied.index();

@@ -1,9 +1,7 @@
 //! The settings of a state, and the eviction of records that exceed its memory budget.
 
-use crate::poison::Progress;
+use crate::{ReadMetrics, Steps};
 use ledger::state::EVICTION_STEPS;
-use std::fmt;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -40,6 +38,8 @@ pub struct StateSettings {
     pub index_percent: watch::Sender<Option<u64>>,
     /// A callback for every step of writing. Tests use it to simulate crashes.
     pub steps: Steps,
+    /// Receives the figures of reads from disk.
+    pub reads: ReadMetrics,
 }
 
 impl Default for StateSettings {
@@ -58,6 +58,7 @@ impl Default for StateSettings {
             scrub_interval: Duration::from_secs(7 * 24 * 3_600),
             index_percent: watch::Sender::new(None),
             steps: Steps::default(),
+            reads: ReadMetrics::default(),
         }
     }
 }
@@ -66,6 +67,9 @@ impl Default for StateSettings {
 const OFFLINE_MEMORY_BYTES: usize = 2 << 30;
 /// The memory for the records of an audit on a node without a limit.
 const AUDIT_MEMORY_BYTES: usize = 1 << 30;
+
+/// The block cache of a node without a limit.
+const BLOCK_CACHE_BYTES: usize = 128 << 20;
 
 /// The number of eviction steps in two rounds of the CLOCK hand. The first round only clears the used bit of a record,
 /// and the second one evicts it.
@@ -94,6 +98,10 @@ impl StateSettings {
         StateSettings { memory_bytes, ..self.clone() }
     }
 
+    pub(crate) fn block_cache_bytes(&self) -> usize {
+        self.memory_bytes.map_or(BLOCK_CACHE_BYTES, |bytes| bytes / 16)
+    }
+
     /// Does one step of eviction if the records exceed their budget. Returns the pressure before that step.
     pub(crate) fn evict(&self, ledger: &mut ledger::State) -> MemoryPressure {
         let Some(memory) = self.memory_bytes else { return MemoryPressure::Low };
@@ -116,37 +124,5 @@ impl StateSettings {
                 break;
             }
         }
-    }
-}
-
-/// A hook that is called with the name of each step of writing. It shows progress, and lets tests inject crashes.
-#[derive(Clone, Default)]
-pub struct Steps(Option<Arc<dyn Fn(&'static str) + Send + Sync>>);
-
-impl Steps {
-    /// Creates a hook that calls this function.
-    pub fn new(callback: impl Fn(&'static str) + Send + Sync + 'static) -> Steps {
-        Steps(Some(Arc::new(callback)))
-    }
-
-    /// Returns a hook that also records each step in `progress`.
-    pub(crate) fn recorded_in(self, progress: Arc<Progress>) -> Steps {
-        Steps::new(move |step| {
-            progress.record(step);
-            self.at(step);
-        })
-    }
-
-    /// Reports that the writer has reached a step.
-    pub(crate) fn at(&self, step: &'static str) {
-        if let Some(callback) = &self.0 {
-            callback(step);
-        }
-    }
-}
-
-impl fmt::Debug for Steps {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.0.is_some() { "Steps(watched)" } else { "Steps" })
     }
 }

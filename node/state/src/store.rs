@@ -15,9 +15,12 @@
 //! opened, because the digests do not add up to the head's. Then the generation is rebuilt
 //! (`recovery.rs`). `flush()` of sled does not sync its files, so this module does.
 
+pub(crate) mod block_id;
+pub(crate) mod blocks;
 pub(crate) mod keys;
 mod legacy;
 pub(crate) mod manifest;
+pub(crate) mod parallel;
 pub(crate) mod parts;
 pub(crate) mod reader;
 #[cfg(test)]

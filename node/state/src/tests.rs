@@ -11,6 +11,7 @@ mod history;
 mod journal;
 mod log;
 mod model;
+mod prefetch;
 mod repair;
 
 use super::*;

@@ -14,6 +14,8 @@ use serde::de::DeserializeOwned;
 
 /// Names that are read at once.
 const NAMES_PER_READ: usize = 4_096;
+/// The records that a range reads first. Each further batch is twice as long.
+const FIRST_BATCH_LEN: usize = 512;
 
 /// The storage, and the number of the table there.
 #[derive(Clone)]
@@ -25,9 +27,12 @@ struct TableStorage {
 impl TableStorage {
     /// The stored record with this key.
     fn read<R: DeserializeOwned>(&self, key: impl Serialize) -> Option<R> {
-        let bytes = self.storage.find_part(&part_name(self.table, key))?;
-        Some(codec::decode(&bytes).expect("storage returns the bytes that were encoded"))
+        self.storage.find_part(&part_name(self.table, key)).as_deref().map(decode_stored)
     }
+}
+
+fn decode_stored<R: DeserializeOwned>(bytes: &[u8]) -> R {
+    codec::decode(bytes).expect("storage returns the bytes that were encoded")
 }
 
 /// Records by their keys, which may be evicted once they are stored. Readers get copies.
@@ -36,6 +41,8 @@ pub struct EvictableMap<K, R> {
     resident: Map<K, R>,
     /// Tombstones: the keys of removed records that storage may still have.
     removed: BTreeSet<K>,
+    /// The tombstones that the present entry or forecast has added.
+    newly_removed: Vec<K>,
     storage: Option<TableStorage>,
     /// True while all records are in memory.
     is_fully_resident: bool,
@@ -47,7 +54,14 @@ impl<K, R> Default for EvictableMap<K, R> {
     fn default() -> EvictableMap<K, R> {
         let resident = Map::default();
         let removed = BTreeSet::new();
-        EvictableMap { resident, removed, storage: None, is_fully_resident: true, may_evict: false }
+        EvictableMap {
+            resident,
+            removed,
+            newly_removed: Vec::new(),
+            storage: None,
+            is_fully_resident: true,
+            may_evict: false,
+        }
     }
 }
 
@@ -122,8 +136,8 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
     pub fn remove(&mut self, key: K) {
         self.make_resident(key);
         self.resident.remove(key);
-        if self.storage.is_some() {
-            self.removed.insert(key);
+        if self.storage.is_some() && self.removed.insert(key) {
+            self.newly_removed.push(key);
         }
     }
 
@@ -149,7 +163,7 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
     /// first field.
     pub fn range(&self, prefix: impl Serialize, range: (Bound<K>, Bound<K>)) -> impl Iterator<Item = (K, R)> {
         let resident = self.resident.range(range).map(|(key, _)| *key);
-        let keys: Box<dyn Iterator<Item = K>> = match self.storage_if_evicted() {
+        let mut keys: Box<dyn Iterator<Item = K>> = match self.storage_if_evicted() {
             None => Box::new(resident),
             Some(TableStorage { storage, table }) => {
                 let stored = stored_keys(storage.clone(), part_name(*table, prefix));
@@ -157,18 +171,43 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
                 Box::new(all.into_iter())
             }
         };
-        keys.filter_map(|key| Some((key, self.get(key)?)))
+        let batches = (0..).map_while(move |doublings| {
+            let batch: Vec<K> = keys.by_ref().take(FIRST_BATCH_LEN << doublings).collect();
+            (!batch.is_empty()).then(|| self.get_all(batch))
+        });
+        batches.flatten()
+    }
+
+    /// The records with these keys. The stored ones are read in parallel.
+    fn get_all(&self, keys: Vec<K>) -> Vec<(K, R)> {
+        let is_evicted = |key: &K| self.resident.get(*key).is_none() && !self.removed.contains(key);
+        let stored = self.storage_if_evicted().map(|TableStorage { storage, table }| {
+            let evicted = keys.iter().copied().filter(is_evicted);
+            storage.find_parts(&evicted.map(|key| part_name(*table, key)).collect::<Vec<_>>())
+        });
+        let mut stored = stored.into_iter().flatten();
+        let find = |key: K| {
+            let record = if is_evicted(&key) {
+                decode_stored(&stored.next()??)
+            } else {
+                self.resident.get(key)?.clone()
+            };
+            Some((key, record))
+        };
+        keys.into_iter().filter_map(find).collect()
     }
 }
 
 impl<K: Copy + Ord, R: Clone> Collection for EvictableMap<K, R> {
     fn begin_entry(&mut self, keep_undo_log: bool) {
+        self.newly_removed.clear();
         self.resident.begin_entry(keep_undo_log);
     }
 
     fn undo(&mut self) {
-        // A tombstone of the forecast stays, but does no harm: its record is resident again, and a resident record wins.
-        // An eviction drops both together.
+        for key in self.newly_removed.drain(..) {
+            self.removed.remove(&key);
+        }
         self.resident.undo();
     }
 

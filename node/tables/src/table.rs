@@ -148,6 +148,13 @@ impl<K, R> Table<K, R> {
         self.rows.prefetch(numbers.iter().map(|number| number.row_id()));
     }
 
+    /// Like [`Table::prefetch_numbers`], but returns the records. They count as used, and so stay in memory.
+    pub fn fetch(&self, numbers: impl IntoIterator<Item = RecordNo<R>>) -> Vec<&R> {
+        let numbers: Vec<RecordNo<R>> = numbers.into_iter().collect();
+        self.prefetch_numbers(&numbers);
+        numbers.into_iter().map(|number| &self[number]).collect()
+    }
+
     /// The records with these row ids, with their numbers and keys. They are prefetched.
     pub fn within(&self, row_ids: ops::Range<usize>) -> impl Iterator<Item = (RecordNo<R>, &K, &R)> + Clone {
         self.rows.prefetch(row_ids.clone());
@@ -200,7 +207,7 @@ impl<K: Key, R> Table<K, R> {
     }
 
     /// The records with `from <= key < until`. The keys must ascend.
-    pub fn range(&self, from: K, until: K) -> impl Iterator<Item = (&K, &R)> {
+    pub fn range(&self, from: K, until: K) -> impl Iterator<Item = (&K, &R)> + Clone {
         debug_assert!(K::ASCENDS);
         let rows = (self.lower_bound(from)..self.len()).map(|row_id| &self.rows[row_id]);
         rows.take_while(move |row| row.key < until).map(|row| (&row.key, &row.record))

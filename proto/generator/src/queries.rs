@@ -206,13 +206,13 @@ pub fn service(api: &DescriptorPool) -> String {
         format!(
             "
             async fn {call}(&self, asked: Request<pb::{question}>) -> Answered<Response<{answer}>> {{
-                let call = QueryCall {{ shared: &self.shared, viewer: Viewer::of(&asked)? }};
-                call.{call}(asked.into_inner()).await.map(Response::new)
+                let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
+                answer(asked, |request| call.{call}(request)).await
             }}\n"
         )
     });
     format!(
-        "use super::{{Answered, QueryCall, QueryService, Viewer, pb}};
+        "use super::{{Answered, QueryCall, QueryService, Viewer, answer, pb}};
         use tonic::codegen::BoxStream;
         use tonic::{{Request, Response}};
 

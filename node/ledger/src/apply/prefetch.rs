@@ -6,25 +6,33 @@
 
 use crate::command::{Caller, Spend};
 use crate::id::Person;
-use crate::rules::{AuthoriseSpend, Call, Settle, Transaction};
+use crate::rules::{AuthoriseSpend, Call, Settle, Transaction, prefetch_expired};
+use crate::stamp::Stamp;
 use crate::state::{PersonNo, PersonRecord, RelationNo, State};
 use alloc::vec::Vec;
 
 /// The number of relations that are prefetched for each transaction, on average.
 const RELATIONS_PER_TRANSACTION: usize = 2;
 
-/// Prefetches the institutions and beneficiaries of payments, then their relations, and then the donors.
-pub(super) fn prefetch_from_disk(state: &mut State, transactions: &[Transaction]) {
-    let State { institutions, persons, relations, payments, .. } = &*state;
-    if institutions.is_fully_resident()
+/// True if a payment may have to read records from disk.
+pub fn is_on_disk(state: &State) -> bool {
+    let State { institutions, persons, relations, payments, .. } = state;
+    !(institutions.is_fully_resident()
         && persons.is_fully_resident()
         && relations.is_fully_resident()
-        && payments.is_fully_resident()
-    {
+        && payments.is_fully_resident())
+}
+
+/// Prefetches what ticks release, the institutions and beneficiaries of payments, then their relations, and then the donors.
+pub fn prefetch_from_disk(state: &mut State, now: Stamp, transactions: &[Transaction]) {
+    if !is_on_disk(state) {
         return;
     }
 
     let calls = transactions.iter().map(|transaction| &transaction.call);
+    if calls.clone().any(|call| matches!(call, Call::Tick(_))) {
+        prefetch_expired(state, now);
+    }
     let spends = calls.clone().filter_map(|call| match call {
         Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => Some(spend),
         _ => None,
@@ -53,13 +61,7 @@ pub(super) fn prefetch_from_disk(state: &mut State, transactions: &[Transaction]
         relations.extend(prefetch_other_verbs(state, transactions, spends));
     }
 
-    state.relations.prefetch_numbers(&relations);
-    let donors: Vec<PersonNo> = relations.iter().map(|relation| state.relations[*relation].donor).collect();
-    state.persons.prefetch_numbers(&donors);
-    // Touch the donors, because records that were never read are evicted first.
-    for donor in donors {
-        let _ = &state.persons[donor];
-    }
+    state.persons.fetch(state.relations.fetch(relations).into_iter().map(|relation| relation.donor));
 }
 
 /// Prefetches persons by their first ids, or else by their aliases.
@@ -72,8 +74,8 @@ fn prefetch_persons(state: &mut State, ids: impl Iterator<Item = Person> + Clone
         for ((index, _), alias) in misses.into_iter().zip(aliases) {
             found[index] = alias.map(|alias| state.aliases[alias].person);
         }
-        state.persons.prefetch_numbers(&found.iter().flatten().copied().collect::<Vec<_>>());
     }
+    state.persons.fetch(found.iter().flatten().copied());
     found
 }
 
@@ -125,7 +127,7 @@ fn prefetch_other_verbs<'a>(
     let of_relations = relations.iter().map(|relation| state.relations[*relation].beneficiary);
     let beneficiaries: Vec<PersonNo> =
         payments.clone().map(|paid| paid.beneficiary).chain(of_relations).collect();
-    state.persons.prefetch_numbers(&beneficiaries);
+    state.persons.fetch(beneficiaries);
     relations.extend(payments.flat_map(|paid| &paid.legs).map(|leg| leg.relation));
     relations
 }

@@ -141,8 +141,13 @@ pub fn page_of(
     let limit = limits.transactions.max(1);
 
     let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(limit);
-    let payments: Vec<_> = payments.map(|(id, record)| (id.0, Source::Payment(record))).collect();
     let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(limit);
+    // Rows name their relations, which may lie anywhere on disk.
+    let mut paid = state.payments.fetch(refunds.clone().map(|(_, refund)| refund.payment));
+    paid.extend(payments.clone().map(|(_, payment)| payment));
+    state.relations.fetch(paid.iter().flat_map(|payment| &payment.legs).map(|leg| leg.relation));
+
+    let payments: Vec<_> = payments.map(|(id, record)| (id.0, Source::Payment(record))).collect();
     let refunds: Vec<_> = refunds.map(|(id, record)| (id.0, Source::Refund(record))).collect();
     let ends = state.portability.range(from..end).take(limit);
     let ends: Vec<_> = ends.map(|(position, record)| (*position, Source::Portability(record))).collect();

@@ -208,6 +208,7 @@ pub fn page(
         }
     }
     let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(limit);
+    state.payments.fetch(refunds.clone().map(|(_, refund)| refund.payment));
     for (examined, (&RefundId(position), record)) in (1..).zip(refunds) {
         let is_wanted = is_payee(state, reconciler, &state.payments[record.payment], record.at);
         rows.insert((position, 0), is_wanted.then(|| refund_row(state, position, record)));

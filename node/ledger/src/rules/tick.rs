@@ -10,7 +10,7 @@ use crate::command::Caller;
 use crate::decision::{Event, Events};
 use crate::limits::{
     APPLICATIONS_PER_TICK, CASES_PER_TICK, HELD_LEGS_PER_TICK, HOLDS_PER_TICK, OFFERS_PER_TICK,
-    PROPOSALS_PER_TICK, QUOTAS_PER_TICK, RELEASES_PER_STEP, REQUESTS_PER_TICK,
+    PROPOSALS_PER_TICK, QUOTAS_PER_TICK, RELEASES_PER_STEP, REQUESTS_PER_TICK, RETENTIONS_PER_TICK,
 };
 use crate::money::Fen;
 use crate::stamp::Stamp;
@@ -165,4 +165,32 @@ pub fn tick_due(state: &State, now: Stamp) -> bool {
         || changeover::changeover_due(state, now)
         || changeover::is_sweep_due(state, now)
         || state.periods.get(ledger.clearing).is_some_and(|period| period.closed.is_none())
+}
+
+/// Reads from disk, in parallel, what has expired at this moment, with its relations and their persons.
+pub(crate) fn prefetch_expired(state: &State, now: Stamp) {
+    fn due<R>(schedule: &KeySet<(Stamp, RecordNo<R>)>, now: Stamp, limit: usize) -> Vec<RecordNo<R>> {
+        schedule.range(..first_not_due(now)).take(limit).map(|(_, record)| record).collect()
+    }
+    let now = now.max(state.time());
+    state.requests.prefetch_expired(now.0.saturating_sub(state.policy.request_window_ms), REQUESTS_PER_TICK);
+
+    let offers = state.offers.fetch(due(&state.offers_by_return, now, OFFERS_PER_TICK));
+    let applications =
+        state.applications.fetch(due(&state.applications_by_deadline, now, APPLICATIONS_PER_TICK));
+    let holds = state.holds.fetch(due(&state.holds_by_expiry, now, HOLDS_PER_TICK));
+    let mut relations = due(&state.proposals_by_deadline, now, PROPOSALS_PER_TICK);
+    relations.extend(due(&state.quotas_by_expiry, now, QUOTAS_PER_TICK));
+    relations.extend(offers.iter().map(|offer| offer.relation));
+    relations.extend(applications.iter().map(|application| application.relation));
+    relations
+        .extend(holds.iter().flat_map(|hold| &hold.legs).take(HELD_LEGS_PER_TICK).map(|leg| leg.relation));
+
+    let mut persons: Vec<_> = retention::due(state, now).take(RETENTIONS_PER_TICK).collect();
+    let returns = state.returns.range(..first_not_due(now)).take(QUOTAS_PER_TICK);
+    persons.extend(returns.map(|((_, donor), _)| *donor));
+    for relation in state.relations.fetch(relations) {
+        persons.extend([relation.donor, relation.beneficiary]);
+    }
+    state.persons.fetch(persons);
 }

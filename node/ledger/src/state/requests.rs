@@ -192,8 +192,11 @@ impl Requests {
 
     /// Takes the lowest empty slot, if there is one. It drops stale entries of the free list on its way.
     fn take_free_slot(&mut self) -> Option<u32> {
-        while let Some(Reverse(slot)) = self.free.pop() {
-            if (slot as usize) < self.answers.len() && self.answers[slot as usize].is_none() {
+        while let Some(&Reverse(slot)) = self.free.peek() {
+            // This read may end a forecast, which must leave the slot in the list.
+            let is_empty = (slot as usize) < self.answers.len() && self.answers[slot as usize].is_none();
+            self.free.pop();
+            if is_empty {
                 return Some(slot);
             }
         }
@@ -281,6 +284,22 @@ impl Requests {
         let (request, _) = *identity;
         let is_live = request.time_ms() >= cutoff || record.is_remembered(request, cutoff);
         if is_live { None } else { Some(*identity) }
+    }
+
+    /// Reads the answers from disk that [`Requests::forget_expired`] will look at.
+    pub(crate) fn prefetch_expired(&self, cutoff: u64, limit: usize) {
+        let mut slots = Vec::new();
+        for (second, bucket) in &self.by_second {
+            slots.extend(bucket.slots.iter().map(|slot| *slot as usize));
+            if slots.len() > limit || *second > cutoff / 1_000 {
+                break;
+            }
+        }
+        self.answers.prefetch(slots.iter().copied());
+        // Only used records stay in memory.
+        for slot in slots {
+            let _ = &self.answers[slot];
+        }
     }
 
     /// Forgets up to `limit` expired answers, the oldest first.

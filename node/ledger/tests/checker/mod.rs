@@ -96,6 +96,7 @@ impl Checker {
     fn entry(&mut self, transactions: Vec<Transaction>, report: &mut Coverage) -> CheckResult {
         let stamp = self.sender.stamp;
         let at = At { index: self.log.len() as u64 + 1, stamp: Stamp(stamp) };
+        self.forecasting.interrupt_dry_runs(at, &transactions);
         let forecast_outcome =
             transactions.first().map(|first| forecast(&mut self.forecasting.state, at, first));
         if at.index.is_multiple_of(STORE_INTERVAL) {

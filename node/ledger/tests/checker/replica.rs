@@ -1,9 +1,10 @@
 //! A state and its stored parts, as a node has them.
 
 use super::CheckResult;
-use ledger::State;
 use ledger::state::{HASH_PREFIX_LEN, Part, PartName, Storage, StoredKey};
+use ledger::{At, State, Transaction, dry_run, prefetch_from_disk};
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::{Arc, Mutex};
 
 pub struct Replica {
@@ -20,28 +21,56 @@ pub type Parts = BTreeMap<Vec<u8>, Vec<u8>>;
 struct MemoryStorage {
     parts: Mutex<Parts>,
     keys: Mutex<BTreeSet<StoredKey>>,
+    /// The number of reads before one that unwinds.
+    reads_left: Mutex<Option<usize>>,
+}
+
+/// The end of a dry run that would have to wait for the disk.
+struct Miss;
+
+impl MemoryStorage {
+    fn count_read(&self) {
+        let left = *self.reads_left.lock().unwrap();
+        if left == Some(0) {
+            resume_unwind(Box::new(Miss));
+        }
+        *self.reads_left.lock().unwrap() = left.map(|left| left - 1);
+    }
+
+    /// Ends some work after a number of reads. Returns true if it needed more.
+    fn interrupts(&self, reads: usize, work: impl FnOnce()) -> bool {
+        *self.reads_left.lock().unwrap() = Some(reads);
+        let result = catch_unwind(AssertUnwindSafe(work));
+        *self.reads_left.lock().unwrap() = None;
+        result.is_err_and(|panic| panic.is::<Miss>() || resume_unwind(panic))
+    }
 }
 
 impl Storage for MemoryStorage {
     fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
+        self.count_read();
         let parts = self.parts.lock().unwrap();
         names.iter().map(|name| parts[&name[..]].clone()).collect()
     }
 
     fn find_part(&self, name: &[u8]) -> Option<Vec<u8>> {
+        self.count_read();
         self.parts.lock().unwrap().get(name).cloned()
     }
 
     fn part_names(&self, from: &[u8], until: &[u8], limit: usize) -> Vec<Vec<u8>> {
+        self.count_read();
         let parts = self.parts.lock().unwrap();
         parts.range(from.to_vec()..until.to_vec()).take(limit).map(|(name, _)| name.clone()).collect()
     }
 
     fn key_range(&self, from: &StoredKey, until: &StoredKey, limit: usize) -> Vec<StoredKey> {
+        self.count_read();
         self.keys.lock().unwrap().range(*from..*until).take(limit).copied().collect()
     }
 
     fn keys_with_same_hash(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>> {
+        self.count_read();
         let stored = self.keys.lock().unwrap();
         let like = |key: &StoredKey| {
             let later = stored.range(*key..).copied();
@@ -75,6 +104,19 @@ fn stored_in(disk: &Arc<MemoryStorage>) -> State {
 }
 
 impl Replica {
+    /// Prefetches an entry as a node does, with dry runs that end at one of their first reads.
+    pub fn interrupt_dry_runs(&mut self, at: At, transactions: &[Transaction]) {
+        let Replica { state, disk, .. } = self;
+        for transaction in transactions.iter().take(8) {
+            for reads in 0..8 {
+                if !dry_run(state, at, |entry| disk.interrupts(reads, || drop(entry.decide(transaction)))) {
+                    break;
+                }
+            }
+        }
+        disk.interrupts(at.index as usize % 3, || prefetch_from_disk(state, at.stamp, transactions));
+    }
+
     /// The stored parts.
     pub fn stored(&self) -> Parts {
         self.disk.parts.lock().unwrap().clone()

@@ -65,7 +65,7 @@ impl QueryCall<'_> {
         consistency: Option<pb::Consistency>,
         list: L,
     ) -> Answered<BoxStream<L::Message>> {
-        self.shared.wait_until_fresh(consistency.as_ref()).await?;
+        self.wait_until_fresh(consistency.as_ref()).await?;
         self.check_keeper(keeper)?;
         self.note_access(&match keeper {
             Keeper::Area(area) => format!("the accounts of {area}"),

@@ -80,20 +80,20 @@ impl QueryCall<'_> {
         };
         let before = parse_optional(&request.before, |payment| wire::payment_from_proto("before", payment))?;
         let before = before.unwrap_or(PaymentId(Position { index: u64::MAX, offset: 0 }));
+        let figures =
+            if self.viewer.identity().may_monitor() { self.national_figures()? } else { Default::default() };
         let (latest, older) =
-            self.latest_payments(&filter, before, MAX_LISTED_PAYMENTS.min(request.latest as usize))?;
+            self.latest_payments(&filter, before, MAX_LISTED_PAYMENTS.min(request.latest as usize)).await?;
         if !latest.is_empty() {
             self.note_access(&filter.description());
         }
-        let figures =
-            if self.viewer.identity().may_monitor() { self.national_figures()? } else { Default::default() };
         let header = Some(self.shared.reply_header(&self.shared.reader()?));
         Ok(pb::GetActivityResponse { header, latest, older, ..figures })
     }
 
     /// The latest payments that the viewer may see, and the oldest one that was searched if there are older
     /// ones.
-    fn latest_payments(
+    async fn latest_payments(
         &self,
         filter: &Filter,
         mut before: PaymentId,
@@ -102,15 +102,20 @@ impl QueryCall<'_> {
         let mut latest = Vec::new();
         let mut scanned = 0;
         while latest.len() < limit && scanned < MAX_SCANNED_PAYMENTS {
-            let state = self.shared.reader()?;
-            for number in filter.candidates(&state, before).take(PAYMENTS_PER_STEP) {
-                before = state.payments.key(number);
-                latest.extend(self.matching_payment(&state, filter, number));
-                if latest.len() == limit {
-                    break;
+            // After a read from disk, the step goes on where it was.
+            let mut remaining = PAYMENTS_PER_STEP;
+            let is_at_end = self.shared.read(|state| {
+                for number in filter.candidates(state, before).take(remaining) {
+                    if latest.len() == limit {
+                        break;
+                    }
+                    latest.extend(self.matching_payment(state, filter, number));
+                    before = state.payments.key(number);
+                    remaining -= 1;
                 }
-            }
-            if filter.candidates(&state, before).next().is_none() {
+                filter.candidates(state, before).next().is_none()
+            });
+            if is_at_end.await? {
                 return Ok((latest, String::new()));
             }
             scanned += PAYMENTS_PER_STEP;

@@ -6,7 +6,7 @@
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::{Viewer, Visible};
-use crate::service::feed::{Decision, for_each_decision};
+use crate::service::feed::{Decision, map_decisions};
 use crate::service::{fault_status, task_status};
 use ::ledger::state::SubmissionNo;
 use ::ledger::{
@@ -205,9 +205,9 @@ impl QueryCall<'_> {
             for index in indexes {
                 let page = state.journal_read(index, 1).map_err(fault_status)?;
                 let Some(entry) = page.entries.iter().find(|entry| entry.index == index) else { continue };
-                for_each_decision(&state, entry, |ledger, decision| {
+                map_decisions(&state, entry, |ledger, decision| {
                     match found.get_mut(&decision.answer.position) {
-                        Some(found) => found.complete(ledger, &viewer, &decision),
+                        Some(found) => found.complete(ledger, &viewer, decision),
                         None => Ok(()),
                     }
                 })?;

@@ -1,9 +1,11 @@
 //! The query for those of many persons who are enrolled. An export has millions who take no part.
 
 use super::{Answered, QueryCall, invalid_field};
+use ::ledger::State;
 use ::ledger::rules::insurer::{Present, Standing};
 use proto::status;
 use proto::v1 as pb;
+use state::miss::overlap;
 
 /// The maximum number of persons in a request.
 pub(crate) const MAX_PERSONS: usize = 1_000;
@@ -21,27 +23,23 @@ impl QueryCall<'_> {
         let header = self.read_state(request.consistency).await?.1;
         let mut enrolled = Vec::new();
         for ids in request.persons.chunks(PERSONS_PER_STEP) {
-            self.add_enrolled(ids, &mut enrolled)?;
+            for found in self.shared.read(|state| overlap(ids, |id| self.enrolled(state, id))).await? {
+                enrolled.extend(found?);
+            }
             tokio::task::yield_now().await;
         }
         self.note_access(&format!("whether {} persons are enrolled", request.persons.len()));
         Ok(pb::FindEnrolledResponse { header, enrolled })
     }
 
-    fn add_enrolled(&self, ids: &[String], enrolled: &mut Vec<pb::Enrolled>) -> Answered<()> {
-        let state = self.shared.reader()?;
-        for id in ids {
-            let person = wire::person_from_proto("persons", id).map_err(invalid_field)?;
-            if let Some(person) = state.find_person(person) {
-                let in_force =
-                    matches!(Standing::of(&state.persons[person]), Standing::Provisional | Standing::InForce);
-                let present = Present::of(&state, person);
-                let (insurance, status) = wire::insurance_to_proto(present.insurance, present.status);
-                let is_donor =
-                    present.is_between_jobs() || present.is_donor && self.viewer.may_see(&state, person);
-                enrolled.push(pb::Enrolled { person: id.clone(), in_force, insurance, status, is_donor });
-            }
-        }
-        Ok(())
+    fn enrolled(&self, state: &State, id: &str) -> Answered<Option<pb::Enrolled>> {
+        let person = wire::person_from_proto("persons", id).map_err(invalid_field)?;
+        let Some(person) = state.find_person(person) else { return Ok(None) };
+        let in_force =
+            matches!(Standing::of(&state.persons[person]), Standing::Provisional | Standing::InForce);
+        let present = Present::of(state, person);
+        let (insurance, status) = wire::insurance_to_proto(present.insurance, present.status);
+        let is_donor = present.is_between_jobs() || present.is_donor && self.viewer.may_see(state, person);
+        Ok(Some(pb::Enrolled { person: id.to_owned(), in_force, insurance, status, is_donor }))
     }
 }

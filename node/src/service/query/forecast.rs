@@ -30,7 +30,7 @@ impl QueryCall<'_> {
         let transaction = parse_client_transaction(&message)
             .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
         authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
-        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
+        self.wait_until_fresh(request.consistency.as_ref()).await?;
         let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
         let outcome = outcome.ok_or_else(|| status::bad_field("transaction.call", MEETS_BUG))?;
 

@@ -7,6 +7,7 @@ use ::ledger::state::{BookingName, BookingNo, GrantNo, PaymentNo};
 use ::ledger::{PaymentId, Position};
 use proto::status;
 use proto::v1::{self as pb, Side};
+use state::miss::overlap;
 
 impl QueryCall<'_> {
     pub async fn list_payments(
@@ -40,7 +41,7 @@ impl QueryCall<'_> {
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| state.payments.key(last));
         Ok(pb::ListPaymentsResponse {
             header,
-            payments: found.iter().map(|payment| self.payment_details(&state, *payment)).collect(),
+            payments: overlap(found, |payment| self.payment_details(&state, payment)),
             next_page_token,
         })
     }
@@ -59,7 +60,7 @@ impl QueryCall<'_> {
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| state.grants.key(last));
         Ok(pb::ListGrantsResponse {
             header,
-            grants: found.iter().map(|grant| wire::grant_to_proto(&state, *grant)).collect(),
+            grants: overlap(found, |grant| wire::grant_to_proto(&state, grant)),
             next_page_token,
         })
     }
@@ -107,8 +108,7 @@ impl QueryCall<'_> {
         }
         let found = applications(&state, self.find_visible_person(&state, person)?, after, limit + 1);
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| last);
-        let applications =
-            found.into_iter().map(|application| wire::application_to_proto(&state, application)).collect();
+        let applications = overlap(found, |application| wire::application_to_proto(&state, application));
         Ok(pb::ListApplicationsResponse { header, applications, next_page_token })
     }
 }

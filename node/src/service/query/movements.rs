@@ -31,12 +31,12 @@ impl QueryCall<'_> {
         let limit = page_rows(request.page_size);
         self.note_access(&format!("the payments between areas in {}", request.month));
 
-        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
+        self.wait_until_fresh(request.consistency.as_ref()).await?;
         let header = self.shared.reply_header(&self.shared.reader()?);
         let is_wanted = |row: &Movement| {
             (request.with_local || !row.is_local()) && province.is_none_or(|province| row.concerns(province))
         };
-        let mut found = self.fill_page(month, is_wanted, after, limit)?;
+        let mut found = self.fill_page(month, is_wanted, after, limit).await?;
         // New entries may have been applied meanwhile. They come after the index in the header, so
         // they are left out.
         let covered = found.rows.partition_point(|row| row.position.index <= header.index);
@@ -64,7 +64,7 @@ impl QueryCall<'_> {
     }
 
     /// Fills a page in several steps, so that entries can be applied in between.
-    fn fill_page(
+    async fn fill_page(
         &self,
         month: Month,
         is_wanted: impl Fn(&Movement) -> bool,
@@ -78,7 +78,7 @@ impl QueryCall<'_> {
                 rows: limit.saturating_sub(found.rows.len()),
             };
             let MovementPage { rows, next } =
-                page_of(&*self.shared.reader()?, month, &is_wanted, found.next, limits);
+                self.shared.read(|state| page_of(state, month, &is_wanted, found.next, limits)).await?;
             found.rows.extend(rows);
             found.next = next;
             if next.is_none() || found.rows.len() >= limit {

@@ -11,8 +11,10 @@ const MAX_PAGE_ROWS: u32 = 1_000;
 const DEFAULT_PAGE_ROWS: u32 = 100;
 /// The maximum number of rows that one call scans.
 const MAX_SCANNED_ROWS: usize = 20_000;
-/// The number of rows that are read at a time.
-const ROWS_PER_STEP: usize = 500;
+/// The number of rows that are read first.
+const FIRST_STEP_ROWS: usize = 500;
+/// The factor by which each further step is longer. Few steps need few attempts if the rows are on disk.
+const STEP_GROWTH: usize = 4;
 
 /// The number of rows for a requested page size.
 pub fn page_rows(requested: u32) -> usize {
@@ -54,8 +56,9 @@ pub fn scan_page<R, P: Copy + Serialize, T>(
     let mut found = Vec::new();
     let mut scanned = 0;
     loop {
-        let step = rows(after, ROWS_PER_STEP);
-        let is_full = step.len() == ROWS_PER_STEP;
+        let wanted = (STEP_GROWTH * scanned).max(FIRST_STEP_ROWS).min(MAX_SCANNED_ROWS + 1 - scanned);
+        let step = rows(after, wanted);
+        let is_full = step.len() == wanted;
         for row in step {
             // The page is full, or the call has examined enough rows. The rest belongs to the next
             // page.

@@ -11,6 +11,7 @@ use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, page
 use ::ledger::{Caller, Day, Position, Stamp};
 use proto::status;
 use proto::v1::{self as pb, Reason, reconcile_request};
+use state::miss::retry_blocking;
 use std::sync::Arc;
 use tonic::Status;
 use tonic::codegen::BoxStream;
@@ -49,7 +50,7 @@ impl QueryCall<'_> {
             None => return Err(status::bad_field("who", "is missing: give institution or area")),
         };
         let day = wire::day_from_proto("day", &request.day).map_err(invalid_field)?;
-        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
+        self.wait_until_fresh(request.consistency.as_ref()).await?;
         let query = ReconcileQuery { who, day, totals_only: request.totals_only };
         self.check_query(who, day)?;
         if !request.totals_only {
@@ -127,10 +128,12 @@ async fn scan(
     let _turn = shared.day_scans.turn(origin).await;
     let shared = shared.clone();
     let step = host::blocking(move || {
-        let reader = shared.reader()?;
-        let day_over = is_over(&shared, reader.time(), query.day);
-        let page = page(&reader, query.who, query.day, after, ROWS_PER_STEP);
-        Ok(Step { header: shared.reply_header(&reader), day_over, page })
+        retry_blocking(|| {
+            let reader = shared.reader()?;
+            let day_over = is_over(&shared, reader.time(), query.day);
+            let page = page(&reader, query.who, query.day, after, ROWS_PER_STEP);
+            Ok(Step { header: shared.reply_header(&reader), day_over, page })
+        })
     });
     step.await.map_err(task_status)?
 }

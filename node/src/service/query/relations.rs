@@ -9,6 +9,7 @@ use ::ledger::{Fen, Person, RelationId};
 use proto::status;
 use proto::v1::{self as pb, Side};
 use serde::{Deserialize, Serialize};
+use state::miss::overlap;
 
 /// The cursor in a list whose order never changes: a donor's relations, or ended ones.
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -91,7 +92,7 @@ impl QueryCall<'_> {
             let (found, next) = page_of_beneficiary(&state, person, listed, limit);
             (found, next.map_or_else(String::new, |next| make_token(&filter, &next)))
         };
-        let relations = found.into_iter().map(|relation| wire::relation_to_proto(&state, relation)).collect();
+        let relations = overlap(found, |relation| wire::relation_to_proto(&state, relation));
         Ok(pb::ListRelationsResponse { header, relations, next_page_token })
     }
 

@@ -9,6 +9,7 @@ use crate::service::{fault_status, task_status};
 use evidence::Review;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::miss::retry_blocking;
 
 /// The persons who are examined under one read lock.
 const PERSONS_PER_STEP: usize = 64;
@@ -39,16 +40,20 @@ impl QueryCall<'_> {
             let mut next = first;
             let mut risks = Vec::new();
             while next < end && risks.len() < limit {
-                let state = shared.state.reader().map_err(fault_status)?;
-                let review = Review::new(&state, &viewer, month);
-                for (person, ..) in state.persons.within(next..end.min(next + PERSONS_PER_STEP)) {
-                    next += 1;
-                    if let Some(risk) = review.as_ref().and_then(|review| review.examine(person)) {
-                        // Evidence takes a while to collect, so entries get their turn after it.
-                        risks.push(risk);
-                        break;
+                retry_blocking(|| -> Answered<()> {
+                    let state = shared.state.reader().map_err(fault_status)?;
+                    let review = Review::new(&state, &viewer, month);
+                    for (person, ..) in state.persons.within(next..end.min(next + PERSONS_PER_STEP)) {
+                        let risk = review.as_ref().and_then(|review| review.examine(person));
+                        next += 1;
+                        if let Some(risk) = risk {
+                            // Evidence takes a while to collect, so entries get their turn after it.
+                            risks.push(risk);
+                            break;
+                        }
                     }
-                }
+                    Ok(())
+                })?;
             }
             let next_page_token =
                 if next < persons { make_token(&filter, &(next as u32)) } else { String::new() };

@@ -76,6 +76,9 @@ pub(crate) fn encode_footer(records: u64, hash: [u8; 32]) -> Vec<u8> {
     with_checksum(footer)
 }
 
+/// A file is synced in steps of this size, because one large sync would hold up those of the log.
+const SYNC_BYTES: u64 = 4 << 20;
+
 /// Writes a container.
 pub(crate) struct BlockWriter {
     path: PathBuf,
@@ -182,8 +185,14 @@ impl BlockWriter {
         if let Some(hasher) = &mut self.hasher {
             hasher.update(bytes);
         }
+        let before = self.bytes;
         self.bytes += bytes.len() as u64;
-        self.file.write_all(bytes).map_err(|e| Fault::io("write file", &self.path, e))
+        self.file.write_all(bytes).map_err(|e| Fault::io("write file", &self.path, e))?;
+        if before / SYNC_BYTES < self.bytes / SYNC_BYTES {
+            host::sync_data(self.file.get_ref(), &self.path)
+                .map_err(|e| Fault::io("sync file", &self.path, e))?;
+        }
+        Ok(())
     }
 }
 

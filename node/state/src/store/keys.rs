@@ -27,6 +27,7 @@ mod tests;
 
 use crate::Steps;
 use crate::files::{self, on_corruption, strip_checksum, with_checksum};
+use crate::store::blocks::Blocks;
 use crate::store::manifest::Manifest;
 use host::fault::Fault;
 use ledger::codec;
@@ -273,7 +274,7 @@ impl KeyStore {
         }
 
         let inputs = &runs[first..];
-        let keys = MergeIterator::new(inputs, &MIN_KEY, &MAX_KEY)?;
+        let keys = MergeIterator::new(inputs, &MIN_KEY, &MAX_KEY, &Blocks::UNCACHED)?;
         let (number, writer) = self.begin_run(inputs.iter().map(|run| run.hashes as usize).sum())?;
         Ok(Some(Merge {
             first_run: runs[first].number,
@@ -392,14 +393,15 @@ impl Runs {
         from: &StoredKey,
         until: &StoredKey,
         limit: usize,
+        blocks: &Blocks,
     ) -> Result<Vec<StoredKey>, Fault> {
         let mut overlapping = Vec::new();
         for run in self.0.iter() {
-            if run.may_overlap(from, until)? {
+            if run.may_overlap(from, until, blocks)? {
                 overlapping.push(run.clone());
             }
         }
-        let mut changes = MergeIterator::new(&overlapping, from, until)?;
+        let mut changes = MergeIterator::new(&overlapping, from, until, blocks)?;
         let mut keys = Vec::new();
         while keys.len() < limit
             && let Some((key, is_added)) = changes.next_change()?
@@ -412,7 +414,11 @@ impl Runs {
     }
 
     /// The keys of the same set with the same hash. Only the runs whose Bloom filters may contain it are read.
-    pub(crate) fn keys_with_same_hash(&self, hash: &StoredKey) -> Result<Vec<StoredKey>, Fault> {
+    pub(crate) fn keys_with_same_hash(
+        &self,
+        hash: &StoredKey,
+        blocks: &Blocks,
+    ) -> Result<Vec<StoredKey>, Fault> {
         let found: Vec<Arc<Run>> = self.0.iter().filter(|run| run.may_contain(hash)).cloned().collect();
         if found.is_empty() {
             return Ok(Vec::new());
@@ -420,7 +426,7 @@ impl Runs {
         let mut until = *hash;
         until[HASH_PREFIX_LEN..].fill(u8::MAX);
         // Hashed keys are never removed, so there are no tombstones.
-        MergeIterator::new(&found, hash, &until)?.map(|change| change.map(|(key, _)| key)).collect()
+        MergeIterator::new(&found, hash, &until, blocks)?.map(|change| change.map(|(key, _)| key)).collect()
     }
 }
 
@@ -442,8 +448,13 @@ struct MergeIterator {
 }
 
 impl MergeIterator {
-    fn new(runs: &[Arc<Run>], from: &StoredKey, until: &StoredKey) -> Result<MergeIterator, Fault> {
-        let cursors = runs.iter().map(|run| Cursor::new(run, from)).collect::<Result<_, _>>()?;
+    fn new(
+        runs: &[Arc<Run>],
+        from: &StoredKey,
+        until: &StoredKey,
+        blocks: &Blocks,
+    ) -> Result<MergeIterator, Fault> {
+        let cursors = runs.iter().map(|run| Cursor::new(run, from, blocks)).collect::<Result<_, _>>()?;
         Ok(MergeIterator { cursors, until: *until })
     }
 

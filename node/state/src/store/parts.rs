@@ -26,6 +26,8 @@ pub(crate) use writer::{PartWriter, RowChange, Trailers, decompress_part};
 
 use crate::files::sync_tree;
 use crate::repair::Repairs;
+use crate::store::block_id::{Block, BlockKind};
+use crate::store::blocks::Blocks;
 use file_set::{FileSet, LiveBytes};
 use host::fault::Fault;
 use ledger::digest::Digest;
@@ -197,11 +199,25 @@ impl Parts {
         Ok(bytes)
     }
 
+    fn page_in(&self, page: &Page, blocks: &Blocks) -> Result<Block, Fault> {
+        blocks.get(BlockKind::Page, page.file, page.offset, || self.read_page(page))
+    }
+
     /// Visits the rows with `from <= name < until` in order, until `visit` breaks.
     pub(crate) fn scan_while(&self, from: &[u8], until: &[u8], visit: RowVisitor<'_>) -> Result<(), Fault> {
+        self.scan_in(from, until, &Blocks::UNCACHED, visit)
+    }
+
+    fn scan_in(
+        &self,
+        from: &[u8],
+        until: &[u8],
+        blocks: &Blocks,
+        visit: RowVisitor<'_>,
+    ) -> Result<(), Fault> {
         let pages = self.pages.iter().skip(self.page_of(from));
         for page in pages.take_while(|page| &page.first_name[..] < until) {
-            let bytes = self.read_page(page)?;
+            let bytes = self.page_in(page, blocks)?;
             for (name, row) in page::rows(&bytes).skip_while(|(name, _)| *name < from) {
                 if name >= until || visit(name, Row::from(row))?.is_break() {
                     return Ok(());
@@ -223,8 +239,18 @@ impl Parts {
 
     /// The first names and digests of a range, up to this number.
     pub fn names(&self, from: &[u8], until: &[u8], limit: usize) -> Result<Vec<(Vec<u8>, Digest)>, Fault> {
+        self.names_in(from, until, limit, &Blocks::UNCACHED)
+    }
+
+    pub(super) fn names_in(
+        &self,
+        from: &[u8],
+        until: &[u8],
+        limit: usize,
+        blocks: &Blocks,
+    ) -> Result<Vec<(Vec<u8>, Digest)>, Fault> {
         let mut names = Vec::new();
-        self.scan_while(from, until, &mut |name, row| {
+        self.scan_in(from, until, blocks, &mut |name, row| {
             names.push((name.to_vec(), row.location.digest));
             Ok(if names.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;
@@ -262,8 +288,12 @@ impl Parts {
 
     /// The location of a part.
     pub(crate) fn locate(&self, name: &[u8]) -> Result<Option<PartLocation>, Fault> {
+        self.locate_in(name, &Blocks::UNCACHED)
+    }
+
+    fn locate_in(&self, name: &[u8], blocks: &Blocks) -> Result<Option<PartLocation>, Fault> {
         let Some(page) = self.pages.get(self.page_of(name)) else { return Ok(None) };
-        let bytes = self.read_page(page)?;
+        let bytes = self.page_in(page, blocks)?;
         let found = page::rows(&bytes).find(|(other, _)| *other == name);
         Ok(found.map(|(_, row)| Row::from(row).location))
     }
@@ -319,14 +349,27 @@ impl Parts {
 
     /// The bytes of the part with this name, if there is one.
     pub(crate) fn find(&self, name: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        self.locate(name)?.map(|location| self.read(name, location)).transpose()
+        self.find_in(name, BlockKind::Record, &Blocks::UNCACHED)
+    }
+
+    pub(super) fn find_in(
+        &self,
+        name: &[u8],
+        kind: BlockKind,
+        blocks: &Blocks,
+    ) -> Result<Option<Vec<u8>>, Fault> {
+        let Some(location) = self.locate_in(name, blocks)? else { return Ok(None) };
+        let part = blocks.get(kind, location.file, location.offset, || self.read(name, location))?;
+        Ok(Some(Arc::unwrap_or_clone(part)))
     }
 
     /// The bytes of a part that must be there.
     pub(crate) fn get(&self, name: &[u8]) -> Result<Vec<u8>, Fault> {
-        let gone =
-            || Fault::corrupt(self.dir.display(), format!("part {} is gone", hex::encode(name)), self.hint);
-        self.find(name)?.ok_or_else(gone)
+        self.find(name)?.ok_or_else(|| self.gone(name))
+    }
+
+    pub(super) fn gone(&self, name: &[u8]) -> Fault {
+        Fault::corrupt(self.dir.display(), format!("part {} is gone", hex::encode(name)), self.hint)
     }
 
     /// Passes all parts to `visit`, in the order of their names.

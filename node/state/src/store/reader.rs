@@ -1,23 +1,19 @@
-//! Serves the cache misses of the ledger: reads parts and keys from a checkpoint while a rule or a query waits.
+//! Serves the cache misses of the ledger: reads parts and keys from a checkpoint.
 
+use crate::StateSettings;
 use crate::files::on_corruption;
-use crate::poison::Poison;
+use crate::miss::{Fetch, Miss, OnMiss};
+use crate::poison::{Poison, catch_panic};
 use crate::store::Store;
+use crate::store::block_id::BlockKind;
+use crate::store::blocks::{BlockCache, Blocks};
 use crate::store::keys::Runs;
+use crate::store::parallel::read_in_parallel;
 use crate::store::parts::Parts;
-use host::Worker;
 use host::fault::Fault;
 use ledger::state::{PartName, Storage, StoredKey};
 use std::panic::resume_unwind;
-use std::sync::mpsc::channel;
-use std::sync::{Arc, LazyLock};
-
-/// The number of jobs that may wait for each reader thread.
-const READER_QUEUE_CAPACITY: usize = 64;
-/// The number of threads that read in parallel. They mostly wait for the disk.
-const READER_THREADS: usize = 16;
-/// Fewer reads are not worth waking other threads.
-const MIN_PARALLEL_READS: usize = 4;
+use std::sync::Arc;
 
 /// The [`Storage`] of a ledger. It reads the records that are not resident, and keys.
 pub(crate) struct CheckpointReader {
@@ -25,6 +21,8 @@ pub(crate) struct CheckpointReader {
     poison: Arc<Poison>,
     /// The checkpoint that is read, unless it is always the last one.
     pinned: Option<PinnedCheckpoint>,
+    /// Only the ledger to which entries are applied has a cache. The readers of any other one always wait for the disk.
+    cache: Option<Arc<BlockCache>>,
 }
 
 /// The open files of one checkpoint. They stay readable after later checkpoints have removed them.
@@ -36,13 +34,18 @@ struct PinnedCheckpoint {
 impl CheckpointReader {
     /// Reads the last checkpoint, whichever that is.
     pub(crate) fn latest(store: Arc<Store>, poison: Arc<Poison>) -> CheckpointReader {
-        CheckpointReader { store, poison, pinned: None }
+        CheckpointReader { store, poison, pinned: None, cache: None }
+    }
+
+    pub(crate) fn with_cache(self, settings: &StateSettings) -> CheckpointReader {
+        let cache = BlockCache::new(self.store.number, settings.block_cache_bytes(), settings.reads.clone());
+        CheckpointReader { cache: Some(Arc::new(cache)), ..self }
     }
 
     /// Reads the checkpoint that is the last one now. No checkpoint may be under way.
     pub(crate) fn pinned(store: Arc<Store>, poison: Arc<Poison>) -> CheckpointReader {
         let pinned = PinnedCheckpoint { parts: store.parts(), runs: store.keys.runs() };
-        CheckpointReader { store, poison, pinned: Some(pinned) }
+        CheckpointReader { store, poison, pinned: Some(pinned), cache: None }
     }
 
     pub(crate) fn parts(&self) -> Arc<Parts> {
@@ -59,14 +62,71 @@ impl CheckpointReader {
         }
     }
 
-    /// Unwinds if reading parts has failed. If they are damaged, the next start rebuilds the generation.
-    fn parts_or_unwind<T>(&self, result: Result<T, Fault>) -> T {
-        self.or_unwind(self.store.mark_on_corruption(result))
+    /// Reads an item of the parts for each request. If they are damaged, the next start rebuilds the generation.
+    fn read_from_parts<A: Clone + Send + Sync + 'static, B: Send + 'static>(
+        &self,
+        requests: &[A],
+        read: fn(&Parts, &A, &Blocks) -> Result<B, Fault>,
+    ) -> Vec<B> {
+        let store = self.store.clone();
+        let parts = self.parts();
+        self.read_all(requests, move |request, blocks| {
+            store.mark_on_corruption(read(&parts, request, blocks))
+        })
     }
 
-    /// Unwinds if reading keys has failed. If they are damaged, the next start builds them again.
-    fn keys_or_unwind<T>(&self, result: Result<T, Fault>) -> T {
-        self.or_unwind(on_corruption(result, || self.store.keys.discard()))
+    /// Reads some keys for each request. If they are damaged, the next start builds them again.
+    fn read_keys<A: Clone + Send + Sync + 'static>(
+        &self,
+        requests: &[A],
+        read: fn(&Runs, &A, &Blocks) -> Result<Vec<StoredKey>, Fault>,
+    ) -> Vec<Vec<StoredKey>> {
+        let store = self.store.clone();
+        let runs = self.runs();
+        self.read_all(requests, move |request, blocks| {
+            on_corruption(read(&runs, request, blocks), || store.keys.discard())
+        })
+    }
+
+    /// Answers as many requests as possible from memory. For the others, it waits for the disk, or unwinds with a [`Miss`].
+    fn read_all<A: Clone + Send + Sync + 'static, B: Send + 'static>(
+        &self,
+        requests: &[A],
+        read: impl Fn(&A, &Blocks) -> Result<B, Fault> + Clone + Send + Sync + 'static,
+    ) -> Vec<B> {
+        let (on_miss, held) = if self.cache.is_some() { OnMiss::current() } else { (OnMiss::Wait, None) };
+        let in_memory = Blocks { cache: self.cache.clone(), held, on_miss: OnMiss::Unwind };
+        // A real fault comes again when the request is read from disk.
+        let look_up = |request| self.cache.as_ref().and_then(|_| read(request, &in_memory).ok());
+        let found: Vec<Option<B>> = requests.iter().map(look_up).collect();
+        let missing = requests.iter().zip(&found).filter(|(_, found)| found.is_none());
+        let missing: Vec<A> = missing.map(|(request, _)| request.clone()).collect();
+
+        if on_miss == OnMiss::Unwind && !missing.is_empty() {
+            self.or_unwind(self.poison.check());
+            let blocks = Blocks { on_miss: OnMiss::Wait, ..in_memory };
+            let fetch = |request: A| {
+                let (read, blocks) = (read.clone(), blocks.clone());
+                self.later(move || read(&request, &blocks).map(drop))
+            };
+            Miss(missing.into_iter().map(fetch).collect()).unwind();
+        }
+
+        let blocks = Blocks { on_miss, ..in_memory };
+        let mut fetched = read_in_parallel(&missing, move |request| read(request, &blocks)).into_iter();
+        let mut next = || self.or_unwind(fetched.next().expect("each missing request was read"));
+        found.into_iter().map(|found| found.unwrap_or_else(&mut next)).collect()
+    }
+
+    /// A read for a later time, whose failure poisons the state.
+    fn later(&self, read: impl Fn() -> Result<(), Fault> + Send + Sync + 'static) -> Fetch {
+        let store = self.store.clone();
+        let poison = self.poison.clone();
+        Arc::new(move || {
+            if let Err(fault) = catch_panic("read records", &store.dir, &read) {
+                poison.set(fault);
+            }
+        })
     }
 
     /// After an error, poisons the state, and unwinds the rule that waits. This does not use `panic!`, because the fault
@@ -81,72 +141,34 @@ impl CheckpointReader {
 
 impl Storage for CheckpointReader {
     fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
-        let parts = self.parts();
-        self.parts_or_unwind(read_in_parallel(names, move |name| parts.get(name)))
+        self.read_from_parts(names, |parts, name, blocks| {
+            parts.find_in(name, BlockKind::Chunk, blocks)?.ok_or_else(|| parts.gone(name))
+        })
     }
 
     fn find_part(&self, name: &[u8]) -> Option<Vec<u8>> {
-        self.parts_or_unwind(self.parts().find(name))
+        self.find_parts(&[name.to_vec()]).remove(0)
+    }
+
+    fn find_parts(&self, names: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+        self.read_from_parts(names, |parts, name, blocks| parts.find_in(name, BlockKind::Record, blocks))
     }
 
     fn part_names(&self, from: &[u8], until: &[u8], limit: usize) -> Vec<Vec<u8>> {
-        self.parts_or_unwind(self.parts().names(from, until, limit))
-            .into_iter()
-            .map(|(name, _)| name)
-            .collect()
+        let range = [(from.to_vec(), until.to_vec(), limit)];
+        let found = self.read_from_parts(&range, |parts, (from, until, limit), blocks| {
+            parts.names_in(from, until, *limit, blocks)
+        });
+        found.into_iter().flatten().map(|(name, _)| name).collect()
     }
 
     fn key_range(&self, from: &StoredKey, until: &StoredKey, limit: usize) -> Vec<StoredKey> {
-        self.keys_or_unwind(self.runs().range(from, until, limit))
+        let range = [(*from, *until, limit)];
+        self.read_keys(&range, |runs, (from, until, limit), blocks| runs.range(from, until, *limit, blocks))
+            .remove(0)
     }
 
     fn keys_with_same_hash(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>> {
-        let runs = self.runs();
-        self.keys_or_unwind(read_in_parallel(keys, move |key| runs.keys_with_same_hash(key)))
+        self.read_keys(keys, Runs::keys_with_same_hash)
     }
-}
-
-type Job = Box<dyn FnOnce() + Send>;
-
-/// Reads all items, and returns the results in their order. If there are many, several threads share them.
-fn read_in_parallel<A: Copy + Send + 'static, B: Send + 'static>(
-    items: &[A],
-    read: impl Fn(&A) -> Result<B, Fault> + Clone + Send + 'static,
-) -> Result<Vec<B>, Fault> {
-    static WORKERS: LazyLock<Vec<Worker<Job>>> = LazyLock::new(|| {
-        let work = |job: Job| {
-            job();
-            true
-        };
-        (0..READER_THREADS).filter_map(|_| Worker::start("read", READER_QUEUE_CAPACITY, work).ok()).collect()
-    });
-    if items.len() < MIN_PARALLEL_READS || host::is_simulated() || WORKERS.is_empty() {
-        return items.iter().map(read).collect();
-    }
-
-    let (sender, results) = channel();
-    let shares = items.chunks(items.len().div_ceil(WORKERS.len()));
-    let count = shares.len();
-    for ((position, share), worker) in shares.enumerate().zip(WORKERS.iter()) {
-        let sender = sender.clone();
-        let read = read.clone();
-        let share = share.to_vec();
-        worker.send(Box::new(move || {
-            // The caller waits for all results.
-            sender.send((position, share.iter().map(read).collect::<Result<Vec<B>, Fault>>())).ok();
-        }));
-    }
-    drop(sender);
-
-    // The channel closes when all jobs have ended.
-    let mut done: Vec<_> = results.into_iter().collect();
-    if done.len() < count {
-        return Err(Fault::Stopped { reason: "a thread that reads records has ended".into() });
-    }
-    done.sort_by_key(|(position, _)| *position);
-    let mut found = Vec::with_capacity(items.len());
-    for (_, result) in done {
-        found.extend(result?);
-    }
-    Ok(found)
 }

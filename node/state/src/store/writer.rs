@@ -2,6 +2,7 @@
 
 use super::{Manifest, Store, StoreHead, legacy, page_row};
 use crate::files::with_checksum;
+use crate::miss::{OnMiss, overlap, retry_blocking};
 use crate::store::parts::{END_NAME, PartVisitor, PartWriter, Parts, Trailers};
 use crate::{Applied, Steps};
 use host::fault::Fault;
@@ -13,6 +14,8 @@ use std::sync::atomic::Ordering;
 
 /// One compaction may write this number of bytes, plus twice the size of the checkpoint before it.
 const BASE_COMPACTION_BYTES: u64 = 256 << 20;
+/// The number of parts whose evicted records are read at a time.
+const PARTS_PER_READ: usize = 32;
 
 /// A checkpoint that is being written.
 pub(crate) struct CheckpointWriter<'a> {
@@ -97,16 +100,13 @@ impl CheckpointWriter<'_> {
         mut inspector: Option<PartVisitor<'_>>,
         steps: &Steps,
     ) -> Result<(), Fault> {
-        let mut bytes = Vec::new();
-        for part in parts {
-            bytes.clear();
-            let exists = part.write(&mut bytes);
-            if exists && let Some(inspector) = &mut inspector {
-                inspector(part.name(), &bytes)?;
+        for (part, bytes) in parts.iter().zip(parts.chunks(PARTS_PER_READ).flat_map(encode)) {
+            if let Some((bytes, inspector)) = bytes.as_ref().zip(inspector.as_mut()) {
+                inspector(part.name(), bytes)?;
                 steps.at("part compared");
             }
             if part.has_changed() {
-                self.write_part(part.name(), exists.then_some(bytes.as_slice()))?;
+                self.write_part(part.name(), bytes.as_deref())?;
                 steps.at("part written");
             }
         }
@@ -164,4 +164,18 @@ impl CheckpointWriter<'_> {
         store.set_current_parts(Arc::new(written.parts), is_pages_only)?;
         Ok(head.manifest)
     }
+}
+
+/// The bytes of parts, or none for a removed one. Their evicted records are read in parallel.
+fn encode(parts: &[Part]) -> Vec<Option<Vec<u8>>> {
+    let mut encoded = vec![None; parts.len()];
+    retry_blocking(|| {
+        let _on_miss = OnMiss::Unwind.enter();
+        let remaining = parts.iter().zip(&mut encoded).filter(|(_, encoded)| encoded.is_none());
+        overlap(remaining, |(part, encoded)| {
+            let mut bytes = Vec::new();
+            *encoded = part.write(&mut bytes).then_some(bytes);
+        });
+    });
+    encoded
 }

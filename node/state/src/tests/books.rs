@@ -21,7 +21,7 @@ fn for_all(log: &mut TestLog, author: &mut EntryBuilder, by: Caller, call: impl 
 }
 
 /// Each donor applies three times. One application is funded, and the others lapse with their time or their relation.
-fn log() -> TestLog {
+pub(super) fn log() -> TestLog {
     let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
     let mut author = EntryBuilder::new(0);
     let [area, to] = [320_500, 320_700].map(|code| Area::new(code).expect("an area"));

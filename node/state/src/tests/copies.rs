@@ -110,7 +110,14 @@ fn counting(log: &TestLog, upto: u64) -> (tempfile::TempDir, State, Arc<AtomicUs
 }
 
 fn keys_of(state: &State) -> Vec<ledger::state::StoredKey> {
-    state.inner.store.read().keys.runs().range(&[0; 20], &[u8::MAX; 20], usize::MAX).expect("keys")
+    state
+        .inner
+        .store
+        .read()
+        .keys
+        .runs()
+        .range(&[0; 20], &[u8::MAX; 20], usize::MAX, &store::blocks::Blocks::UNCACHED)
+        .expect("keys")
 }
 
 #[test]

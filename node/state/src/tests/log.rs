@@ -46,6 +46,10 @@ impl TestEntry {
         Ok(())
     }
 
+    pub(super) fn batch(&self) -> Option<&Batch> {
+        self.record.as_ref().map(|record| &record.batch)
+    }
+
     /// Reports its successful transactions to the traffic generator.
     fn report_created(&self, traffic: &mut Traffic) {
         let transactions = self.content.iter().flat_map(|(_, transactions)| transactions);

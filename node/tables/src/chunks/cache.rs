@@ -106,6 +106,9 @@ impl<T> Chunks<T> {
             |row_id: &usize| !self.is_resident(*row_id) && self.fetched(row_id / CHUNK_LEN).is_none();
         // Of each chunk, only the last row id is kept.
         let mut absent: Vec<usize> = row_ids.filter(is_absent).collect();
+        if absent.is_empty() {
+            return;
+        }
         absent.sort_unstable_by_key(|row_id| (row_id / CHUNK_LEN, core::cmp::Reverse(*row_id)));
         absent.dedup_by_key(|row_id| *row_id / CHUNK_LEN);
         let names: Vec<PartName> = absent.iter().map(|row_id| reader.name(row_id / CHUNK_LEN)).collect();

@@ -10,6 +10,8 @@
 //! Only the top index and the filter are read at a start.
 
 use crate::files::{crc_of, read_fault, strip_checksum};
+use crate::store::block_id::{Block, BlockKind};
+use crate::store::blocks::Blocks;
 use host::fault::Fault;
 use ledger::state::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, StoredKey};
 use std::fs::File;
@@ -132,7 +134,7 @@ pub(super) struct Run {
     pub(super) hashes: u64,
     top_index: Vec<u8>,
     /// The indexes that were read. Empty for a large run.
-    indexes: Vec<OnceLock<Arc<[u8]>>>,
+    indexes: Vec<OnceLock<Block>>,
     filter: BloomFilter,
     /// The last key of each set, once a range of that set was read. It is none if the run has no key of the set.
     last_keys: [OnceLock<Option<StoredKey>>; SETS],
@@ -204,25 +206,30 @@ impl Run {
 
     /// False if a range begins after the run's last key in its set, and ends with that set at the latest. Rules mostly ask
     /// for the keys of new records, which have the highest numbers.
-    pub(super) fn may_overlap(self: &Arc<Run>, from: &StoredKey, until: &StoredKey) -> Result<bool, Fault> {
+    pub(super) fn may_overlap(
+        self: &Arc<Run>,
+        from: &StoredKey,
+        until: &StoredKey,
+        blocks: &Blocks,
+    ) -> Result<bool, Fault> {
         let set = from[0];
         let mut next_set = MIN_KEY;
         next_set[0] = set.saturating_add(1);
         if sort_key(until) > sort_key(&next_set) {
             return Ok(true);
         }
-        Ok(self.last_key(set)?.is_some_and(|last| sort_key(&last) >= sort_key(from)))
+        Ok(self.last_key(set, blocks)?.is_some_and(|last| sort_key(&last) >= sort_key(from)))
     }
 
     /// The last key or tombstone of a set.
-    fn last_key(self: &Arc<Run>, set: u8) -> Result<Option<StoredKey>, Fault> {
+    fn last_key(self: &Arc<Run>, set: u8, blocks: &Blocks) -> Result<Option<StoredKey>, Fault> {
         let cached = &self.last_keys[usize::from(set)];
         if let Some(last) = cached.get() {
             return Ok(*last);
         }
         let mut end = MAX_KEY;
         end[0] = set;
-        let mut cursor = Cursor::at_block_of(self, &end)?;
+        let mut cursor = Cursor::at_block_of(self, &end, blocks)?;
         let mut last = None;
         while let Some((key, _)) = cursor.next.filter(|(key, _)| key[0] <= set) {
             last = (key[0] == set).then_some(key);
@@ -232,7 +239,7 @@ impl Run {
     }
 
     /// Reads and verifies the block or the index that an entry names.
-    fn read(&self, entry: &[u8; INDEX_ENTRY_BYTES]) -> Result<Vec<u8>, Fault> {
+    fn read(&self, entry: &[u8; INDEX_ENTRY_BYTES], blocks: &Blocks) -> Result<Block, Fault> {
         let (offset, length) = entry[KEY_BYTES..].split_at(size_of::<u64>());
         let offset = u64::from_le_bytes(offset.try_into().expect("the field has eight bytes"));
         let length = u32::from_le_bytes(length.try_into().expect("the field has four bytes")) as usize;
@@ -242,11 +249,13 @@ impl Run {
         {
             return Err(damaged());
         }
-        let mut bytes = vec![0; length];
-        read_at(&self.file, &self.path, &mut bytes, offset)?;
-        let length = strip_checksum(&bytes).map_err(|_| damaged())?.len();
-        bytes.truncate(length);
-        Ok(bytes)
+        blocks.get(BlockKind::Keys, self.number, offset, || {
+            let mut bytes = vec![0; length];
+            read_at(&self.file, &self.path, &mut bytes, offset)?;
+            let length = strip_checksum(&bytes).map_err(|_| damaged())?.len();
+            bytes.truncate(length);
+            Ok(bytes)
+        })
     }
 
     /// Verifies an index and its blocks on the disk, and returns their size. After the last index, it verifies the top
@@ -256,22 +265,22 @@ impl Run {
             let file = self.file.try_clone().map_err(|e| Fault::io("read file", &self.path, e))?;
             return Run::from_file(file, &self.path, self.number).map(|_| None);
         };
-        let index = self.read(entry)?;
+        let index = self.read(entry, &Blocks::UNCACHED)?;
         let mut bytes = 0;
         for entry in entries(&index) {
-            bytes += self.read(entry)?.len() as u64;
+            bytes += self.read(entry, &Blocks::UNCACHED)?.len() as u64;
         }
         Ok(Some(bytes))
     }
 
     /// An index by its number, or none after the last one.
-    fn index(&self, number: usize) -> Result<Option<Arc<[u8]>>, Fault> {
+    fn index(&self, number: usize, blocks: &Blocks) -> Result<Option<Block>, Fault> {
         let Some(entry) = entries(&self.top_index).get(number) else { return Ok(None) };
         let cached = self.indexes.get(number);
         if let Some(index) = cached.and_then(OnceLock::get) {
             return Ok(Some(index.clone()));
         }
-        let index: Arc<[u8]> = self.read(entry)?.into();
+        let index = self.read(entry, blocks)?;
         if let Some(cached) = cached {
             cached.get_or_init(|| index.clone());
         }
@@ -282,13 +291,14 @@ impl Run {
 /// Reads a run in order.
 pub(super) struct Cursor {
     run: Arc<Run>,
+    blocks: Blocks,
     /// The index that is being read, or none at the end.
-    index: Option<Arc<[u8]>>,
+    index: Option<Block>,
     index_number: usize,
     /// The entry of the next block in that index.
     entry: usize,
     /// The block that is being read.
-    block: Vec<u8>,
+    block: Block,
     /// The offset of the next key in that block.
     block_offset: usize,
     /// The change at the cursor, or none at the end.
@@ -297,8 +307,8 @@ pub(super) struct Cursor {
 
 impl Cursor {
     /// A cursor at the first key that is not smaller than this one.
-    pub(super) fn new(run: &Arc<Run>, from: &StoredKey) -> Result<Cursor, Fault> {
-        let mut cursor = Cursor::at_block_of(run, from)?;
+    pub(super) fn new(run: &Arc<Run>, from: &StoredKey, blocks: &Blocks) -> Result<Cursor, Fault> {
+        let mut cursor = Cursor::at_block_of(run, from, blocks)?;
         while cursor.next.as_ref().is_some_and(|(key, _)| sort_key(key) < sort_key(from)) {
             cursor.advance()?;
         }
@@ -306,16 +316,17 @@ impl Cursor {
     }
 
     /// A cursor at the first key of the block to which this key would belong.
-    fn at_block_of(run: &Arc<Run>, key: &StoredKey) -> Result<Cursor, Fault> {
+    fn at_block_of(run: &Arc<Run>, key: &StoredKey, blocks: &Blocks) -> Result<Cursor, Fault> {
         let index_number = find_entry(&run.top_index, key);
-        let index = run.index(index_number)?;
+        let index = run.index(index_number, blocks)?;
         let entry = index.as_ref().map_or(0, |index| find_entry(index, key));
         let mut cursor = Cursor {
             run: run.clone(),
+            blocks: blocks.clone(),
             index,
             index_number,
             entry,
-            block: Vec::new(),
+            block: Block::default(),
             block_offset: 0,
             next: None,
         };
@@ -330,12 +341,12 @@ impl Cursor {
             let Some(index) = &self.index else { return Ok(()) };
             match entries(index).get(self.entry) {
                 Some(entry) => {
-                    self.block = self.run.read(entry)?;
+                    self.block = self.run.read(entry, &self.blocks)?;
                     self.block_offset = 0;
                     self.entry += 1;
                 }
                 None => {
-                    self.index = self.run.index(self.index_number + 1)?;
+                    self.index = self.run.index(self.index_number + 1, &self.blocks)?;
                     self.index_number += 1;
                     self.entry = 0;
                 }

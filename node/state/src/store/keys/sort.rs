@@ -3,6 +3,7 @@
 use super::KEYS_PER_PROGRESS_STEP;
 use super::run::{Cursor, MIN_KEY, Run, RunWriter, sort_key};
 use crate::Steps;
+use crate::store::blocks::Blocks;
 use host::fault::Fault;
 use ledger::state::{HASHED_SET_BIT, KeyChange};
 use std::cmp::Reverse;
@@ -33,7 +34,7 @@ pub(crate) fn merge(inputs: &[PathBuf], output: &Path, steps: &Steps) -> Result<
     for (position, path) in inputs.iter().enumerate() {
         let run = Arc::new(Run::open(path, UNLISTED)?);
         hashes += run.hashes as usize;
-        let cursor = Cursor::new(&run, &MIN_KEY)?;
+        let cursor = Cursor::new(&run, &MIN_KEY, &Blocks::UNCACHED)?;
         heap.extend(cursor.next.map(|(key, _)| Reverse((sort_key(&key), position))));
         cursors.push(cursor);
     }

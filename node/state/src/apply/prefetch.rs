@@ -1,0 +1,67 @@
+//! Reads the records of an entry before it is applied, so that the ledger is not locked while the disk works.
+//!
+//! The ledger knows the records of ticks and of its most frequent transactions. Dry runs find all others.
+
+use crate::State;
+use crate::batch::Batch;
+use crate::miss::{OnMiss, overlap, retry};
+use ledger::{Caller, Stamp, Transaction};
+use std::collections::BTreeMap;
+use std::future::ready;
+use std::sync::atomic::Ordering;
+
+/// The transactions whose records are fetched together. The ledger is locked while those are decoded.
+const TRANSACTIONS_PER_STEP: usize = 256;
+/// The dry runs whose reads overlap.
+const DRY_RUNS_PER_STEP: usize = 16;
+
+impl State {
+    /// False if the ledger is in memory, so that entries need no [`State::prefetch`].
+    pub fn is_on_disk(&self) -> bool {
+        self.inner.is_on_disk.load(Ordering::Relaxed)
+    }
+
+    /// Brings the records into memory that a batch will probably need. It changes nothing, so the batch need not be
+    /// committed. Faults are left to [`State::apply`], which meets them again.
+    pub async fn prefetch(&self, batch: &Batch) {
+        let Ok((stamp, transactions)) = batch.content() else { return };
+        for step in transactions.chunks(TRANSACTIONS_PER_STEP) {
+            retry(|| async { self.fetch_known_records(stamp, step) }).await;
+        }
+
+        // The transactions of the cluster and of the nation are rare, and may do much work.
+        let mut by_type: BTreeMap<&str, Vec<&Transaction>> = BTreeMap::new();
+        for transaction in transactions {
+            if !matches!(transaction.caller, Caller::Node | Caller::National) {
+                by_type.entry(transaction.call.name()).or_default().push(transaction);
+            }
+        }
+        for similar in by_type.values() {
+            // A dry run costs more than its transaction. They end as soon as some have found everything in memory.
+            for step in similar.chunks(DRY_RUNS_PER_STEP) {
+                if !self.fetch_by_dry_runs(stamp, step).await {
+                    break;
+                }
+            }
+        }
+    }
+
+    fn fetch_known_records(&self, stamp: Stamp, transactions: &[Transaction]) {
+        let mut memory = self.inner.memory.write();
+        if self.inner.poison.check().is_ok() {
+            let _on_miss = OnMiss::Unwind.enter();
+            ledger::prefetch_from_disk(&mut memory.ledger, stamp, transactions);
+        }
+    }
+
+    /// Returns true if anything was read.
+    async fn fetch_by_dry_runs(&self, stamp: Stamp, transactions: &[&Transaction]) -> bool {
+        let mut attempts = 0;
+        retry(|| {
+            attempts += 1;
+            ready(overlap(transactions, |transaction| self.forecast(stamp, transaction)))
+        })
+        .await;
+        attempts > 1
+    }
+}

@@ -1,0 +1,59 @@
+//! The figures by which an operator sees that the disk or the ledger's lock holds a node back.
+
+use crate::Steps;
+use crate::miss::OnMiss;
+use crate::store::block_id::BlockKind;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+
+/// Counts the reads of a state. All clones share their figures.
+#[derive(Clone, Debug)]
+pub struct ReadMetrics {
+    /// The reads from disk, by the kind of block.
+    pub misses: Family<[(&'static str, &'static str); 1], Counter>,
+    /// Those of them during which the ledger was locked.
+    pub locked_reads: Counter,
+    /// The times to read and verify a block.
+    pub read_times: Histogram,
+    /// The times that queries, dry runs and entries have waited for the ledger's lock.
+    pub lock_waits: Histogram,
+    /// Called before each read. Tests use it to hold one back.
+    pub before_read: Steps,
+}
+
+impl Default for ReadMetrics {
+    fn default() -> ReadMetrics {
+        let histogram = || Histogram::new(exponential_buckets(0.000_062_5, 2.0, 16));
+        ReadMetrics {
+            misses: Family::default(),
+            locked_reads: Counter::default(),
+            read_times: histogram(),
+            lock_waits: histogram(),
+            before_read: Steps::default(),
+        }
+    }
+}
+
+impl ReadMetrics {
+    pub(crate) fn begin_read(&self, kind: BlockKind, on_miss: OnMiss) {
+        let kind = match kind {
+            BlockKind::Keys => "keys",
+            BlockKind::Page => "pages",
+            BlockKind::Record | BlockKind::Chunk => "records",
+        };
+        self.misses.get_or_create(&[("kind", kind)]).inc();
+        if on_miss == OnMiss::Stall {
+            self.locked_reads.inc();
+        }
+        self.before_read.at(kind);
+    }
+
+    /// Takes the ledger's lock, and notes the wait.
+    pub(crate) fn time_lock<G>(&self, lock: impl FnOnce() -> G) -> G {
+        let started = std::time::Instant::now();
+        let guard = lock();
+        self.lock_waits.observe(started.elapsed().as_secs_f64());
+        guard
+    }
+}

@@ -1,0 +1,78 @@
+//! Entries and queries on a ledger that is on disk.
+
+use super::*;
+use ledger::Caller;
+use ledger::rules::{RegisterArea, Tick};
+use ledger::stamp::HOUR_MS;
+
+/// Opens a copy of a state, of which nearly nothing is in memory.
+fn reopened(state: &State, memory_bytes: Option<usize>) -> (tempfile::TempDir, State) {
+    state.checkpoint().expect("checkpoint");
+    state.close();
+    let root = memory_dir();
+    copy_dir(state.dir(), root.path());
+    let state = State::open(root.path(), StateSettings { memory_bytes, ..small_settings() }).expect("open");
+    (root, state)
+}
+
+fn records_read(state: &State) -> u64 {
+    state.read_metrics().misses.get_or_create(&[("kind", "records")]).get()
+}
+
+#[tokio::test]
+async fn bindings_applications_fundings_expiries_and_debits_read_nothing_while_they_are_applied() {
+    let log = books::log();
+    let (mut _root, mut state) = replayed(&log, 2);
+    for (index, entry) in (1..).zip(&log.entries).skip(2) {
+        (_root, state) = reopened(&state, None);
+        let before = records_read(&state);
+        state.prefetch(entry.batch().expect("transactions")).await;
+        assert!(records_read(&state) > before, "entry {index} needs no disk");
+        entry.apply(&state).expect("apply");
+        assert_eq!(state.read_metrics().locked_reads.get(), 0, "entry {index}");
+        assert_eq!(state.applied(), log.at(index));
+    }
+}
+
+#[tokio::test]
+async fn prefetching_leaves_no_trace_even_for_later_entries_and_without_a_cache() {
+    for seed in 0..3 {
+        let log = TestLog::random(seed, Shape { entries: 200, persons: 200, steps: 8 });
+        let (_root, state) = replayed(&log, 0);
+        for (position, entry) in log.entries.iter().enumerate() {
+            for batch in log.entries[position..].iter().take(3).rev().filter_map(|ahead| ahead.batch()) {
+                state.prefetch(batch).await;
+            }
+            entry.apply(&state).expect("apply");
+            assert_eq!(state.applied(), log.at(position as u64 + 1), "seed {seed}");
+            if position % 10 == 0 {
+                state.checkpoint().expect("checkpoint");
+            }
+        }
+        assert!(records_read(&state) > 100, "seed {seed}: the ledger stays in memory");
+        log.assert_consistent(&state, &format!("seed {seed}"));
+    }
+}
+
+#[tokio::test]
+async fn a_dry_run_that_misses_a_free_slot_for_its_answer_leaves_it_free() {
+    let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
+    let mut author = EntryBuilder::new(0);
+    author.begin();
+    let area = RegisterArea { area: ledger::Area::new(320_700).expect("an area") };
+    // The first answers are forgotten while later ones stay.
+    for (requests, hours) in [(200, 2), (100, 2), (0, 0), (1, 0)] {
+        (0..requests).for_each(|_| author.push(Caller::National, area.clone()));
+        author.push(Caller::Node, Tick);
+        log.push(Some((author.now, author.finish())));
+        author.now = author.now.plus_ms(hours * HOUR_MS);
+    }
+    let (_root, state) = replayed(&log, 3);
+    state.checkpoint().expect("checkpoint");
+
+    let (stamp, transaction, _) = log.entries[3].first().expect("a transaction");
+    let before = records_read(&state);
+    miss::retry(|| async { state.forecast(stamp, transaction) }).await.expect("forecast");
+    assert!(records_read(&state) > before, "the slot is in memory");
+    log.assert_replays_to_end(&state, "after the dry run");
+}
