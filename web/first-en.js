@@ -77,6 +77,7 @@ export const en = {
     CLOCK: 'The clock is off: set it. ', CERTIFICATE: 'Renew the certificate. ',
     DISK: 'The disk is nearly full: enlarge it. ', CHECKPOINT: 'Checkpoints are slow: check the disk. ',
     BACKUP: 'The last backup is old: run gongji backup save. ', SLOW_DISK: 'The disk is slow: check it. ',
+    ARCHIVE: 'The backup service has stopped working: see its log. ',
     REPAIR: 'Damaged files were rebuilt: check the disk. ',
     HISTORY: 'Its signed history differs or is late: see gongji status. ', COPY: 'Its disk came back from a copy. ',
     NO_CANDIDATE: 'A voter is absent, and no learner can replace it: see gongji status. ',

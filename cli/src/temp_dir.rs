@@ -107,7 +107,8 @@ fn create_locked(path: &Path) -> io::Result<File> {
     if path.exists() { Ok(lock) } else { create_locked(path) }
 }
 
-fn remove_abandoned(name: &str, parent: &Path) {
+/// Deletes the directories that killed processes have left.
+pub fn remove_abandoned(name: &str, parent: &Path) {
     let prefix = format!("{name}-");
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
         let is_ours = entry.file_name().to_string_lossy().starts_with(&prefix)

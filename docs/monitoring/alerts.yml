@@ -141,6 +141,13 @@ groups:
         annotations:
           summary: "No backup was stored and verified for 26 hours"
           next: "gongji backup save, then check the job that runs it"
+      - alert: GongjiArchiveStalled
+        expr: gongji_warning{about="archive"} > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "A backup service has had no successful run for ten minutes, so a restore may lose payments"
+          next: "gongji status says whose it is. On its host: journalctl -u gongji-backup"
       - alert: GongjiHistoryNotSigned
         expr: gongji_warning{about="history"} > 0
         labels: { severity: critical }

@@ -10,7 +10,7 @@ use crate::console::{self, ConsoleSettings};
 use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
-use crate::health::last_backup::LastBackup;
+use crate::health::last_backup::Confirmations;
 use crate::health::start_progress::{Phase, StartProgress};
 use crate::listener::{Budget, GroupQueues, RateLimiter, Sessions};
 use crate::notary::Notary;
@@ -263,7 +263,7 @@ impl Node {
             activity: Activity::default(),
             call_times: CallTimes::default(),
             replayed: OnceLock::new(),
-            last_backup: LastBackup::open(&settings.data_dir),
+            confirmed: Confirmations::open(&settings.data_dir),
             snapshot_progress: SnapshotProgress::default(),
             progress: Default::default(),
             surveys: Default::default(),

@@ -5,7 +5,7 @@ use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
 use crate::health::fitness::Progress;
-use crate::health::last_backup::LastBackup;
+use crate::health::last_backup::Confirmations;
 use crate::health::last_survey::Surveys;
 use crate::health::scrub_status::ScrubStatus;
 use crate::listener::{Budget, GroupQueues, LogThrottle, RateLimiter, Sessions};
@@ -74,7 +74,7 @@ pub(crate) struct Shared {
     pub call_times: CallTimes,
     /// The decisions in the entries that were applied again after the start. Set once they are.
     pub replayed: OnceLock<Decisions>,
-    pub last_backup: LastBackup,
+    pub confirmed: Confirmations,
     /// The progress of an incoming snapshot.
     pub snapshot_progress: SnapshotProgress,
     /// The samples from which the node judges its own fitness.

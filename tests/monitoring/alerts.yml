@@ -220,3 +220,16 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="GongjiExportLate",office="32"}', value: 1 }
+
+  - name: a stalled archive
+    interval: 1m
+    input_series:
+      - { series: 'gongji_warning{instance="a", about="archive"}', values: '0x9 1x10' }
+    alert_rule_test:
+      - alertname: GongjiArchiveStalled
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, about: archive }
+            exp_annotations:
+              summary: "A backup service has had no successful run for ten minutes, so a restore may lose payments"
+              next: "gongji status says whose it is. On its host: journalctl -u gongji-backup"

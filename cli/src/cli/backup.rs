@@ -1,10 +1,15 @@
 //! `gongji backup`: takes backups of the ledger, and checks them.
 
 mod archive;
+mod choice;
 mod folder;
+mod integrity;
 mod nodes;
+mod prune;
 mod save;
 mod service;
+
+pub use choice::Choice;
 
 use super::block_on;
 use super::export::line::format_stamp;
@@ -18,7 +23,7 @@ use folder::scratch_parents;
 use futures::{Stream, TryStreamExt};
 use ledger::Stamp;
 use node::offline::audit::AuditProgress;
-use node::offline::backup::{BackupFolder, RestorePlan, rebuild};
+use node::offline::backup::{BackupFolder, rebuild};
 use node::state::backup::{self, BackupHead};
 use proto::v1::Reason;
 use serde_json::json;
@@ -29,6 +34,9 @@ use tonic::Status;
 
 /// The longest wait for a message during a backup. While a node writes a snapshot, it sends one every second.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The beginning of the names of the folders for test restores.
+const SCRATCH_NAME: &str = "gongji-verify";
 
 /// The commands of `gongji backup`.
 #[derive(Debug, clap::Subcommand)]
@@ -74,23 +82,6 @@ pub enum BackupCommand {
     },
 }
 
-/// The state to restore: a backup, and the last archived log entry to apply.
-#[derive(Clone, Debug, clap::Args)]
-pub struct Choice {
-    /// A backup, or a folder with backups. Then the newest one is used, with the log archived since
-    #[arg(long, value_name = "FILE|DIR")]
-    from: PathBuf,
-    /// The folder with the log archives, if --from is a file
-    #[arg(long, value_name = "DIR")]
-    log: Option<PathBuf>,
-    /// The last log index to restore [default: the last available one]
-    #[arg(long, value_name = "INDEX")]
-    until: Option<u64>,
-    /// The id of the cluster, if the folder has backups of several
-    #[arg(long, value_name = "ID")]
-    cluster: Option<String>,
-}
-
 pub fn run(command: BackupCommand) -> Result<Exit> {
     match command {
         BackupCommand::Run(args) => block_on(service::run(&args)),
@@ -98,93 +89,6 @@ pub fn run(command: BackupCommand) -> Result<Exit> {
         BackupCommand::Log { nodes, out } => block_on(archive::log(&nodes, &out)),
         BackupCommand::Inspect { from, output } => Ok(inspect(&from, output)?),
         BackupCommand::Verify { choice, scratch } => Ok(verify(&choice, scratch)?),
-    }
-}
-
-impl Choice {
-    /// The files for this choice.
-    pub fn source(&self) -> Result<RestorePlan, CliError> {
-        let in_folder = self.from.is_dir();
-        let mut folder = self.read_folders()?;
-        if in_folder {
-            self.choose_cluster(&mut folder)?;
-        }
-        folder.damaged.iter().for_each(show::warning);
-        let place = self.from.display();
-        let source = if in_folder {
-            if folder.backups.is_empty() {
-                return Err(CliError::new(Exit::NotFound, tr!("there is no backup in {place}", place))
-                    .next(tr!("--from with the folder or the file of a backup")));
-            }
-            folder.plan_restore(self.until)
-        } else {
-            folder.plan_from_backup(
-                &self.from,
-                &backup::backup_head(&self.from).map_err(from_fault)?,
-                self.until,
-            )
-        };
-        let source = source.ok_or_else(|| self.out_of_range())?;
-        let Some((from, until)) = folder.gap(&source).filter(|_| self.until.is_none()) else {
-            return Ok(source);
-        };
-        let message = tr!(
-            "log entries {from} to {until} are missing in {place}, and later ones are there",
-            from,
-            until,
-            place
-        );
-        Err(CliError::new(Exit::Differs, message).next(tr!(
-            "copy their archive from another copy of the folder; or give up everything after them: --until {}",
-            from - 1 )))
-    }
-
-    /// Leaves only the backups of one cluster. A rehearsal's cluster looks like the successor of the real one, so no rule can
-    /// choose between them.
-    fn choose_cluster(&self, folder: &mut BackupFolder) -> Result<(), CliError> {
-        let newest = folder.newest_backups();
-        let is_chosen =
-            |head: &BackupHead| self.cluster.as_ref().is_none_or(|cluster| *cluster == head.cluster);
-        if newest.is_empty() || newest.iter().filter(|head| is_chosen(head)).count() == 1 {
-            folder.backups.retain(|(_, head)| is_chosen(head));
-            return Ok(());
-        }
-        let error =
-            CliError::usage(tr!("choose one of the clusters whose backups are in {}", self.from.display()));
-        let error = newest.into_iter().fold(error, |error, head| error.because(describe(head).trim_start()));
-        Err(error.next("--cluster ID"))
-    }
-
-    /// The same choice, with the cluster of the last backup that was written unless it names one.
-    fn or_last_written(&self) -> Result<Choice, CliError> {
-        let last = self.read_folders()?.backups.into_iter().max_by_key(|(_, head)| head.written);
-        Ok(Choice { cluster: self.cluster.clone().or(last.map(|(_, head)| head.cluster)), ..self.clone() })
-    }
-
-    /// The backups and archives in the folders of `--log` and `--from`.
-    fn read_folders(&self) -> Result<BackupFolder, CliError> {
-        let mut paths: Vec<&PathBuf> = self.log.iter().collect();
-        if self.from.is_dir() {
-            paths.push(&self.from);
-        }
-        let mut all = BackupFolder::default();
-        for path in paths {
-            let folder = BackupFolder::read(path).map_err(from_fault)?;
-            all.backups.extend(folder.backups);
-            all.archives.extend(folder.archives);
-            all.damaged.extend(folder.damaged);
-        }
-        all.backups.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.index));
-        Ok(all)
-    }
-
-    /// The error for an `--until` that the chosen backups do not reach.
-    fn out_of_range(&self) -> CliError {
-        let place = self.from.display();
-        let until = self.until.unwrap_or_default();
-        let next = format!("gongji backup inspect {place}");
-        let message = tr!("no backup in {place} can be restored to log index {until}", place, until);
-        CliError::new(Exit::NotFound, message).next(next)
     }
 }
 
@@ -227,7 +131,7 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
 fn verify(choice: &Choice, scratch: Option<PathBuf>) -> Result<Exit, CliError> {
     let source = choice.or_last_written()?.source()?;
     let parents = scratch.map_or_else(|| scratch_parents(&source.path), |parent| vec![parent]);
-    let scratch = TempDir::new("gongji-verify", &parents)
+    let scratch = TempDir::new(SCRATCH_NAME, &parents)
         .map_err(|error| error.next(tr!("--scratch with a folder on a disk")))?;
     let state = rebuild(&source, scratch.path()).map_err(from_fault)?;
     let report = node::offline::audit::audit(&state, source.backup.node, &AuditProgress::default());
@@ -259,6 +163,13 @@ fn describe(head: &BackupHead) -> String {
         }
         None => description,
     }
+}
+
+/// Works on files in another thread.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, CliError> + Send + 'static,
+) -> Result<T, CliError> {
+    node::host::blocking(work).await.map_err(|error| from_fault(error.into()))?
 }
 
 async fn next_message<T>(

@@ -1,6 +1,7 @@
 //! `gongji cluster`: forms a cluster and changes its members.
 
 mod autopilot;
+mod check;
 
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
@@ -90,6 +91,8 @@ pub enum ClusterCommand {
     },
     /// Lets the cluster replace absent voters, and return the lead to preferred nodes. Without options, shows the settings
     Autopilot(autopilot::AutopilotArgs),
+    /// Checks that your nodes are members of the cluster at --addr, and prints the commands that are missing
+    Check(check::CheckArgs),
     /// Writes a snapshot on the node at --addr
     Snapshot {
         #[command(flatten)]
@@ -228,6 +231,7 @@ let learners = learners.len();
             let reply = Operator::connect(&nodes).await?.change("hand-over", hand_over).await?;
             output.print(&reply, || show::line(tr!("{} leads", node_label(reply.leader))));
         }
+        ClusterCommand::Check(args) => check::run(args).await?,
         ClusterCommand::Autopilot(args) => autopilot::run(args).await?,
         ClusterCommand::Snapshot { nodes, output } => {
             let node = connect(&nodes, Purpose::Operate).await?;

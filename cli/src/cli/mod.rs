@@ -158,7 +158,7 @@ enum Command {
     Risks(risks::RisksArgs),
     /// Prints the official statistical report, from January to a month
     Statistics(statistics::StatisticsArgs),
-    /// Prints the areas, openings, rules and terms of the scheme as transactions for `submit`
+    /// Starts the scheme, or prints its areas, openings, rules and terms as transactions for `submit`
     #[command(subcommand)]
     Scheme(scheme::SchemeCommand),
     /// Measures transactions per second, latency and CPU

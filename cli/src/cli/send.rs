@@ -11,6 +11,7 @@ use super::{interrupted, submit};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::remote::connect::{Nodes, connect};
+use crate::remote::effective::EffectiveTime;
 use crate::remote::scope;
 use crate::show::{self, Output};
 use caller::Roles;
@@ -63,7 +64,9 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     let keyring = args.nodes.keyring()?;
     let request_id = args.request_id.unwrap_or_else(RequestId::fresh);
     let named = Caller::from_proto(args.caller.clone());
-    let request = Request::new(args.call.clone(), request_id, named, &Roles::of(keyring.as_ref()))?;
+    let mut call = args.call.clone();
+    let now = resolve_now(&mut call, &args.nodes).await?;
+    let request = Request::new(call, request_id, named, &Roles::of(keyring.as_ref()))?;
     let retry_line = request.retry_line(&args, keyring.as_ref());
     // A failure to send says nothing about an earlier attempt, and a new request id might repeat that one.
     let not_sent = |error: CliError| match args.request_id {
@@ -104,6 +107,9 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
             if args.output == Output::Table {
                 show::line(answer::done(&receipt, &caller, args.forecast));
             }
+            if let Some(now) = now.filter(|_| !args.forecast) {
+                now.wait().await;
+            }
             Ok(Exit::Done)
         }
         Ok(Outcome::Reversed { by, .. }) => Err(answer::reversed(&by)),
@@ -120,6 +126,19 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
         Err(Error::Malformed { field, problem }) => Err(request.call.bad_field(&field, &problem)),
         Err(error) => Err(not_sent(error.into())),
     }
+}
+
+/// Puts the cluster's time in the place of each "now".
+async fn resolve_now(call: &mut Call, nodes: &Nodes) -> Result<Option<EffectiveTime>, CliError> {
+    let fields = call.fields_for_now();
+    if fields.is_empty() {
+        return Ok(None);
+    }
+    let now = EffectiveTime::now(&connect(nodes, Purpose::Read).await?).await?;
+    for field in fields {
+        call.set(field, prost_types::Timestamp::from(now.time()).to_string().into());
+    }
+    Ok(Some(now))
 }
 
 /// A well-formed transaction, with the parts from which it was made.

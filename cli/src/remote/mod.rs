@@ -4,6 +4,7 @@
 
 pub mod audit;
 pub mod connect;
+pub mod effective;
 pub mod events;
 pub mod scope;
 pub mod statement;

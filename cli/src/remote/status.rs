@@ -50,6 +50,9 @@ pub fn render(status: &v1::StatusResponse) -> String {
         };
         lines.push(tr!("at index {}: {verdict}", status.compared_index, verdict));
     }
+    if status.scheme_not_started {
+        lines.push(tr!("the scheme has not been started, so the policy of January 2026 is in force; next: gongji scheme start"));
+    }
     if !status.provinces_without_fund.is_empty() {
         let provinces = status.provinces_without_fund.join(", ");
         lines.push(tr!(

@@ -1,9 +1,10 @@
 //! `gongji scheme`: prints the published areas and rules of the scheme, and the terms of areas from a
 //! file, as transactions.
 //!
-//! The output is input for `gongji submit`. Nothing is sent, so an operator can read and change the
+//! The output is input for `gongji submit`. Only [`start`] sends anything, so an operator can read and change the
 //! lines first. Effective dates must not be in the past, so the operator chooses them.
 
+mod start;
 mod terms;
 
 use crate::cli_error::{CliError, Exit};
@@ -32,10 +33,14 @@ const PILOT_2024_AREAS: [&str; 2] = ["622900", "623000"];
 
 /// The delay that `--from soon` means.
 const SOON_MS: u64 = 60_000;
+/// The delay that `--from now` means, which suffices for a pipe.
+const NOW_MS: u64 = 10_000;
 
 /// The commands of `gongji scheme`.
 #[derive(Debug, clap::Subcommand)]
 pub enum SchemeCommand {
+    /// Starts the scheme in a new ledger, or for further provinces: today's policy, open areas, and externally held accounts
+    Start(start::StartArgs),
     /// Registers pooling areas. The list has one area per prefecture: change it where a province
     /// pools otherwise
     Areas {
@@ -49,7 +54,7 @@ pub enum SchemeCommand {
         stage: Stage,
         #[command(flatten)]
         only: Provinces,
-        /// The date from which the areas are open (+08:00). Today, or soon, means in one minute
+        /// The date from which the areas are open (+08:00). Today, or soon, means in one minute, and now in ten seconds
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
     },
@@ -58,7 +63,7 @@ pub enum SchemeCommand {
         /// The stage of the rollout
         #[arg(value_enum)]
         stage: PolicyStage,
-        /// The date from which the rules are in force (+08:00). Today, or soon, means in one minute
+        /// The date from which the rules are in force (+08:00). Today, or soon, means in one minute, and now in ten seconds
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
     },
@@ -70,7 +75,7 @@ pub enum SchemeCommand {
         /// The province, by its two digits
         #[arg(long, value_name = "NN", value_parser = crate::remote::scope::province)]
         province: String,
-        /// The date from which this is in force (+08:00). Today, or soon, means in one minute
+        /// The date from which this is in force (+08:00). Today, or soon, means in one minute, and now in ten seconds
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
         /// The seconds after which an application for quota lapses [default: 600]
@@ -158,6 +163,7 @@ pub enum PolicyStage {
 /// Prints the transactions.
 pub fn run(command: SchemeCommand) -> Result<Exit> {
     let transactions: Vec<Value> = match command {
+        SchemeCommand::Start(args) => return crate::cli::block_on(start::run(&args)),
         SchemeCommand::Areas { only } => {
             only.areas()?.map(|area| national("register_area", &json!({ "area": area }))).collect()
         }
@@ -232,6 +238,7 @@ fn date(text: &str) -> Result<String, String> {
 /// The beginning of a day, or a moment that leaves the time to submit a line.
 pub fn date_or_soon(text: &str) -> Result<String, String> {
     match text {
+        "now" => Ok(node::wire::stamp_to_proto(clock::now().plus_ms(NOW_MS)).to_string()),
         "soon" => Ok(soon(clock::now())),
         text => date(text).map(|date| start_of(&date)),
     }

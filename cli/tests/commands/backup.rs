@@ -44,9 +44,12 @@ async fn changes_are_restored_with_their_backup_and_keep_it_from_growing_old() {
 }
 
 /// The files of a folder with this extension.
-fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
+pub fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
     let all = fs::read_dir(folder).expect("a folder").map(|file| file.expect("a file").path());
-    all.filter(|path| path.extension().is_some_and(|found| found == extension)).collect()
+    all.filter(|path| path.extension().is_some_and(|found| found == extension))
+        .collect::<std::collections::BTreeSet<_>>()
+        .into_iter()
+        .collect()
 }
 
 /// Flips a bit in the only full backup of a folder, and makes it old.
@@ -137,7 +140,10 @@ async fn the_service_archives_every_run_and_backs_up_and_prunes_when_due() {
         let path = files(&folder, "schedule").remove(0);
         let mut times: BTreeMap<String, u64> =
             serde_json::from_slice(&fs::read(&path).expect("a file")).expect("JSON");
-        times.values_mut().for_each(|time| *time -= days * 86_400_000);
+        times
+            .iter_mut()
+            .filter(|(name, _)| *name != "tested_index")
+            .for_each(|(_, time)| *time -= days * 86_400_000);
         fs::write(path, serde_json::to_vec(&times).expect("JSON")).expect("written");
     };
     assert_eq!(run("320100", "35").await, [1, 0]);

@@ -1,44 +1,69 @@
-//! The time of the ledger's last backup.
+//! The times of the ledger's last backup and archives.
 //!
-//! Any node may be asked for a backup. So nodes tell one another, and each of them remembers the time in
-//! a file of its data directory.
+//! Any node may be told of one. So nodes tell one another, and each of them remembers the times in
+//! files of its data directory.
 
 use ledger::Stamp;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The file with the time in milliseconds since 1970.
-const FILE: &str = "last-backup";
+/// A time that is further ahead comes from a wrong clock, and must not hide all later ones.
+const MAX_AHEAD_MS: u64 = 60_000;
 
-/// The time of the ledger's last backup.
+/// What backup services have confirmed.
 #[derive(Debug)]
-pub(crate) struct LastBackup {
+pub(crate) struct Confirmations {
+    /// A stored and verified backup, of anybody.
+    pub backup: LastTime,
+    /// A successful run of the national service.
+    pub archive: LastTime,
+    /// A successful run of the service of this node's province.
+    pub provincial_archive: LastTime,
+}
+
+impl Confirmations {
+    /// Reads the times that the node knew when it stopped.
+    pub(crate) fn open(data_dir: &Path) -> Confirmations {
+        Confirmations {
+            backup: LastTime::open(data_dir.join("last-backup")),
+            archive: LastTime::open(data_dir.join("last-archive")),
+            provincial_archive: LastTime::open(data_dir.join("last-provincial-archive")),
+        }
+    }
+}
+
+/// A time in milliseconds since 1970, with its file.
+#[derive(Debug)]
+pub(crate) struct LastTime {
     file: PathBuf,
-    /// Zero if there was no backup.
+    /// Zero if there is none.
     at_ms: AtomicU64,
 }
 
-impl LastBackup {
-    /// Reads the time that the node knew when it stopped.
-    pub(crate) fn open(data_dir: &Path) -> LastBackup {
-        let file = data_dir.join(FILE);
+impl LastTime {
+    fn open(file: PathBuf) -> LastTime {
         // Without the file, the other nodes may still know the time.
         let known = fs::read_to_string(&file).ok().and_then(|text| text.parse().ok());
-        LastBackup { file, at_ms: AtomicU64::new(known.unwrap_or(0)) }
+        LastTime { file, at_ms: AtomicU64::new(known.unwrap_or(0)) }
     }
 
-    /// The time of the last backup. None if there was none.
     pub(crate) fn at(&self) -> Option<Stamp> {
-        Some(Stamp(self.at_ms.load(Ordering::Relaxed))).filter(|at| at.0 > 0)
+        Some(Stamp(self.at_ms())).filter(|at| at.0 > 0)
     }
 
-    /// Learns of a backup. Older ones are ignored.
-    pub(crate) fn learn(&self, at: Stamp) {
-        if self.at_ms.fetch_max(at.0, Ordering::Relaxed) >= at.0 {
-            return;
-        }
-        if let Err(error) = fs::write(&self.file, at.0.to_string()) {
+    pub(crate) fn at_ms(&self) -> u64 {
+        self.at_ms.load(Ordering::Relaxed)
+    }
+
+    /// Keeps the latest time that is not in the future.
+    pub(crate) fn learn(&self, Stamp(at): Stamp, now: Stamp) {
+        let possible = 1..=now.plus_ms(MAX_AHEAD_MS).0;
+        let better =
+            |known| (possible.contains(&at) && (at > known || !possible.contains(&known))).then_some(at);
+        if self.at_ms.fetch_update(Ordering::Relaxed, Ordering::Relaxed, better).is_ok()
+            && let Err(error) = fs::write(&self.file, at.to_string())
+        {
             tracing::warn!(%error, file = %self.file.display(), "the time of the last backup is not written");
         }
     }
@@ -49,13 +74,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_time_counts_and_is_remembered() {
+    fn the_newest_possible_time_counts_and_is_remembered() {
         let dir = tempfile::tempdir().expect("a folder");
-        let known = LastBackup::open(dir.path());
-        known.learn(Stamp(0));
+        let known = Confirmations::open(dir.path()).backup;
+        known.learn(Stamp(0), Stamp(100));
         assert_eq!(known.at(), None);
-        known.learn(Stamp(70));
-        known.learn(Stamp(60));
-        assert_eq!(LastBackup::open(dir.path()).at(), Some(Stamp(70)));
+        known.learn(Stamp(1 << 40), Stamp(1 << 40));
+        for at in [70, 60, 1 << 40] {
+            known.learn(Stamp(at), Stamp(100));
+        }
+        assert_eq!(Confirmations::open(dir.path()).backup.at(), Some(Stamp(70)));
     }
 }

@@ -27,6 +27,7 @@ pub(crate) struct Survey {
     /// The ledger's id. Empty before the ledger has begun.
     pub ledger: String,
     pub rule_level: u32,
+    pub scheme_not_started: bool,
     /// Provinces for which the hard stop of the policy does not count, because they have no prepayment fund.
     pub without_fund: Vec<Province>,
     /// The seconds since the last export of each province or area from which one is expected.

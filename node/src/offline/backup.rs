@@ -115,6 +115,28 @@ pub struct RestorePlan {
     pub until: u64,
 }
 
+impl RestorePlan {
+    /// The index of the first archived entry after a time. Fails if an archive up to there cannot be read.
+    pub fn first_entry_after(&self, time: Stamp) -> Result<Option<u64>, Fault> {
+        let mut first = None;
+        for (path, head) in &self.archives {
+            let visit = |index, bytes: &[u8]| {
+                if index > self.backup.index
+                    && Batch::from_bytes(Bytes::copy_from_slice(bytes)).stamp() > Some(time)
+                {
+                    first.get_or_insert(index);
+                }
+                Ok(())
+            };
+            read_archive(path, visit).map_err(|fault| stop_before_damage(fault, head.from - 1))?;
+            if first.is_some() {
+                break;
+            }
+        }
+        Ok(first)
+    }
+}
+
 /// The backups and archives in a folder. Other files are ignored.
 #[derive(Clone, Debug, Default)]
 pub struct BackupFolder {
@@ -132,7 +154,7 @@ pub fn archive_name(head: &ArchiveHead) -> String {
 }
 
 /// Reads the cluster and the indexes from an archive's file name. The rest of the head stays empty.
-fn parse_archive_name(path: &Path) -> Option<ArchiveHead> {
+pub fn parse_archive_name(path: &Path) -> Option<ArchiveHead> {
     let mut parts = path.file_name()?.to_str()?.strip_suffix(ARCHIVE_EXTENSION)?.rsplitn(3, '-');
     let until = parts.next()?.parse().ok()?;
     let from = parts.next()?.parse().ok()?;
@@ -185,14 +207,17 @@ impl BackupFolder {
         clusters.filter_map(<[_]>::last).map(|(_, head)| head).collect()
     }
 
-    /// The files of a cluster that no restore to this time or a later one needs. Changes come before their whole backups.
+    /// The full backup from which a restore to this time begins. Both the node's clock and ledger time must say so.
+    pub fn full_backup_before(&self, cluster: &str, time: Stamp) -> Option<&(PathBuf, BackupHead)> {
+        self.backups.iter().rfind(|(_, head)| {
+            head.cluster == cluster && head.base.is_none() && head.written.max(head.ledger_time) <= time.0
+        })
+    }
+
+    /// The files of a cluster that no restore to this time or a later one needs. Changes come before their full backups.
     pub fn outdated(&self, cluster: &str, keep_from: Stamp) -> Vec<&Path> {
         let backups = || self.backups.iter().rev().filter(|(_, head)| head.cluster == cluster);
-        let Some((_, oldest)) =
-            backups().find(|(_, head)| head.base.is_none() && head.written <= keep_from.0)
-        else {
-            return Vec::new();
-        };
+        let Some((_, oldest)) = self.full_backup_before(cluster, keep_from) else { return Vec::new() };
         let older = backups()
             .filter(|(_, head)| head.base.as_ref().map_or(head.index, |base| base.index) < oldest.index);
         let archives =
@@ -277,7 +302,8 @@ pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
             let batch = Some(Batch::from_bytes(Bytes::copy_from_slice(bytes)));
             let applied = state.apply(Entry { log: LogId { term, node, index }, membership: None, batch });
             applied.map(drop).map_err(|fault| explain_mismatch(fault, head, reached))
-        })?;
+        })
+        .map_err(|fault| stop_before_damage(fault, reached))?;
         let digest = hex::encode(state.applied().digest);
         if head.until <= plan.until && !head.digest.is_empty() && head.digest != digest {
             let what = format!("its entries lead to digest {digest}, but its head names {}", head.digest);
@@ -287,6 +313,16 @@ pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
         reached = head.until;
     }
     Ok(state)
+}
+
+/// Says how far a restore gets without a damaged archive.
+fn stop_before_damage(fault: Fault, reached: u64) -> Fault {
+    match fault {
+        Fault::Corrupt { place, what, .. } => {
+            Fault::corrupt(place, what, format!("restore to the index before it: --until {reached}"))
+        }
+        fault => fault,
+    }
 }
 
 /// Explains a digest that does not match. If another program version has decided the entries, they

@@ -3,6 +3,7 @@
 use super::long_answer::{self, AnswerSender, Kind};
 use super::subscription::JournalReader;
 use super::{check_free_space, fault_status, task_status};
+use crate::health::last_backup::LastTime;
 use crate::listener::{Budget, Origin, Permit};
 use crate::shared::Shared;
 use futures::stream::BoxStream;
@@ -73,12 +74,13 @@ async fn send_backup(
     Ok(())
 }
 
-/// Counts a backup that its client has stored and verified.
-pub(super) fn confirm(shared: &Shared, cluster: &str) -> Result<(), Status> {
+/// Counts a backup or an archive that its client has stored and verified.
+pub(super) fn confirm(shared: &Shared, cluster: &str, last: &LastTime) -> Result<(), Status> {
     if cluster != require_cluster(shared)? {
         return Err(status::bad_field("cluster", "is another cluster"));
     }
-    shared.last_backup.learn(shared.consensus.time());
+    let now = shared.consensus.time();
+    last.learn(now, now);
     Ok(())
 }
 

@@ -234,8 +234,19 @@ impl pb::cluster_server::Cluster for ClusterService {
         &self,
         request: Request<pb::ConfirmBackupRequest>,
     ) -> Reply<pb::ConfirmBackupResponse> {
-        super::backup::confirm(&self.shared, &request.get_ref().cluster)?;
+        super::backup::confirm(&self.shared, &request.get_ref().cluster, &self.shared.confirmed.backup)?;
         Ok(Response::new(pb::ConfirmBackupResponse {}))
+    }
+
+    async fn confirm_archive(
+        &self,
+        request: Request<pb::ConfirmArchiveRequest>,
+    ) -> Reply<pb::ConfirmArchiveResponse> {
+        let confirmed = &self.shared.confirmed;
+        let is_national = Identity::of(request.extensions())?.is_national_operator();
+        let last = if is_national { &confirmed.archive } else { &confirmed.provincial_archive };
+        super::backup::confirm(&self.shared, &request.get_ref().cluster, last)?;
+        Ok(Response::new(pb::ConfirmArchiveResponse {}))
     }
 
     type ReadLogStream = BoxStream<'static, Result<pb::ReadLogResponse, Status>>;

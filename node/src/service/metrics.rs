@@ -131,9 +131,11 @@ fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
     let log = [("last", status.last_log), ("applied", status.applied)];
     let log = log.map(|(at, index)| (at.to_owned(), index)).to_vec();
     metrics.gauges("log_index", "The last entry in the log, and the last applied one", "at", log);
-    if is_leader {
+    if !status.voters.is_empty() {
         let spare = shared.margin(&status).spare.into();
-        metrics.gauge("quorum_spare", "On the leader: voters that may still fail", spare);
+        metrics.gauge("quorum_spare", "Voters that may still fail, as this node sees them", spare);
+    }
+    if is_leader {
         let lag = |node: &u64| match status.matched.get(node) {
             _ if *node == status.node => 0,
             matched => status.last_log.saturating_sub(matched.copied().unwrap_or(0)),
@@ -265,11 +267,11 @@ fn add_backfill(metrics: &mut Metrics, shared: &Shared) {
 }
 
 fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
-    let raised = &survey.warnings;
+    let common = shared.cluster_warnings();
     let kinds = (1..).map_while(|number| Warning::try_from(number).ok());
     let warnings = kinds.map(|kind| {
         let about = kind.as_str_name().trim_start_matches("WARNING_").to_lowercase();
-        (about, raised.iter().any(|warning| warning.kind == kind).into())
+        (about, survey.warnings.iter().chain(&common).any(|warning| warning.kind == kind).into())
     });
     let help = "1 while the node has a problem of this kind. gongji status describes it";
     metrics.gauges("warning", help, "about", warnings.collect());
@@ -277,10 +279,16 @@ fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
         let until = until.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as f64;
         metrics.gauge("certificate_expiry_timestamp_seconds", "The end of the node's certificate", until);
     }
-    if let Some(at) = shared.last_backup.at() {
+    if let Some(at) = shared.confirmed.backup.at() {
         let at = (at.0 / 1_000) as f64;
         metrics.gauge("backup_last_timestamp_seconds", "The time of the ledger's last backup", at);
     }
+    let services =
+        [("national", &shared.confirmed.archive), ("province", &shared.confirmed.provincial_archive)];
+    let runs =
+        services.iter().filter_map(|(service, last)| Some((service.to_string(), last.at()?.0 / 1_000)));
+    let help = "The time up to which the folder of a backup service restores the ledger";
+    metrics.gauges("archive_last_timestamp_seconds", help, "service", runs.collect());
     let help = "The age of the last export of persons that a province or an area has loaded";
     metrics.gauges("export_age_seconds", help, "office", survey.export_ages.clone());
     let findings = shared.audit_findings.load(Ordering::Relaxed) as f64;

@@ -225,6 +225,7 @@ impl Shared {
             ledger: survey.ledger.clone(),
             time: Some(wire::stamp_to_proto(self.consensus.time())),
             rule_level: survey.rule_level,
+            scheme_not_started: survey.scheme_not_started,
             autopilot: AutopilotSettings::of(&raft_status.members).map(|settings| settings.to_proto()),
             provinces_without_fund: survey.without_fund.iter().map(ToString::to_string).collect(),
         }

@@ -462,7 +462,9 @@ impl pb::peer_server::Peer for PeerService {
             revocations: certificate.map_or_else(Bytes::new, |certificate| certificate.revocations.hash()),
             unreachable: unreachable.unwrap_or_default(),
             led_ago_ms: led_ago.map(|ago| ago.as_millis() as u64),
-            last_backup_ms: self.shared.last_backup.at().map_or(0, |at| at.0),
+            last_backup_ms: self.shared.confirmed.backup.at_ms(),
+            last_archive_ms: self.shared.confirmed.archive.at_ms(),
+            last_provincial_archive_ms: self.shared.confirmed.provincial_archive.at_ms(),
         }))
     }
 

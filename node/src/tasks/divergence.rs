@@ -5,6 +5,7 @@
 //! another digest, this node is wrong.
 
 use crate::shared::{Shared, StatusDetail};
+use crate::trust::identity::province_code;
 use host::fault::Fault;
 use ledger::Stamp;
 use std::collections::BTreeMap;
@@ -44,7 +45,12 @@ async fn compare(shared: &Arc<Shared>, index: u64) -> Option<Fault> {
     let replies = shared.call_members(|shared, node, member| async move {
         let reply = shared.fetch_status(node, &member, index, StatusDetail::Short).await.ok()?;
         shared.fetch_revocation_lists(node, &member, &reply.revocations);
-        shared.last_backup.learn(Stamp(reply.last_backup_ms));
+        let now = shared.consensus.time();
+        shared.confirmed.backup.learn(Stamp(reply.last_backup_ms), now);
+        shared.confirmed.archive.learn(Stamp(reply.last_archive_ms), now);
+        if province_code(node) == province_code(shared.pool.node()) {
+            shared.confirmed.provincial_archive.learn(Stamp(reply.last_provincial_archive_ms), now);
+        }
         Some(reply)
     });
 

@@ -124,15 +124,19 @@ impl Shared {
         status.voters.iter().copied().filter(|voter| !status.is_caught_up(*voter)).collect()
     }
 
-    /// On the leader: the number of voters that may still fail, by the verdicts that they have reported lately.
+    /// The number of voters that may still fail, by the verdicts that they have reported lately.
     pub(crate) fn margin(&self, status: &RaftStatus) -> Margin {
         let lagging = self.lagging_voters(status);
         let verdict_of = |node: &NodeId| {
             fitness::with_leader_view(self.progress.peer_verdicts.fitness(*node), lagging.contains(node))
         };
-        let others = status.responsive.iter().map(|node| (*node, verdict_of(node)));
+        let responds = |node: &&NodeId| match status.role {
+            Role::Leader => status.responsive.contains(node),
+            _ => self.progress.peer_verdicts.failing_since(**node).is_none(),
+        };
+        let others = status.voters.iter().filter(responds).map(|node| (*node, verdict_of(node)));
         let verdicts = others.chain([(status.node, self.fitness())]).collect();
-        fitness::margin(&status.voters, &verdicts, Some(status.node))
+        fitness::margin(&status.voters, &verdicts, status.leader)
     }
 
     /// True if calls to a node fail although it runs, because it has called this node since they began to fail.

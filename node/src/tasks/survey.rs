@@ -65,6 +65,7 @@ impl Shared {
             survey.ledger = wire::cluster_to_proto(ledger.cluster);
         }
         survey.rule_level = state.rule_level().into();
+        survey.scheme_not_started = matches!(state.policies[..], [(_, ledger::Policy::NATIONAL_2026)]);
         // Below this level, nobody could end the alert.
         let can_report = state.rule_level() >= ledger::level::EXPORT_REPORTS;
         for (office, time) in ledger::query::exports::last_exports(&state).into_iter().filter(|_| can_report)

@@ -7,6 +7,7 @@ use crate::offline::backup::founded_at;
 use crate::raft::clocks;
 use crate::shared::Shared;
 use host::cause;
+use ledger::Stamp;
 use proto::v1::Warning;
 use std::time::Duration;
 
@@ -18,6 +19,10 @@ const WARNING_CLOCK_SKEW: Duration = Duration::from_secs(5);
 const SLOW_SYNC_TIME: Duration = Duration::from_millis(250);
 /// The largest age of the last backup: a day, and two hours for taking the next one.
 const MAX_BACKUP_AGE: Duration = Duration::from_secs(26 * 3_600);
+/// The longest time without a successful run of a backup service.
+const MAX_ARCHIVE_MINUTES: u64 = 10;
+/// A province may give up its own backups, so its warning ends after a week.
+const ABANDONED_ARCHIVE_MINUTES: u64 = 7 * 24 * 60;
 
 impl Shared {
     /// The problems of this node. Each sentence ends with the next step.
@@ -30,7 +35,7 @@ impl Shared {
             (Warning::SlowDisk, Vec::from_iter(self.slow_disk_warning())),
             (Warning::Checkpoint, Vec::from_iter(self.checkpoint_warning())),
             (Warning::Copy, Vec::from_iter(self.copy_warning())),
-            (Warning::Backup, Vec::from_iter(self.backup_warning())),
+            (Warning::Archive, Vec::from_iter(self.provincial_archive_warning())),
             (Warning::Damage, Vec::from_iter(self.damage_warning())),
             (Warning::Repair, self.state.recovery_notes()),
             (Warning::Repair, Vec::from_iter(self.screening_warning())),
@@ -41,7 +46,16 @@ impl Shared {
         for (kind, texts) in by_kind {
             warnings.extend(texts.into_iter().map(|text| RaisedWarning { kind, text }));
         }
+        if self.consensus.leads() {
+            warnings.extend(self.cluster_warnings());
+        }
         warnings
+    }
+
+    /// The problems that all nodes know of. Each has them in its metrics, and only the leader in its status.
+    pub(crate) fn cluster_warnings(&self) -> Vec<RaisedWarning> {
+        let by_kind = [(Warning::Backup, self.backup_warning()), (Warning::Archive, self.archive_warning())];
+        by_kind.into_iter().filter_map(|(kind, text)| Some(RaisedWarning { kind, text: text? })).collect()
     }
 
     fn slow_disk_warning(&self) -> Option<String> {
@@ -132,14 +146,24 @@ impl Shared {
         Some(disk.f_bavail as f64 / disk.f_blocks.max(1) as f64)
     }
 
-    /// Only the leader warns, because all nodes know of the same backups.
+    /// A time in the future comes from a wrong clock, and is as bad as an old one.
+    fn age_of(&self, time: Stamp) -> Duration {
+        Duration::from_millis(self.consensus.time().0.abs_diff(time.0))
+    }
+
+    fn archive_warning(&self) -> Option<String> {
+        let minutes = self.age_of(self.confirmed.archive.at()?).as_secs() / 60;
+        (minutes >= MAX_ARCHIVE_MINUTES).then(|| format!("the national backup service has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))
+    }
+
+    fn provincial_archive_warning(&self) -> Option<String> {
+        let minutes = self.age_of(self.confirmed.provincial_archive.at()?).as_secs() / 60;
+        (MAX_ARCHIVE_MINUTES..ABANDONED_ARCHIVE_MINUTES).contains(&minutes).then(|| format!("the backup service of its province has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))
+    }
+
     fn backup_warning(&self) -> Option<String> {
-        let last = self.last_backup.at();
-        let at = last.unwrap_or(founded_at(self.pool.cluster()?));
-        if !self.consensus.leads() {
-            return None;
-        }
-        let age = Duration::from_millis(self.consensus.time().0.saturating_sub(at.0));
+        let last = self.confirmed.backup.at();
+        let age = self.age_of(last.unwrap_or(founded_at(self.pool.cluster()?)));
         let hours = age.as_secs() / 3_600;
         (age > MAX_BACKUP_AGE).then(|| match last {
             Some(_) => format!("the last backup is {hours} hours old: gongji backup save, with the version of the nodes"),

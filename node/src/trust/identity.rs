@@ -72,7 +72,7 @@ const MAY_OPERATE: NamePredicate = |name| matches!(name, Operator { .. });
 const MAY_CHANGE_MEMBERS: NamePredicate = |name| matches!(name, Operator { province: None, .. });
 
 /// The names that may call each method. The first matching row counts. Nobody may call a method that is not
-/// listed here or in `PUBLIC_METHODS`. Operators of a province may only call its own nodes.
+/// listed here or in `PUBLIC_METHODS`. Operators of a province ask other nodes only for the status.
 const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Ledger/Submit", MAY_SUBMIT),
     ("/gongji.v1.Ledger/SubmitBatch", MAY_SUBMIT),
@@ -103,6 +103,7 @@ const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Cluster/Backup", MAY_OPERATE),
     ("/gongji.v1.Cluster/BackupChanges", MAY_OPERATE),
     ("/gongji.v1.Cluster/ConfirmBackup", MAY_OPERATE),
+    ("/gongji.v1.Cluster/ConfirmArchive", MAY_OPERATE),
     ("/gongji.v1.Cluster/ReadLog", MAY_OPERATE),
     ("/gongji.v1.Cluster/Diagnose", MAY_OPERATE),
     ("/gongji.v1.Cluster/Init", MAY_CHANGE_MEMBERS),
@@ -161,7 +162,9 @@ fn may_call(name: &Name, path: &str, node: NodeId) -> bool {
         _ => true,
     };
     let row = PERMISSIONS.iter().find(|(method, _)| matches_method(method, path));
-    is_own_node && row.is_some_and(|(_, is_permitted)| is_permitted(name))
+    // A province whose node is lost must still see the members.
+    (is_own_node || path.ends_with(".Cluster/Status"))
+        && row.is_some_and(|(_, is_permitted)| is_permitted(name))
 }
 
 fn is_public(path: &str) -> bool {
@@ -227,6 +230,10 @@ pub(crate) fn is_administration(path: &str) -> bool {
 }
 
 impl Identity {
+    pub(crate) fn is_national_operator(&self) -> bool {
+        self.names().is_none_or(|names| names.iter().any(MAY_CHANGE_MEMBERS))
+    }
+
     /// The sender of a request. Fails if the request did not come through a port.
     pub fn of(extensions: &Extensions) -> Result<Identity, Status> {
         extensions.get().cloned().ok_or_else(|| Status::unauthenticated("nobody is known to ask"))

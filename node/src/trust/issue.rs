@@ -110,6 +110,15 @@ impl Authority {
         &self.ledger
     }
 
+    /// The nodes that have ever got a certificate. Fails if the list of certificates cannot be read.
+    pub fn certified_nodes(&self) -> Result<std::collections::BTreeSet<u64>, IssueError> {
+        let issued = read(&self.folder.join("issued"))?;
+        Ok(issued
+            .split([' ', ',', '\n'])
+            .filter_map(|name| name.strip_prefix("node/")?.parse().ok())
+            .collect())
+    }
+
     /// Issues a certificate with these names for a public key. `hosts` are host names and addresses, for
     /// programs that identify a node by them. Fails if the certificate cannot be created, the list of issued
     /// certificates cannot be written, or a certificate of this key was revoked: somebody else may have the

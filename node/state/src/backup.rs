@@ -4,6 +4,8 @@
 //! them. Restoring an archive decides its log entries again. Only the same version of the program
 //! is sure to decide them in the same way, so the head names it.
 //!
+//! Backup programs store the files of later nodes. So the magics, the containers and the fields of the heads must stay.
+//!
 //! ```text
 //! backup   "GJBACK02" | head | the parts of a snapshot                    state at one index
 //! changes  "GJCHNG01" | head | all names, and the parts that have changed   state at one index, with a backup

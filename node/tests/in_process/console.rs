@@ -150,6 +150,10 @@ async fn metrics_are_published_and_those_in_alerts_and_dashboard_exist() {
         .expect("served")
         .into_inner()
         .cluster;
+    operator
+        .confirm_archive(proto::v1::ConfirmArchiveRequest { cluster: cluster.clone() })
+        .await
+        .expect("counted");
     operator.confirm_backup(ConfirmBackupRequest { cluster }).await.expect("counted");
     let jiangsu = nation.client(&node, &["province/32"]).acting_as(Caller::province("32"));
     let written_at = Some(std::time::UNIX_EPOCH.into());

@@ -119,6 +119,7 @@ async fn a_voter_that_cannot_be_called_or_installs_a_snapshot_is_not_spare() {
     let reason = "it does not vote until it has installed the ledger";
     assert!(wait_for_fitness(leader, late, Fitness::Installing, 0).await.starts_with(reason));
     wait_for_metric(leader, "gongji_quorum_spare 0.0").await;
+    wait_for_metric(&nodes[1], "gongji_quorum_spare 0.0").await;
     wait_for_metric(late, "gongji_unfit{why=\"installing\"} 1").await;
     let ready = get(late, "/readyz").await;
     assert_eq!((ready.code, ready.body.trim()), (503, reason));

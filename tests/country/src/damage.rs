@@ -1,6 +1,7 @@
-//! Each file of a node, a bridge and a desk is deleted, emptied, cut, and replaced by an older copy. [`table`] says what
+//! Each file of a node, a bridge, a desk and the backups is deleted, emptied, cut, and replaced by an older copy. [`table`] says what
 //! must follow. A file without a row there fails the test.
 
+mod backups;
 mod files;
 mod node;
 mod table;
@@ -39,6 +40,7 @@ fn no_lost_file_passes_for_an_empty_one() {
 
         let mut wrong = damage_desk(&country, &desk_dir, &older_desk).await;
         wrong.extend(damage_bridge(&mut country, &mut processes, &bridge_dir, &older_bridge).await);
+        wrong.extend(backups::damage_backups(&mut country, &processes.cluster.address(0)).await);
         wrong.extend(node::damage_node(&mut country, &mut processes).await);
         assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     });

@@ -9,6 +9,7 @@ use crate::show;
 use node::offline::backup::{BackupFolder, archive_name};
 use node::state::backup::{self, ArchiveHead, ArchiveWriter};
 use proto::v1;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 pub(super) async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
@@ -20,16 +21,36 @@ pub(super) async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
             place
         )));
     }
+    fetch(nodes, out, None).await.map(|_| Exit::Done)
+}
+
+/// Fetches the entries of a damaged archive.
+pub(super) async fn fetch_again(nodes: &Nodes, out: &Path, lost: &ArchiveHead) -> Result<(), CliError> {
+    let fetch = async |node: &Connection| {
+        archive(node, info_of(node, Some(&lost.cluster)).await?, out, lost.from..=lost.until).await
+    };
+    try_each_node(nodes, fetch).await?.freshness.map(drop)
+}
+
+/// Describes a node, which must be in the expected cluster.
+async fn info_of(node: &Connection, expected: Option<&str>) -> Result<v1::ServerInfoResponse, CliError> {
+    let info = node.server_info("backup log").await?;
+    if expected.is_some_and(|cluster| cluster != info.cluster) {
+        let message = tr!("the addresses lead to more than one cluster");
+        return Err(
+            CliError::new(Exit::WrongCluster, message).next(format!("gongji status --addr {}", node.address))
+        );
+    }
+    Ok(info)
+}
+
+/// Archives what the folder lacks. Returns the log index that the cluster had reached before.
+pub(super) async fn fetch(nodes: &Nodes, out: &Path, expected: Option<&str>) -> Result<u64, CliError> {
     let mut gap = None;
-    let mut result = try_each_node(nodes, async |node| log_from(node, out, &mut gap).await).await;
+    let mut result = try_each_node(nodes, async |node| log_from(node, expected, out, &mut gap).await).await;
     if let (Err(_), Some(Gap { cluster, from, until })) = (&result, gap) {
         let after_gap = async |node: &Connection| {
-            let info = node.server_info("backup log").await?;
-            if info.cluster == cluster {
-                archive(node, info, out, until + 1).await
-            } else {
-                log_from(node, out, &mut None).await
-            }
+            archive(node, info_of(node, Some(&cluster)).await?, out, until + 1..=u64::MAX).await
         };
         result = try_each_node(nodes, after_gap).await;
         // With this archive, the next run begins after the gap by itself.
@@ -62,10 +83,11 @@ struct Gap {
 /// Notes a gap if the node no longer has them, and the folder has a newer backup.
 async fn log_from(
     node: &Connection,
+    expected: Option<&str>,
     out: &Path,
     gap: &mut Option<Gap>,
 ) -> Result<Option<(PathBuf, ArchiveHead)>, CliError> {
-    let info = node.server_info("backup log").await?;
+    let info = info_of(node, expected).await?;
     let folder = BackupFolder::list(out).map_err(from_fault)?;
     let cluster = info.cluster.clone();
     let archived = folder.archived_until(&cluster).ok_or_else(|| {
@@ -76,7 +98,7 @@ async fn log_from(
         ))
         .next(format!("gongji backup save --out {place}"))
     })?;
-    let result = archive(node, info, out, archived + 1).await;
+    let result = archive(node, info, out, archived + 1..=u64::MAX).await;
     let newest = folder.backups.iter().rfind(|(_, head)| head.cluster == cluster && head.index > archived);
     if let (Err(error), Some((_, newest))) = (&result, newest)
         && error.exit == Exit::NotFound.code()
@@ -86,25 +108,31 @@ async fn log_from(
     result
 }
 
-/// Archives the log entries of one node from an index on. Returns none if there are none.
+/// Archives the log entries of one node in a range. Returns none if there are none.
 async fn archive(
     node: &Connection,
     info: v1::ServerInfoResponse,
     out: &Path,
-    from: u64,
+    range: RangeInclusive<u64>,
 ) -> Result<Option<(PathBuf, ArchiveHead)>, CliError> {
+    let (from, last) = range.into_inner();
     let response = node.cluster().read_log(v1::ReadLogRequest { from }).await;
     let mut responses = response.map_err(|status| backup_error(&status, node))?.into_inner();
     let first = next_message(&mut responses, node).await?.ok_or_else(|| no_answer(node))?;
     let v1::ServerInfoResponse { cluster, version: program, .. } = info;
-    let head = ArchiveHead { cluster, from, until: first.until, digest: first.digest, program };
+    let (until, digest) =
+        if last < first.until { (last, String::new()) } else { (first.until, first.digest) };
+    let head = ArchiveHead { cluster, from, until, digest, program };
     if head.until < from {
         return Ok(None);
     }
     let file = LockedFile::create(out.join("log.part"))?;
     let mut writer = ArchiveWriter::create(&file.part.path, &head).map_err(from_fault)?;
-    while let Some(response) = next_message(&mut responses, node).await? {
+    'pages: while let Some(response) = next_message(&mut responses, node).await? {
         for entry in response.entries {
+            if entry.index > until {
+                break 'pages;
+            }
             writer.append(entry.index, &entry.bytes).map_err(from_fault)?;
         }
     }

@@ -41,7 +41,7 @@ pub(super) fn quarantine(path: &Path, damage: &CliError) -> Result<(), CliError>
     let aside = with_suffix(path, ".damaged");
     fs::rename(path, &aside).map_err(|error| io_error("write", &aside, &error))?;
     show::warning(&damage.what);
-    show::warning(tr!("a new backup takes its place, and the damaged file is now {}", aside.display()));
+    show::warning(tr!("a new file takes its place, and the damaged file is now {}", aside.display()));
     Ok(())
 }
 

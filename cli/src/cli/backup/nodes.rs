@@ -3,17 +3,21 @@
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
 use crate::show;
-use client::trust::Purpose;
+use client::trust::{Name, Purpose};
 use proto::v1::{self, Role};
+use std::time::{Duration, Instant};
 
 /// The most log entries that a node may lack to be asked first.
 const MAX_LAG_ENTRIES: u64 = 1_000;
+/// The time that a node gets to apply what the leader has applied.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result of a request to one of the nodes.
 pub(super) struct NodeResult<T> {
     pub value: T,
-    /// The result of the command. If no node reaches a leader, their data is saved all the same, but this is an error.
-    pub freshness: Result<Exit, CliError>,
+    /// The leader's log index before the request. If no node has reached that, their data is saved all the same, but this
+    /// is an error.
+    pub freshness: Result<u64, CliError>,
 }
 
 /// Tries one node after the other until the request succeeds. Nodes that are least important for payments come first.
@@ -23,11 +27,19 @@ pub(super) async fn try_each_node<T>(
 ) -> Result<NodeResult<T>, CliError> {
     let (node, status) = connect_to_fresh_node(nodes).await?;
     let mut last_error = None;
-    for address in addresses_by_preference(&status, host_and_port(&node.address)) {
+    let addresses =
+        addresses_by_preference(&status, &node.server_info("backup").await?, host_and_port(&node.address));
+    for address in &addresses {
         let attempt = async {
-            let address = node.address_like_own(&address);
+            let is_last = addresses.last() == Some(address);
+            let address = node.address_like_own(address);
             let connection = connect_to_node(&address, node.keyring.as_ref(), &Purpose::Operate).await?;
-            request(&connection).await
+            let freshness = match check_fresh(&status) {
+                Ok(index) if is_last => wait_for_index(&connection, index).await,
+                Ok(index) => Ok(wait_for_index(&connection, index).await?),
+                Err(error) => Err(error),
+            };
+            Ok::<_, CliError>(NodeResult { value: request(&connection).await?, freshness })
         };
         let node_errors = [Exit::Unreachable, Exit::NotFound, Exit::NotAllowed].map(Exit::code);
         match attempt.await {
@@ -36,7 +48,7 @@ pub(super) async fn try_each_node<T>(
                 last_error = Some(error);
             }
             // The other nodes would return the same error.
-            result => return Ok(NodeResult { value: result?, freshness: check_fresh(&status) }),
+            result => return result,
         }
     }
     Err(last_error.unwrap_or_else(|| {
@@ -44,11 +56,38 @@ pub(super) async fn try_each_node<T>(
     }))
 }
 
+async fn wait_for_index(node: &Connection, index: u64) -> Result<u64, CliError> {
+    let started = Instant::now();
+    while node.server_info("backup").await?.applied_index < index {
+        if started.elapsed() > CATCH_UP_TIMEOUT {
+            let message = tr!("the node at {address} lacks the newest entries", node.address);
+            return Err(CliError::new(Exit::Unreachable, message).next("gongji status"));
+        }
+        tokio::time::sleep(CATCH_UP_TIMEOUT / 100).await;
+    }
+    Ok(index)
+}
+
+/// True if the caller's certificate lets it take backups from a node.
+fn may_operate(info: &v1::ServerInfoResponse, node: u64) -> bool {
+    let covers = |name: &String| match name.parse() {
+        Ok(Name::Operator { province: Some(own), .. }) => {
+            u64::from(own) == node / provinces::NODE_IDS_PER_PROVINCE
+        }
+        _ => true,
+    };
+    info.names.is_empty() || info.names.iter().any(covers)
+}
+
 /// The addresses to try, in order: learners, followers, the leader, nodes that lag, and last the `connected` node if
 /// the list lacks it.
-fn addresses_by_preference(status: &v1::StatusResponse, connected: &str) -> Vec<String> {
+fn addresses_by_preference(
+    status: &v1::StatusResponse,
+    info: &v1::ServerInfoResponse,
+    connected: &str,
+) -> Vec<String> {
     let mut candidates = Vec::new();
-    for node in &status.nodes {
+    for node in status.nodes.iter().filter(|node| may_operate(info, node.node)) {
         let rank = match node.role() {
             _ if node.lag > MAX_LAG_ENTRIES => 3,
             Role::Learner => 0,
@@ -65,7 +104,9 @@ fn addresses_by_preference(status: &v1::StatusResponse, connected: &str) -> Vec<
     candidates.sort();
 
     let mut addresses: Vec<String> = candidates.into_iter().map(|(_, _, address)| address).collect();
-    if !addresses.iter().any(|address| address == connected) {
+    if (addresses.is_empty() || may_operate(info, info.node))
+        && !addresses.iter().any(|address| address == connected)
+    {
         addresses.push(connected.to_owned());
     }
     addresses
@@ -88,11 +129,12 @@ async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusR
     Ok((first, status))
 }
 
-/// Fails unless the nodes in this list have a leader and a quorum.
-fn check_fresh(status: &v1::StatusResponse) -> Result<Exit, CliError> {
+/// The last index that the leader has applied. Fails unless the nodes in this list have a leader and a quorum.
+fn check_fresh(status: &v1::StatusResponse) -> Result<u64, CliError> {
     let has_quorum = status.margin.is_some_and(|margin| margin.spare >= 0);
-    if has_quorum && status.nodes.iter().any(|node| node.role() == Role::Leader) {
-        return Ok(Exit::Done);
+    let leaders = status.nodes.iter().filter(|node| has_quorum && node.role() == Role::Leader);
+    if let Some(index) = leaders.map(|leader| leader.applied_index).max() {
+        return Ok(index);
     }
     let message = tr!("no node reaches a leader, so the backups may lack the newest entries");
     Err(CliError::new(Exit::Unreachable, message).next("gongji status"))

@@ -2,7 +2,7 @@
 
 use super::folder::{LockedFile, quarantine, touch};
 use super::nodes::{NodeResult, try_each_node};
-use super::{backup_error, describe, next_message, no_answer};
+use super::{Choice, backup_error, blocking, describe, next_message, no_answer, verify};
 use crate::cli::export::file::Target;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::remote::connect::{Connection, Nodes};
@@ -10,6 +10,7 @@ use crate::show;
 use files::{folder_of, with_suffix};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
+use node::host::fault::Fault;
 use node::offline::backup::{BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION};
 use node::state::backup::{self, BackupHead};
 use proto::v1;
@@ -22,6 +23,36 @@ pub(super) struct SavedBackup {
     pub head: BackupHead,
     /// False if the folder already had this backup.
     is_new: bool,
+}
+
+/// What a backup must pass before it gets its name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Proof {
+    ReadBack,
+    /// A full backup is also restored and audited.
+    TestRestore,
+}
+
+impl Proof {
+    /// Does the rest for a backup that was read back.
+    async fn complete(self, path: &Path, head: &BackupHead) -> Result<(), CliError> {
+        if self == Proof::ReadBack || head.base.is_some() {
+            return Ok(());
+        }
+        if head.is_from_later_version() {
+            show::warning(tr!(
+                "the backup is intact, but its test restore needs gongji {version} on this machine",
+                head.program
+            ));
+            return Ok(());
+        }
+        let choice = Choice::of_file(path.into());
+        if blocking(move || verify(&choice, None)).await? != Exit::Done {
+            return Err(CliError::new(Exit::Differs, tr!("the audit of the backup has findings"))
+                .next("gongji audit"));
+        }
+        Ok(())
+    }
 }
 
 /// The target of a backup. A name without the usual extension must be an existing folder.
@@ -40,7 +71,7 @@ fn target(out: &Path) -> Result<Target, CliError> {
 }
 
 pub(super) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError> {
-    let saved = store(nodes, out, changes).await?;
+    let saved = store(nodes, out, changes, Proof::ReadBack).await?;
     show::next_step(format!("gongji backup verify --from {}", saved.path.display()));
     confirm(nodes, &saved.head).await
 }
@@ -56,11 +87,16 @@ pub(super) async fn confirm(nodes: &Nodes, head: &BackupHead) -> Result<Exit, Cl
         let request = v1::ConfirmBackupRequest { cluster: head.cluster.clone() };
         node.cluster().confirm_backup(request).await.map(drop).map_err(|status| backup_error(&status, node))
     };
-    try_each_node(nodes, tell).await?.freshness
+    try_each_node(nodes, tell).await?.freshness.map(|_| Exit::Done)
 }
 
 /// Takes a backup, and reads it back. One from a node without a leader is stored, too, but that is an error.
-pub(super) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<SavedBackup, CliError> {
+pub(super) async fn store(
+    nodes: &Nodes,
+    out: &Path,
+    changes: bool,
+    proof: Proof,
+) -> Result<SavedBackup, CliError> {
     let target = target(out)?;
     if changes && matches!(target, Target::File(_)) {
         return Err(CliError::usage(tr!("--changes needs the folder of the backups"))
@@ -69,8 +105,8 @@ pub(super) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<Sa
     let save = async |node: &Connection| {
         let base = if changes { newest_whole_backup(node, out).await? } else { None };
         match base {
-            Some((base, index)) => save_changes(node, &target, &base, index).await,
-            None => save_from(node, &target, None).await,
+            Some((base, index)) => save_changes(node, &target, &base, index, proof).await,
+            None => save_from(node, &target, None, proof).await,
         }
     };
     let NodeResult { value: saved, freshness } = try_each_node(nodes, save).await?;
@@ -98,14 +134,15 @@ async fn save_changes(
     target: &Target,
     base: &Path,
     index: u64,
+    proof: Proof,
 ) -> Result<SavedBackup, CliError> {
-    let saved = save_from(node, target, Some(index)).await;
+    let saved = save_from(node, target, Some(index), proof).await;
     let file_errors = [Exit::Differs, Exit::InputOutput].map(Exit::code);
     match &saved {
         Ok(changes) if changes.head.base.is_some() => touch(base),
         Err(error) if file_errors.contains(&error.exit) => {
             if let Err(damage) = backup::verify_backup(base) {
-                let whole = save_from(node, target, None).await?;
+                let whole = save_from(node, target, None, proof).await?;
                 if whole.path != base {
                     quarantine(base, &from_fault(damage))?;
                 }
@@ -139,7 +176,12 @@ async fn request_backup(
 }
 
 /// Takes a backup from one node, or the changes since a log index.
-async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Result<SavedBackup, CliError> {
+async fn save_from(
+    node: &Connection,
+    target: &Target,
+    since: Option<u64>,
+    proof: Proof,
+) -> Result<SavedBackup, CliError> {
     let mut responses = request_backup(node, since).await.map_err(|status| backup_error(&status, node))?;
     let bar = show::progress_bar("{wide_bar} {bytes}/{total_bytes}  {eta}");
     let first = loop {
@@ -164,9 +206,14 @@ async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Re
     let mut damage = None;
     if matches!(target, Target::Folder(_)) && path.exists() {
         match backup::verify_backup(&path) {
+            Ok(found) if found.index != head.index => {
+                damage =
+                    Some(Fault::corrupt(path.display(), format!("it has log index {}", found.index), ""));
+            }
             Ok(head) => {
                 // An older node counts a backup only once it was received to its end.
                 while next_message(&mut responses, node).await?.is_some() {}
+                proof.complete(&path, &head).await?;
                 touch(&path);
                 return Ok(SavedBackup { path, head, is_new: false });
             }
@@ -183,8 +230,8 @@ async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Re
     bar.finish_and_clear();
     // The backup only counts after it was read back. Changes are read together with their whole backup.
     let written = file.part.path.clone();
-    let verified = node::host::blocking(move || backup::verify_backup(&written)).await;
-    let head = verified.unwrap_or_else(|error| Err(error.into())).map_err(from_fault)?;
+    let head = blocking(move || backup::verify_backup(&written).map_err(from_fault)).await?;
+    proof.complete(&file.part.path, &head).await?;
     if let Some(damage) = damage {
         quarantine(&path, &from_fault(damage))?;
     }
@@ -195,6 +242,17 @@ async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Re
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn the_backup_of_a_later_version_needs_no_test_restore() {
+        for (program, is_stored) in [("99.0.0", true), (env!("CARGO_PKG_VERSION"), false)] {
+            let head = BackupHead { program: program.into(), ..BackupHead::default() };
+            assert_eq!(
+                Proof::TestRestore.complete(Path::new("unreadable.backup"), &head).await.is_ok(),
+                is_stored
+            );
+        }
+    }
 
     #[test]
     fn a_backup_does_not_take_the_name_of_a_missing_folder() {

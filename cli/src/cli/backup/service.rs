@@ -1,17 +1,23 @@
 //! `gongji backup run`: one run of the backup service, which a timer starts every minute.
 //!
-//! It archives the log. Once a day, it also takes a backup, verifies it, confirms it to the cluster, and only then deletes old
-//! files. The log is archived meanwhile, because that can take hours.
+//! It deletes outdated files, checks the others, and archives the log. Once a day, it also takes a backup and verifies it. The log
+//! is archived meanwhile, because that can take hours. A run succeeds only if the folder restores up to its start, and
+//! then tells the cluster so.
 
-use super::{Choice, archive, save, verify};
+use super::nodes::try_each_node;
+use super::prune::{Retention, prune, remove_remains};
+use super::save::{self, Proof};
+use super::{archive, backup_error, blocking, integrity};
 use crate::cli_error::{CliError, Exit, from_fault};
-use crate::remote::connect::{Nodes, connect};
+use crate::remote::connect::{Connection, Nodes, connect};
 use crate::show;
 use client::trust::Purpose;
-use files::{PartialFile, io_error};
+use files::PartialFile;
+use futures::{FutureExt, TryFutureExt};
 use ledger::Stamp;
 use node::host::clock;
 use node::offline::backup::BackupFolder;
+use proto::v1;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -45,6 +51,9 @@ struct Schedule {
     attempted: u64,
     verified: u64,
     full_verified: u64,
+    /// The log index of the last full backup that has passed its test restore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tested_index: Option<u64>,
 }
 
 impl Schedule {
@@ -55,85 +64,170 @@ impl Schedule {
 
     fn write(&self, path: &Path) -> Result<(), CliError> {
         let text = serde_json::to_string(self).expect("it has only numbers");
-        std::fs::write(path, text).map_err(|error| io_error("write", path, &error))
+        files::replace(path, &text)
     }
+}
+
+/// One run.
+struct Service<'a> {
+    args: &'a RunArgs,
+    cluster: String,
+    ledger: String,
+    /// Its start, by the clocks of the voters.
+    now: u64,
 }
 
 pub(super) async fn run(args: &RunArgs) -> Result<Exit, CliError> {
     let RunArgs { nodes, out, .. } = args;
+    if !out.is_dir() {
+        let error = CliError::new(Exit::InputOutput, tr!("there is no folder {place}", out.display()));
+        return Err(error.next(tr!("mount its disk, or make the folder")));
+    }
+    remove_remains(out);
     let _lock = PartialFile::create(out.join("run.lock"))?;
     let node = connect(nodes, Purpose::Operate).await?;
-    let cluster = node.server_info("backup").await?.cluster;
+    warn_of_expiry(&node);
+    let v1::ServerInfoResponse { cluster, ledger, time, .. } = node.server_info("backup").await?;
+    let time = time.and_then(|time| node::wire::stamp_from_proto("time", &time).ok());
+    let Stamp(now) = time.ok_or_else(|| node.invalid_response("time"))?;
+    Service { args, cluster, ledger, now }.run().await.map(|()| Exit::Done)
+}
+
+fn warn_of_expiry(node: &Connection) {
     if let Some(keys) = node.keyring.as_ref().map(client::Keyring::keys)
         && let Ok(holder) = keys.authorities().own(keys.pair(&Purpose::Operate))
         && let days @ ..EXPIRY_WARNING_DAYS = holder.left().as_millis() as u64 / DAY_MS
     {
         show::warning(tr!("the certificate is valid for {days} more days", days));
     }
-
-    let has_backup = BackupFolder::list(out).map_err(from_fault)?.archived_until(&cluster).is_some();
-    let archived = if has_backup { archive::log(nodes, out).await } else { Ok(Exit::Done) };
-    // If no node has the next entries any more, only a new backup lets the archive go on.
-    let is_urgent = !has_backup || archived.as_ref().is_err_and(|error| error.exit == Exit::NotFound.code());
-
-    let path = out.join(format!("{cluster}.schedule"));
-    let mut schedule = Schedule::read(&path);
-    let Stamp(now) = clock::now();
-    // A time far in the future comes from a wrong clock, and must not end the backups.
-    let is_over = |since: u64, span: u64| now.abs_diff(since) >= span;
-    let has_failed = schedule.attempted != schedule.verified;
-    if has_failed && !is_over(schedule.attempted, RETRY_MS) {
-        let message = tr!("the last backup has failed, and is repeated after 15 minutes");
-        return Err(CliError::new(Exit::InputOutput, message).next("journalctl -u gongji-backup"));
-    }
-    if !has_failed && !is_urgent && !is_over(schedule.verified, DAY_MS) {
-        return archived;
-    }
-
-    schedule.attempted = now;
-    schedule.write(&path)?;
-    let needs_full = is_over(schedule.full_verified, u64::from(args.full_every) * DAY_MS);
-    let is_full = tokio::select! {
-        saved = back_up(nodes, out, needs_full) => saved?,
-        never = keep_archiving(nodes, out) => match never {},
-    };
-    schedule.verified = now;
-    if is_full {
-        schedule.full_verified = now;
-    }
-    schedule.write(&path)?;
-    prune(out, &cluster, Stamp(now.saturating_sub(u64::from(args.keep) * DAY_MS)))?;
-    archive::log(nodes, out).await
 }
 
-/// Takes a backup, and confirms it. A full one is restored and audited first. Returns true if it is a full one.
-async fn back_up(nodes: &Nodes, out: &Path, needs_full: bool) -> Result<bool, CliError> {
-    let save::SavedBackup { path, head, .. } = save::store(nodes, out, !needs_full).await?;
-    let is_full = head.base.is_none();
-    if is_full {
-        let choice = Choice { from: path, log: None, until: None, cluster: None };
-        let rehearsal = node::host::blocking(move || verify(&choice, None)).await;
-        if rehearsal.map_err(|error| from_fault(error.into()))?? != Exit::Done {
-            return Err(CliError::new(Exit::Differs, tr!("the audit of the backup has findings"))
-                .next("gongji audit"));
+impl Service<'_> {
+    async fn run(&self) -> Result<(), CliError> {
+        let RunArgs { nodes, out, full_every, .. } = self.args;
+        let path = out.join(format!("{}.schedule", self.cluster));
+        let mut schedule = Schedule::read(&path);
+        // Neither failure keeps the other steps from running.
+        let pruned = self.prune(&schedule).await;
+        let archived = self.archive(Vec::new()).await;
+
+        // A time far in the future comes from a wrong clock, and must not end the backups.
+        let is_over = |since: u64, span: u64| self.now.abs_diff(since) >= span;
+        let has_failed = schedule.attempted != schedule.verified;
+        if has_failed && !is_over(schedule.attempted, RETRY_MS) {
+            let message = tr!("the last backup has failed, and is repeated after 15 minutes");
+            return Err(CliError::new(Exit::InputOutput, message).next("journalctl -u gongji-backup"));
         }
-    }
-    save::confirm(nodes, &head).await?;
-    Ok(is_full)
-}
-
-async fn keep_archiving(nodes: &Nodes, out: &Path) -> std::convert::Infallible {
-    loop {
-        tokio::time::sleep(ARCHIVE_INTERVAL).await;
-        if let Err(error) = archive::log(nodes, out).await {
-            show::warning(&error.what);
+        let is_full_lost = match schedule.tested_index {
+            Some(index) => self.full_backup(index)?.is_none(),
+            None => false,
+        };
+        // If no node has the next entries any more, only a new backup lets the archive go on.
+        let has_gap = archived.as_ref().is_err_and(|error| error.exit == Exit::NotFound.code());
+        if !has_failed && !is_full_lost && !has_gap && !is_over(schedule.verified, DAY_MS) {
+            archived.and(pruned)?;
+            return self.confirm().await;
         }
-    }
-}
 
-fn prune(out: &Path, cluster: &str, keep_from: Stamp) -> Result<(), CliError> {
-    for path in BackupFolder::list(out).map_err(from_fault)?.outdated(cluster, keep_from) {
-        std::fs::remove_file(path).map_err(|error| io_error("write", path, &error))?;
+        schedule.attempted = self.now;
+        schedule.write(&path)?;
+        let needs_full = is_full_lost || is_over(schedule.full_verified, u64::from(*full_every) * DAY_MS);
+        let saved = self.while_archiving(save::store(nodes, out, !needs_full, Proof::TestRestore)).await?;
+        save::confirm(nodes, &saved.head).await?;
+        schedule.verified = self.now;
+        let mut just_read = vec![saved.path];
+        if let Some(base) = &saved.head.base {
+            just_read.extend(self.full_backup(base.index)?);
+        } else {
+            schedule.full_verified = self.now;
+            schedule.tested_index = Some(saved.head.index);
+        }
+        schedule.write(&path)?;
+        self.archive(just_read).await?;
+        self.prune(&schedule).await?;
+        if saved.head.base.is_none() {
+            self.repair_older_files(saved.head.index).await?;
+        }
+        self.confirm().await
     }
-    Ok(())
+
+    fn full_backup(&self, index: u64) -> Result<Option<PathBuf>, CliError> {
+        let mut backups = BackupFolder::list(&self.args.out).map_err(from_fault)?.backups.into_iter();
+        let found = backups
+            .find(|(_, head)| head.cluster == self.cluster && head.index == index && head.base.is_none());
+        Ok(found.map(|(path, _)| path))
+    }
+
+    /// A file is outdated only if this machine's clock agrees with the cluster's.
+    async fn prune(&self, schedule: &Schedule) -> Result<(), CliError> {
+        let now = self.now.min(clock::now().0);
+        let retention = Retention {
+            cluster: self.cluster.clone(),
+            ledger: self.ledger.clone(),
+            keep_from: Stamp(now.saturating_sub(u64::from(self.args.keep) * DAY_MS)),
+            tested: schedule.tested_index,
+        };
+        let out = self.args.out.clone();
+        self.while_archiving(blocking(move || prune(&out, &retention))).await
+    }
+
+    /// Lets the folder restore up to now.
+    async fn archive(&self, just_read: Vec<PathBuf>) -> Result<(), CliError> {
+        let RunArgs { nodes, out, .. } = self.args;
+        let checked = self.check(just_read).await;
+        if matches!(checked, Ok(None)) {
+            return Err(CliError::new(Exit::NotFound, tr!("there is no backup in {place}", out.display())));
+        }
+        let until = archive::fetch(nodes, out, Some(&self.cluster)).await?;
+        if self.check(Vec::new()).await? < Some(until) {
+            let message =
+                tr!("no backup in {place} can be restored to log index {until}", out.display(), until);
+            return Err(CliError::new(Exit::Differs, message).next("dmesg"));
+        }
+        Ok(())
+    }
+
+    async fn check(&self, just_read: Vec<PathBuf>) -> Result<Option<u64>, CliError> {
+        let out = self.args.out.clone();
+        let cluster = self.cluster.clone();
+        blocking(move || integrity::check_newest(&out, &cluster, &just_read)).await
+    }
+
+    async fn repair_older_files(&self, before: u64) -> Result<(), CliError> {
+        let out = self.args.out.clone();
+        let cluster = self.cluster.clone();
+        for damaged in
+            self.while_archiving(blocking(move || integrity::check_older(&out, &cluster, before))).await?
+        {
+            archive::fetch_again(&self.args.nodes, &self.args.out, &damaged).await?;
+        }
+        Ok(())
+    }
+
+    async fn confirm(&self) -> Result<(), CliError> {
+        let tell = async |node: &Connection| {
+            // Nodes before 0.6.0 name no rule level, and lack the method.
+            if node.server_info("backup").await?.rule_level > 0 {
+                let request = v1::ConfirmArchiveRequest { cluster: self.cluster.clone() };
+                node.cluster()
+                    .confirm_archive(request)
+                    .await
+                    .map_err(|status| backup_error(&status, node))?;
+            }
+            Ok(())
+        };
+        try_each_node(&self.args.nodes, tell).await?.freshness.map(drop)
+    }
+
+    async fn while_archiving<T>(&self, work: impl Future<Output = T>) -> T {
+        let done = tokio::sync::Notify::new();
+        let archiving = async {
+            while tokio::time::timeout(ARCHIVE_INTERVAL, done.notified()).await.is_err() {
+                if let Err(error) = self.archive(Vec::new()).and_then(|()| self.confirm()).await {
+                    show::warning(&error.what);
+                }
+            }
+        };
+        tokio::join!(work.inspect(|_| done.notify_one()), archiving).0
+    }
 }

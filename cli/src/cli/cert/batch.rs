@@ -22,10 +22,20 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
         requests.push((issue::read_request_key(&path).map_err(from_issue)?, path, name));
     }
 
+    let mut issued = Vec::new();
     for (key, path, name) in requests {
-        let certificate = authority
-            .issue(std::slice::from_ref(&name), &[], &key, from_now(days * DAY))
-            .map_err(from_issue)?;
+        let certificate = authority.issue(std::slice::from_ref(&name), &[], &key, from_now(days * DAY)).map_err(|error| {
+            from_issue(error).because(tr!("the request is {file}; for a new key, delete the old one on its host, and run request.yml again", path.display()))
+        })?;
+        issued.push((certificate, path, name));
+    }
+    // By these, the playbooks see that others may have founded a cluster.
+    let nodes = authority.certified_nodes().map_err(from_issue)?;
+    files::write(
+        &folder.join("nodes.txt"),
+        &nodes.iter().map(u64::to_string).collect::<Vec<_>>().join("\n"),
+    )?;
+    for (certificate, path, name) in issued {
         let path = path.with_extension("crt");
         files::write(&path, &certificate)?;
         show::line(format!("{}  {name}: {}", path.display(), rights_of(&name)));

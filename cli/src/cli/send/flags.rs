@@ -12,6 +12,9 @@ use i18n::{chinese, chinese_value, is_chinese};
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 
+/// A time that the cluster must be asked for.
+const NOW: &str = "now";
+
 /// A verb with the values of its fields.
 #[derive(Clone, Debug)]
 pub struct Call {
@@ -74,6 +77,19 @@ impl Call {
         if self.verb.fields.iter().any(|field| field.path == [name]) && self.fields[name].is_null() {
             self.fields[name] = value.into();
         }
+    }
+
+    /// The times that are given as "now".
+    pub fn fields_for_now(&self) -> Vec<&'static Field> {
+        self.verb
+            .fields
+            .iter()
+            .filter(|field| matches!(field.form, Form::Time) && self.value_of(field) == NOW)
+            .collect()
+    }
+
+    pub fn set(&mut self, field: &Field, value: Value) {
+        *field.path.iter().fold(&mut self.fields, |message, name| &mut message[name]) = value;
     }
 
     fn value_of(&self, field: &Field) -> &Value {
@@ -188,7 +204,9 @@ fn chinese_help(field: &Field) -> String {
 }
 
 fn time_note() -> String {
-    tr!("a day such as 2027-01-01, a time such as 2027-01-01T09:00:00+08:00, or soon for one minute from now")
+    tr!(
+        "a day such as 2027-01-01, a time such as 2027-01-01T09:00:00+08:00, now, or soon for one minute from now"
+    )
 }
 
 fn list_note() -> String {
@@ -242,7 +260,7 @@ fn amount(text: &str) -> Result<Value, String> {
 fn time(text: &str) -> Result<Value, String> {
     // Protobuf's parser would take a day, or a time without a zone, for UTC.
     let has_zone = text.split_once('T').is_some_and(|(_, time)| time.contains(['Z', '+', '-']));
-    if has_zone && text.parse::<prost_types::Timestamp>().is_ok() {
+    if text == NOW || has_zone && text.parse::<prost_types::Timestamp>().is_ok() {
         return Ok(text.into());
     }
     scheme::date_or_soon(text).map(Value::from).map_err(|_| tr!("write {}", time_note()))

@@ -69,6 +69,8 @@ async fn live(country: &mut Country, processes: &mut Processes) -> Files {
     work(country).await;
     wait_for(ANSWER_TIMEOUT, "the first gap is filled", async || export(country, &victim).await.ok()).await;
     operate(country, &victim, &["cluster", "snapshot"]).await;
+    let learned = cluster.nodes[VICTIM].data.join("last-archive");
+    wait_for(ANSWER_TIMEOUT, "it learns of the archive", async || learned.exists().then_some(())).await;
     let head = country.folder.join("last.head").display().to_string();
     assert_eq!(command(country, "auditor", &victim, &["head", "--out", &head]).await.code, Some(0));
     cluster.terminate(VICTIM).await;
@@ -146,7 +148,7 @@ async fn export(country: &Country, addresses: &str) -> Result<Vec<String>, Strin
     Ok(lines.lines().filter(|line| line.contains("\"outcome\"")).map(String::from).collect())
 }
 
-async fn operate(country: &Country, address: &str, words: &[&str]) {
+pub async fn operate(country: &Country, address: &str, words: &[&str]) {
     let output = command(country, "operator", address, words).await;
     assert_eq!(output.code, Some(0), "{words:?}: {output:?}");
 }

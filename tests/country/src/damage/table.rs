@@ -26,6 +26,15 @@ pub const DESK: &[Row] = &[("items.redb", [Refused, Refused, Refused, Reported])
 
 pub const BRIDGE: &[Row] = &[("store.redb", [Complete; 4])];
 
+/// After the next run of the backup service.
+pub const BACKUPS: &[Row] = &[
+    ("*.backup", [Complete; 4]),
+    ("*.changes", [Complete; 4]),
+    ("*.checked", [Complete; 4]),
+    ("*.log", [Complete; 4]),
+    ("*.schedule", [Complete; 4]),
+];
+
 pub const NODE: &[Row] = &[
     ("VERSION", [Refused; 4]),
     ("journal/*.seg", [Refused; 4]),
@@ -39,6 +48,7 @@ pub const NODE: &[Row] = &[
     ("SYNCED", [Complete; 4]),
     ("VOTE", [Complete; 4]),
     ("backfill/*.seg", [Complete; 4]),
+    ("last-archive", [Complete; 4]),
     ("last-backup", [Complete; 4]),
     ("log/LOCK", [Complete; 4]),
     ("revoked/*.crl", [Complete; 4]),

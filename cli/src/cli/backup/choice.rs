@@ -1,0 +1,178 @@
+//! Chooses the files that a restore reads. It never stops short of what the folder once had, unless it is told to.
+
+use super::describe;
+use super::integrity::known_files;
+use crate::cli::export::line::format_stamp;
+use crate::cli_error::{CliError, Exit, from_fault};
+use crate::show;
+use ledger::Stamp;
+use node::offline::backup::{BackupFolder, RestorePlan};
+use node::state::backup::{self, BackupHead};
+use std::path::PathBuf;
+
+/// The state to restore: a backup, and the last archived log entry to apply.
+#[derive(Clone, Debug, clap::Args)]
+pub struct Choice {
+    /// A backup, or a folder with backups. Then the newest one is used, with the log archived since
+    #[arg(long, value_name = "FILE|DIR")]
+    from: PathBuf,
+    /// The folder with the log archives, if --from is a file
+    #[arg(long, value_name = "DIR")]
+    log: Option<PathBuf>,
+    /// The last log index to restore, or a time in Beijing such as 2027-01-01T09:30:00 [default: all that is there]
+    #[arg(long, value_name = "INDEX|TIME", value_parser = until)]
+    until: Option<Until>,
+    /// The id of the cluster, if the folder has backups of several
+    #[arg(long, value_name = "ID")]
+    cluster: Option<String>,
+}
+
+/// The end of a restore.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Until {
+    Index(u64),
+    Time(Stamp),
+}
+
+/// Reads an index, or a time. One without a zone is Beijing time.
+fn until(text: &str) -> Result<Until, String> {
+    let time = || {
+        let (day, time) = text.trim().split_once(['T', ' '])?;
+        let seconds = if time.len() == "09:30".len() { ":00" } else { "" };
+        let zone = if time.contains(['Z', '+', '-']) { "" } else { "+08:00" };
+        node::wire::stamp_from_proto("until", &format!("{day}T{time}{seconds}{zone}").parse().ok()?).ok()
+    };
+    let index = text.parse().ok().map(Until::Index);
+    index
+        .or_else(|| time().map(Until::Time))
+        .ok_or_else(|| tr!("write a log index, or a time such as 2027-01-01T09:30:00"))
+}
+
+impl Choice {
+    /// A backup without any log.
+    pub(super) fn of_file(from: PathBuf) -> Choice {
+        Choice { from, log: None, until: None, cluster: None }
+    }
+
+    /// The files for this choice.
+    pub fn source(&self) -> Result<RestorePlan, CliError> {
+        let mut folder = self.read_folders()?;
+        if self.from.is_dir() {
+            self.choose_cluster(&mut folder)?;
+        } else {
+            folder.backups = vec![(self.from.clone(), backup::backup_head(&self.from).map_err(from_fault)?)];
+        }
+        folder.damaged.iter().for_each(show::warning);
+        let Some(longest) = folder.plan_restore(None) else {
+            return Err(CliError::new(
+                Exit::NotFound,
+                tr!("there is no backup in {place}", self.from.display()),
+            )
+            .next(tr!("--from with the folder or the file of a backup")));
+        };
+        let index = match self.until {
+            None => return self.check_complete(&folder, &longest).map(|()| longest),
+            Some(Until::Index(index)) => index,
+            Some(Until::Time(time)) => self.index_at(&folder, time)?,
+        };
+        folder.plan_restore(Some(index)).ok_or_else(|| self.out_of_range(index))
+    }
+
+    /// The last log index up to a time. Only a later entry proves that none is missing.
+    fn index_at(&self, folder: &BackupFolder, time: Stamp) -> Result<u64, CliError> {
+        let backup = folder.backups.iter().rfind(|(_, head)| head.ledger_time <= time.0);
+        let Some(plan) = backup.and_then(|(path, head)| folder.plan_from_backup(path, head, None)) else {
+            return Err(CliError::new(
+                Exit::NotFound,
+                tr!("there is no backup from before {time}", format_stamp(time)),
+            )
+            .next(format!("gongji backup inspect {}", self.from.display())));
+        };
+        plan.first_entry_after(time).map_err(from_fault)?.map(|index| index - 1).ok_or_else(|| {
+            CliError::new(Exit::NotFound, tr!("the archived log ends before {time}", format_stamp(time)))
+                .next(tr!("to restore all of it: --until {index}", plan.until))
+        })
+    }
+
+    /// Fails if the folder has had later entries than a plan reaches.
+    fn check_complete(&self, folder: &BackupFolder, plan: &RestorePlan) -> Result<(), CliError> {
+        let place = self.from.display();
+        let next = tr!(
+            "copy their archive from another copy of the folder; or give up everything after them: --until {}",
+            plan.until
+        );
+        if let Some((from, until)) = folder.gap(plan) {
+            let message = tr!(
+                "log entries {from} to {until} are missing in {place}, and later ones are there",
+                from,
+                until,
+                place
+            );
+            return Err(CliError::new(Exit::Differs, message).next(next));
+        }
+        let is_chosen = self.cluster.is_some() || !self.from.is_dir();
+        for path in self.folders() {
+            let mut files = known_files(path)?;
+            files.retain(|file| {
+                (file.cluster == plan.backup.cluster || !is_chosen)
+                    && (file.is_archive() || self.from.is_dir())
+            });
+            if let Some(file) = files.iter().find(|file| file.index > plan.until) {
+                let message = tr!(
+                    "{file} is damaged or missing, and had log entries after {index}",
+                    file.path.display(),
+                    plan.until
+                );
+                return Err(CliError::new(Exit::Differs, message).next(next));
+            }
+        }
+        Ok(())
+    }
+
+    fn folders(&self) -> impl Iterator<Item = &PathBuf> {
+        self.log.iter().chain(self.from.is_dir().then_some(&self.from))
+    }
+
+    /// Leaves only the backups of one cluster. A rehearsal's cluster looks like the successor of the real one, so no rule can
+    /// choose between them.
+    fn choose_cluster(&self, folder: &mut BackupFolder) -> Result<(), CliError> {
+        let newest = folder.newest_backups();
+        let is_chosen =
+            |head: &BackupHead| self.cluster.as_ref().is_none_or(|cluster| *cluster == head.cluster);
+        if newest.is_empty() || newest.iter().filter(|head| is_chosen(head)).count() == 1 {
+            folder.backups.retain(|(_, head)| is_chosen(head));
+            return Ok(());
+        }
+        let error =
+            CliError::usage(tr!("choose one of the clusters whose backups are in {}", self.from.display()));
+        let error = newest.into_iter().fold(error, |error, head| error.because(describe(head).trim_start()));
+        Err(error.next("--cluster ID"))
+    }
+
+    /// The same choice, with the cluster of the last backup that was written unless it names one.
+    pub(super) fn or_last_written(&self) -> Result<Choice, CliError> {
+        let last = self.read_folders()?.backups.into_iter().max_by_key(|(_, head)| head.written);
+        Ok(Choice { cluster: self.cluster.clone().or(last.map(|(_, head)| head.cluster)), ..self.clone() })
+    }
+
+    /// The backups and archives in the folders of `--log` and `--from`.
+    fn read_folders(&self) -> Result<BackupFolder, CliError> {
+        let mut all = BackupFolder::default();
+        for path in self.folders() {
+            let folder = BackupFolder::read(path).map_err(from_fault)?;
+            all.backups.extend(folder.backups);
+            all.archives.extend(folder.archives);
+            all.damaged.extend(folder.damaged);
+        }
+        all.backups.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.index));
+        Ok(all)
+    }
+
+    /// The error for an `--until` that the chosen backups do not reach.
+    fn out_of_range(&self, until: u64) -> CliError {
+        let place = self.from.display();
+        let next = format!("gongji backup inspect {place}");
+        let message = tr!("no backup in {place} can be restored to log index {until}", place, until);
+        CliError::new(Exit::NotFound, message).next(next)
+    }
+}

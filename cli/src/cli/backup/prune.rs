@@ -1,0 +1,75 @@
+//! Deletes the files that no restore needs any more.
+
+use super::SCRATCH_NAME;
+use super::folder::LockedFile;
+use super::integrity::{keep_if_intact, named_files};
+use crate::cli_error::{CliError, from_fault};
+use files::io_error;
+use ledger::Stamp;
+use node::offline::backup::{BackupFolder, Restore};
+use node::state::backup::BackupHead;
+use std::path::{Path, PathBuf};
+
+/// A cluster that has had a backup within this time may still run.
+const RUNNING_MS: u64 = 2 * 86_400_000;
+
+/// What must stay restorable.
+#[derive(Clone)]
+pub(super) struct Retention {
+    pub cluster: String,
+    /// The id of the ledger's first cluster.
+    pub ledger: String,
+    pub keep_from: Stamp,
+    /// The index of the last backup that has passed its test restore, if that is known.
+    pub tested: Option<u64>,
+}
+
+/// Deletes what killed runs have left.
+pub(super) fn remove_remains(out: &Path) {
+    crate::temp_dir::remove_abandoned(SCRATCH_NAME, out);
+    for part in ["backup.part", "log.part"].map(|name| out.join(name)) {
+        if part.exists() {
+            // This fails while another command writes the file.
+            drop(LockedFile::create(part));
+        }
+    }
+}
+
+/// Deletes the files before the oldest full backup that is needed, once that one has proved to be intact.
+pub(super) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
+    let Retention { cluster, keep_from, tested, .. } = retention;
+    loop {
+        let mut folder = BackupFolder::list(out).map_err(from_fault)?;
+        folder
+            .backups
+            .retain(|(_, head)| head.cluster != *cluster || tested.is_none_or(|index| head.index <= index));
+        let Some((path, oldest)) = folder.full_backup_before(cluster, *keep_from) else { return Ok(()) };
+        let former = retention.former_clusters(&folder, oldest);
+        let mut outdated: Vec<PathBuf> =
+            folder.outdated(cluster, *keep_from).into_iter().map(PathBuf::from).collect();
+        for file in named_files(out)? {
+            if former.contains(&&file.cluster)
+                || file.cluster == *cluster && file.is_set_aside() && file.index <= oldest.index
+            {
+                outdated.push(file.path);
+            }
+        }
+        if outdated.is_empty() || keep_if_intact(path)? {
+            return outdated.iter().try_for_each(|path| {
+                std::fs::remove_file(path).map_err(|error| io_error("write", path, &error))
+            });
+        }
+    }
+}
+
+impl Retention {
+    /// The clusters from before a restore, whose last backups are outdated.
+    fn former_clusters<'a>(&self, folder: &'a BackupFolder, oldest: &BackupHead) -> Vec<&'a String> {
+        let is_former = |newest: &&BackupHead| {
+            (newest.cluster == self.ledger || Restore::of(&newest.cluster).is_some())
+                && newest.index < oldest.index
+                && newest.written.max(newest.ledger_time) + RUNNING_MS < self.keep_from.0
+        };
+        folder.newest_backups().into_iter().filter(is_former).map(|head| &head.cluster).collect()
+    }
+}

@@ -1,0 +1,32 @@
+//! The time "now" of a setting. The ledger refuses times in the past, so it lies a little ahead.
+
+use super::connect::Connection;
+use crate::cli_error::CliError;
+use std::time::{Duration, SystemTime};
+use tokio::time::Instant;
+
+/// The time that a transaction has to reach the leader.
+const LEAD: Duration = Duration::from_secs(4);
+
+pub struct EffectiveTime {
+    time: SystemTime,
+    reached: Instant,
+}
+
+impl EffectiveTime {
+    /// Counts by the cluster's clock, because that of this machine may be wrong.
+    pub async fn now(node: &Connection) -> Result<EffectiveTime, CliError> {
+        let time = node.server_info("now").await?.time.and_then(|time| SystemTime::try_from(time).ok());
+        let time = time.ok_or_else(|| node.invalid_response("time"))? + LEAD;
+        Ok(EffectiveTime { time, reached: Instant::now() + LEAD })
+    }
+
+    pub fn time(&self) -> SystemTime {
+        self.time
+    }
+
+    /// Returns when the setting is in force, so that the next command can rely on it.
+    pub async fn wait(&self) {
+        tokio::time::sleep_until(self.reached + LEAD / 20).await;
+    }
+}

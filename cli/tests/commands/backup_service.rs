@@ -1,0 +1,128 @@
+//! `gongji backup run` after faults. The whole-country test damages each kind of its files.
+
+use crate::backup::files;
+use crate::program::{CommandOutput, Secured, gongji, text};
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+const WEEK: Duration = Duration::from_secs(7 * 86_400 + 60);
+
+struct Service {
+    nation: Secured,
+    folder: PathBuf,
+    areas: u32,
+}
+
+impl Service {
+    /// A cluster whose clock is so many weeks behind that of the service.
+    async fn new(weeks: u32) -> Service {
+        let clock = node::host::clock::Clock::default();
+        clock.set_offset_ms(-((WEEK * weeks).as_millis() as i64));
+        let nation = Secured::with_clock(clock).await;
+        let folder = nation.dir.path().join("backups");
+        fs::create_dir(&folder).expect("a folder");
+        Service { nation, folder, areas: 320_100 }
+    }
+
+    /// Decides something after a while, and runs the service. Returns the index of the decision.
+    async fn run(&mut self, pause: Duration, keep: &str) -> u64 {
+        let cluster = &self.nation.cluster;
+        cluster.later(pause);
+        self.areas += 1;
+        let index = cluster.done(cluster.national().register_area(self.areas.to_string())).await.index;
+        self.nation
+            .run("certs", &["backup", "run", "--out", text(&self.folder), "--keep", keep])
+            .await
+            .done("");
+        index
+    }
+
+    async fn verify(&self, until: impl ToString) -> CommandOutput {
+        gongji(["backup", "verify", "--from", text(&self.folder), "--until", &until.to_string()]).await
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_wrong_clock_prunes_nothing() {
+    // First the service's clock is ahead, and then the cluster's.
+    for (weeks_behind, last_pause) in [(20, WEEK), (3, 20 * WEEK)] {
+        let mut service = Service::new(weeks_behind).await;
+        for pause in [Duration::ZERO, WEEK, WEEK, last_pause] {
+            service.run(pause, "35").await;
+        }
+        assert_eq!(files(&service.folder, "backup").len(), 4);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pruning_needs_no_new_backup_and_does_not_rely_on_a_damaged_one() {
+    let mut service = Service::new(20).await;
+    let mut indexes = Vec::new();
+    for _ in 0..4 {
+        indexes.push(service.run(WEEK, "35").await);
+    }
+    let backups = files(&service.folder, "backup");
+    let bytes = fs::read(&backups[2]).expect("the backup of last week");
+    fs::write(&backups[2], &bytes[..bytes.len() - 50]).expect("cut");
+    fs::write(service.folder.join("backup.part"), "of a run that was killed").expect("written");
+
+    service.run(Duration::ZERO, "7").await;
+    assert_eq!(files(&service.folder, "backup"), [backups[1].clone(), backups[3].clone()]);
+    assert!(files(&service.folder, "part").is_empty());
+    service.verify(indexes[2]).await.done("invariants hold");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn damaged_archives_are_fetched_again_and_a_restore_does_not_stop_short() {
+    let mut service = Service::new(20).await;
+    service.run(Duration::ZERO, "35").await;
+    let early = service.run(Duration::ZERO, "35").await;
+    service.run(Duration::ZERO, "35").await;
+    let archives = files(&service.folder, "log");
+    fs::copy(&archives[0], archives.last().expect("an archive")).expect("overwritten");
+    gongji(["backup", "verify", "--from", text(&service.folder)]).await.failed(8, "is damaged or missing");
+    let last = service.run(Duration::ZERO, "35").await;
+    service.verify(last).await.done("invariants hold");
+
+    // An archive from before the newest backup is read with the next full one.
+    service.run(WEEK, "35").await;
+    fs::write(&archives[0], "").expect("emptied");
+    assert_eq!(service.verify(early).await.code, 4);
+    service.run(WEEK, "35").await;
+    service.verify(early).await.done("invariants hold");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_ends_at_a_time() {
+    let mut service = Service::new(1).await;
+    let hour = Duration::from_secs(3_600);
+    service.run(hour, "35").await;
+    let before = service.run(hour, "35").await;
+    let time = service.nation.cluster.now() + hour / 2;
+    let after = service.run(hour, "35").await;
+    let output = service.verify(prost_types::Timestamp::from(time)).await.done("invariants hold");
+    assert!((before..after).any(|index| output.out.contains(&format!("at index {index},"))), "{output:?}");
+    service.verify("2020-01-01 09:30").await.failed(4, "no backup from before 2020-01-01T09:30:00.000+08:00");
+    service.verify(prost_types::Timestamp::from(time + hour)).await.failed(4, "the archived log ends before");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stalled_service_is_reported_although_that_of_a_province_works() {
+    let mut service = Service::new(1).await;
+    service.run(Duration::ZERO, "35").await;
+    let nation = &service.nation;
+    nation.cluster.later(Duration::from_secs(11 * 60));
+    nation.issue("provincial", "operator/32");
+    let other = tempfile::tempdir_in(nation.dir.path()).expect("a folder");
+    nation.run("provincial", &["backup", "run", "--out", text(other.path())]).await.done("saved");
+    nation
+        .run("certs", &["status"])
+        .await
+        .done("the national backup service has had no successful run for 1");
+
+    service.run(Duration::from_secs(11 * 60), "35").await;
+    let status =
+        service.nation.run("certs", &["status"]).await.done("the backup service of its province has had no");
+    assert!(!status.out.contains("national backup"), "{status:?}");
+}
