@@ -3,7 +3,6 @@
 import json
 import re
 import sys
-import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -19,18 +18,27 @@ DERIVED = {
     "desk": {"office", "listen", "data_dir", "monitor"},
 }
 NAMES = {"province", "package", "join", "address", "node", "voter", "operator", "backup_folder", "backup_flags"}
+NAMES |= {"found", "users"}
 NAMES |= {f"{kind}_{what}" for kind in DERIVED for what in ("settings", "files")} - {"node_files"}
+
+
+def toml_mistakes(text: str, derived: set[str]) -> Iterator[str]:
+    try:
+        import tomllib
+    except ImportError:
+        return  # Before Python 3.11, only the programs check their settings.
+    try:
+        for key in sorted(derived & tomllib.loads(text).keys()):
+            yield f"must not have {key}, which the playbooks set"
+    except tomllib.TOMLDecodeError as error:
+        yield f"is not TOML: {error}"
 
 
 def settings_mistakes(kind: str, host: Variables) -> Iterator[str]:
     name = f"gongji_{kind}_settings"
     if kind != "node" and name not in host:
         yield f"{name} is missing"
-    try:
-        for key in sorted(DERIVED[kind] & tomllib.loads(str(host.get(name, ""))).keys()):
-            yield f"{name} must not have {key}, which the playbooks set"
-    except tomllib.TOMLDecodeError as error:
-        yield f"{name} is not TOML: {error}"
+    yield from (f"{name} {mistake}" for mistake in toml_mistakes(str(host.get(name, "")), DERIVED[kind]))
     for file in host.get(f"gongji_{kind}_files", {}).values():
         if not Path(host["inventory_dir"], file).is_file():
             yield f"gongji_{kind}_files names {file}, which does not exist"
@@ -53,8 +61,13 @@ def host_mistakes(host: Variables) -> Iterator[str]:
         yield "gongji_join must be a list of HOST:PORT"
     if "nodes" in groups and not re.fullmatch(r"[1-9]\d(?!0{6})\d{6}", str(host.get("gongji_node"))):
         yield "gongji_node must be a province's code and six digits, such as 32000001"
-    if not isinstance(host.get("gongji_voter", True), bool):
-        yield "gongji_voter must be true or false"
+    for name in ("gongji_voter", "gongji_found"):
+        if not isinstance(host.get(name, True), bool):
+            yield f"{name} must be true or false"
+    if host.get("gongji_found") is bool(join):
+        yield "an inventory needs either gongji_join, or gongji_found: true"
+    if not isinstance(host.get("gongji_users", []), list):
+        yield "gongji_users must be a list of names"
     for kind in DERIVED:
         if f"{kind}s" in groups:
             yield from settings_mistakes(kind, host)
@@ -77,10 +90,11 @@ def mistakes(hosts: dict[str, Variables]) -> Iterator[str]:
         yield "without gongji_join, a node must be a voter"
     if len({str(host.get("gongji_join")) for host in hosts.values()}) > 1:
         yield "gongji_join must be the same for all hosts"
-    if len(members("backups")) != 1:
-        yield "the group backups needs exactly one host"
-    if len(members("bridges")) > 1:
-        yield "the group bridges takes one host at most"
+    if not members("backups") and not any(node.get("gongji_join") for node in nodes):
+        yield "without gongji_join, the group backups needs a host"
+    for group in ("backups", "bridges"):
+        if len(members(group)) > 1:
+            yield f"the group {group} takes one host at most"
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 # Founds or joins a cluster, and starts all services. Run it again after each change of the inventory.
 - name: Install the certificates
-  ansible.builtin.import_playbook: renew.yml
+  ansible.builtin.import_playbook: certificates.yml
 
 - name: Guard existing data
   hosts: backups
@@ -16,9 +16,20 @@
 
     - name: Refuse to found a cluster where there was one
       ansible.builtin.assert:
-        that: not founds or (earlier.matched == 0 and all_nodes | selectattr('has_any_cluster') | list == [])
+        that: not founds or (earlier.matched == 0 and 'has_any_cluster' not in all_findings)
         fail_msg: There are data or backups of a cluster, so no other is founded. Restore it as docs/backup.md says, or set gongji_join.
         quiet: true
+
+    - name: Refuse to found a cluster where others may have one
+      ansible.builtin.assert:
+        that: not founds or gongji_found | default(others == [])
+        fail_msg: >-
+          The authority has certified the nodes {{ others | join(', ') }}, so there may be a cluster already. Set gongji_join.
+          Only the national operator sets gongji_found.
+        quiet: true
+      vars:
+        certified: "{{ lookup('ansible.builtin.file', batch ~ '/nodes.txt').split() if (batch ~ '/nodes.txt') is file else [] }}"
+        others: "{{ certified | difference(groups.nodes | map('extract', hostvars, 'gongji_node') | map('string')) }}"
 
 - name: Prepare the nodes
   hosts: nodes
@@ -58,15 +69,26 @@
       ansible.builtin.import_tasks: tasks/start.yml
       when: "'runs' in inspection.stdout_lines"
 
-- name: Form the cluster, and back it up
+- name: Form the cluster
+  hosts: backups:nodes
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Found it, or add the new nodes
+      ansible.builtin.import_tasks: tasks/members.yml
+      when: is_national and inventory_hostname == ansible_play_hosts_all[0]
+      delegate_to: "{{ operator_host }}"
+
+- name: Check the membership
+  ansible.builtin.import_playbook: members.yml
+
+- name: Back the cluster up
   hosts: backups
   gather_facts: false
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Found or join
-      ansible.builtin.import_tasks: tasks/members.yml
-
     - name: Start the backups
       ansible.builtin.import_tasks: tasks/backups.yml
 
@@ -121,6 +143,12 @@
   become: true
   any_errors_fatal: true
   tasks:
+    - name: Make the folder
+      ansible.builtin.file:
+        path: /etc/prometheus/gongji
+        state: directory
+        mode: "0755"
+
     - name: Copy the alerts and the authority
       ansible.builtin.copy:
         src: "{{ item }}"

@@ -1,39 +1,33 @@
 # The inventory of a province. Copy it into a folder of your own, from which its paths count. docs/deploy.md is the manual.
-# Lines with # show defaults or examples. One host may be in several groups, and only `nodes` and `backups` are required.
+# Lines with # show defaults or examples. One host may be in several groups, and only `nodes` is required.
 all:
   vars:
     gongji_province: 32
     # A deb or an RPM package. A host can have its own.
     gongji_package: gongji_0.6.0_amd64.deb
-    # Nodes of the cluster that yours join. Without any, yours found a cluster.
-    # gongji_join: ["10.0.11.1:7701", "10.0.41.1:7701"]
+    # Nodes of the national cluster, as its operator names them to you.
+    gongji_join: ["10.0.11.1:7701"]
+    gongji_found: false
+    # Certificates for your own commands. Their keys stay in the folder `keys` beside this file.
+    gongji_users: [operator/32, staff/32/li.na, institution/H32050000001]
     # Ansible connects to `ansible_host`. Set `gongji_address` for a host that the programs reach at another address.
     ansible_user: root
 
 nodes:
   hosts:
     host1: { ansible_host: 10.0.32.1, gongji_node: 32000001 }
-    host2: { ansible_host: 10.0.32.2, gongji_node: 32000002 }
-    host3: { ansible_host: 10.0.32.3, gongji_node: 32000003 }
   # vars:
-  #   gongji_voter: true # false with gongji_join. It counts only when the node is added
+  #   gongji_voter: true # or false. Without it, either role passes
   #   gongji_node_settings: |
   #     [state]
   #     memory = "8GiB"
 
-# One host, which should be no node. It holds the operator's certificate.
-backups:
-  hosts:
-    host4: { ansible_host: 10.0.32.4 }
-  # vars:
-  #   gongji_backup_folder: /srv/backup
-  #   gongji_backup_flags: --full-every 7 --keep 35
-  #   gongji_operator: operator # operator/32 with gongji_join
+# For your own backups of the whole ledger, add the group `backups` of inventory.national.yml.
 
 # Settings are those of /etc/gongji/NAME.example.toml, less what the playbooks know: province, office, folders, nodes, listen
 # and [monitor]. Files are copied below /etc/gongji/NAME/. Make the keys for your own TLS on their hosts.
 gateways:
-  hosts: { host1: {}, host2: {} }
+  hosts: { host1: {}, host2: { ansible_host: 10.0.32.2 } }
   vars:
     gongji_gateway_files:
       secrets/person.key: person.key
@@ -46,7 +40,7 @@ gateways:
       secret_file = "/etc/gongji/gateway/secrets/H32050000001"
 
 bridges:
-  hosts: { host3: {} }
+  hosts: { host2: {} }
   vars:
     gongji_bridge_settings: |
       [book]
@@ -55,7 +49,7 @@ bridges:
       plain = true
 
 desks:
-  hosts: { host3: {} }
+  hosts: { host2: {} }
   vars:
     gongji_desk_files:
       secrets/person.key: person.key
@@ -73,4 +67,4 @@ desks:
 
 # Hosts with Prometheus. They get /etc/prometheus/gongji/prometheus.yml, with the alerts.
 monitors:
-  hosts: { host4: {} }
+  hosts: { host2: {} }

@@ -34,19 +34,35 @@
       loop_control: { label: "{{ item.holder }}" }
 
 - name: List the requests
-  hosts: backups
+  hosts: all
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Write the list for the authority
-      ansible.builtin.template:
-        src: requests.txt.j2
-        dest: "{{ batch }}/requests.txt"
-        mode: "0644"
+    - name: Work on this machine
       delegate_to: localhost
+      when: inventory_hostname == ansible_play_hosts_all[0] and not ansible_check_mode
+      block:
+        - name: Make your own keys
+          ansible.builtin.command:
+            argv: [gongji, cert, request, "{{ item }}", --out, "{{ user_keys }}"]
+            creates: "{{ user_keys }}/{{ item | replace('/', '-') }}.key"
+          loop: "{{ users }}"
 
-    - name: Show the fingerprint
-      ansible.builtin.debug:
-        msg: >-
-          Send {{ batch }} to the authority, and tell it this fingerprint by telephone:
-          {{ (lookup('ansible.builtin.file', batch ~ '/requests.txt', rstrip=false) | hash('sha256'))[:32] }}
+        - name: Add their requests
+          ansible.builtin.copy:
+            src: "{{ user_keys }}/{{ item | replace('/', '-') }}.csr"
+            dest: "{{ batch }}/"
+            mode: "0644"
+          loop: "{{ users }}"
+
+        - name: Write the list for the authority
+          ansible.builtin.template:
+            src: requests.txt.j2
+            dest: "{{ batch }}/requests.txt"
+            mode: "0644"
+
+        - name: Show the fingerprint
+          ansible.builtin.debug:
+            msg: >-
+              Send {{ batch }} to the authority, and tell it this fingerprint by telephone:
+              {{ (lookup('ansible.builtin.file', batch ~ '/requests.txt', rstrip=false) | hash('sha256'))[:32] }}

@@ -2,7 +2,7 @@
 - name: Check the inventory
   ansible.builtin.import_playbook: check.yml
 
-- name: Upgrade the host of the backups, which must read what the nodes will write
+- name: Upgrade the host of the backups, which test-restores what the nodes will write
   hosts: backups
   gather_facts: false
   become: true
@@ -73,3 +73,6 @@
 
     - name: Start the desk
       ansible.builtin.import_tasks: tasks/start.yml
+
+- name: Check the membership
+  ansible.builtin.import_playbook: members.yml

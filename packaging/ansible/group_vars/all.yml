@@ -1,6 +1,5 @@
 # What follows from the inventory.
 ansible_pipelining: true
-ansible_python_interpreter: auto_silent
 
 batch: "{{ inventory_dir }}/certificates"
 address: "{{ gongji_address | default(ansible_host) | default(inventory_hostname) }}"
@@ -8,10 +7,16 @@ join_addresses: "{{ gongji_join | default([]) }}"
 node_addresses: "{{ groups.nodes | map('extract', hostvars, 'address') | map('regex_replace', '$', ':7701') | list }}"
 ledger_addresses: "{{ node_addresses + join_addresses }}"
 member: "{{ gongji_node }}={{ address }}:7700,{{ address }}:7701"
-is_voter: "{{ gongji_voter | default(join_addresses == []) | bool }}"
+# The national operator decides on the vote of a node that joins, unless the inventory says what it should be.
+role: "{{ 'member' if join_addresses and gongji_voter is undefined else 'voter' if gongji_voter | default(true) else 'learner' }}"
+member_flag: --{{ role }} {{ member }}
+member_flags: "{{ groups.nodes | map('extract', hostvars, 'member_flag') | join(' ') }}"
 data_dir: "/var/lib/gongji/{{ gongji_node | int % 1000000 }}"
 backup_folder: "{{ gongji_backup_folder | default('/srv/backup') }}"
-operator_host: "{{ groups.backups[0] }}"
+operator_host: "{{ (groups.backups | default([]) + groups.nodes) | first }}"
+is_national: "{{ hostvars[operator_host].operator_name is not match('operator/[0-9]') }}"
+users: "{{ gongji_users | default([]) }}"
+user_keys: "{{ inventory_dir }}/keys"
 operator_name: "{{ gongji_operator | default('operator/' ~ gongji_province if join_addresses else 'operator') }}"
 as_operator: env GONGJI_CERTS=/etc/gongji/backup GONGJI_LANG=en gongji
 
@@ -57,17 +62,11 @@ programs:
     check: gongji desk --check --certs /etc/gongji/desk --config %s
     monitor_port: 7708
     health: readyz
-own_programs: "{{ programs | dict2items | selectattr('key', 'in', group_names) | map(attribute='value') | list }}"
+own_groups: "{{ group_names + (['backups'] if inventory_hostname == operator_host else []) }}"
+own_programs: "{{ programs | dict2items | selectattr('key', 'in', own_groups) | map(attribute='value') | list }}"
 program_files: "{{ lookup('ansible.builtin.vars', 'gongji_' ~ program.kind ~ '_files', default={}) }}"
 
-# These need tasks/inspect.yml on all nodes.
-node_facts:
-  id: "{{ gongji_node }}"
-  address: "{{ address }}"
-  member: "{{ member }}"
-  is_voter: "{{ is_voter }}"
-  has_cluster: "{{ 'has_cluster' in inspection.stdout_lines }}"
-  has_any_cluster: "{{ 'has_any_cluster' in inspection.stdout_lines }}"
-all_nodes: "{{ groups.nodes | map('extract', hostvars, 'node_facts') | list }}"
-new_nodes: "{{ all_nodes | rejectattr('has_cluster') | list }}"
-founds: "{{ join_addresses == [] and new_nodes == all_nodes }}"
+# What tasks/inspect.yml has found. A host that this run leaves out may have a cluster, or its backups.
+findings: "{{ inspection.stdout_lines | default(['has_cluster']) }}"
+all_findings: "{{ groups.nodes | map('extract', hostvars, 'findings') | flatten }}"
+founds: "{{ join_addresses == [] and 'has_cluster' not in all_findings and hostvars[operator_host].earlier is defined }}"

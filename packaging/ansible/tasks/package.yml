@@ -4,13 +4,12 @@
     src: "{{ [inventory_dir, gongji_package] | path_join }}"
     dest: "/var/cache/gongji{{ gongji_package | splitext | last }}"
     mode: "0644"
-  register: package
 
 # The modules for apt and dnf need libraries that a host without a network may lack.
 - name: Install the package
   ansible.builtin.shell: |
     set -eu
-    file={{ package.dest | quote }}
+    file=/var/cache/gongji{{ gongji_package | splitext | last }}
     if [ "${file##*.}" = deb ]; then
       wanted="install ok installed $(dpkg-deb --field "$file" Version)"
       [ "$(dpkg-query --show --showformat '${Status} ${Version}' gongji)" != "$wanted" ] || exit 0
