@@ -92,7 +92,7 @@ function tile(place) {
     const behind = node && Number(node.lag) >= 100 ? `+${brief(node.lag)}` : '';
     put(lag, node && !isUp(node) ? t(`state.${state}`) : role === 'leader' ? t('tile.leader') : behind);
     put(digest, !node || !isUp(node) ? '' : state === 'behind' ? t('tile.behind') : `#${node.digest.slice(0, 7)}`);
-    mark(box, 'aria-label', [nameOf(place), t(`role.${role}`), node && t(`state.${state}`)].filter(Boolean).join(', '));
+    mark(box, 'title', [nameOf(place), t(`role.${role}`), node && t(`state.${state}`)].filter(Boolean).join(', '));
   }
   function rise(top) {
     const level = levels.get(place.code).map(Math.sqrt);

@@ -4,6 +4,7 @@
 //! as balances, unless the decision is about just that.
 
 use crate::error::Result;
+use crate::versions::Setting;
 use client::trust::Office;
 use client::{Client, Outcome, Read};
 use proto::v1::event::Kind;
@@ -31,6 +32,8 @@ pub enum Record {
     /// The parties of a payment, and what was refunded of it.
     Payment(String),
     Line(Line, LineUse),
+    /// All versions of a setting.
+    Setting(Setting),
 }
 
 /// A line of a month's clearing.
@@ -61,6 +64,7 @@ impl Record {
             | Record::Institution(id)
             | Record::Payment(id)
             | Record::Offer(id) => id.clone(),
+            Record::Setting(setting) => setting.id(),
             Record::Line(Line { month, payer, payee }, _) => format!("{month} {payer} {payee}"),
         }
     }
@@ -83,6 +87,7 @@ pub async fn read(client: &Client, office: Office, records: &[Record]) -> Result
             Record::Institution(code) => found(client.institution(code).await)?
                 .map(|found| json!({"area": found.area, "is_suspended": found.suspension.is_some()})),
             Record::Payment(id) => found(client.payment(id).await)?.as_ref().map(payment_facts),
+            Record::Setting(setting) => Some(setting.read(client).await?.into()),
             Record::Line(line, purpose) => lines.get(line).map(|line| line_facts(line, *purpose, &province)),
         };
         basis.push(facts.unwrap_or_default());

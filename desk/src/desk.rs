@@ -36,7 +36,7 @@ pub struct Desk {
     pub(crate) console_files: Option<PathBuf>,
     pub(crate) workflow: Arc<Workflow>,
     pub(crate) statements: Statements,
-    /// Held while a risk report is made, because each one keeps a core of a node busy.
+    /// Held while a risk report is made, because each one keeps a sum for every patient of a month.
     pub(crate) risk_report: tokio::sync::Mutex<()>,
     /// The time of the last warning about each subject.
     warned: Mutex<HashMap<String, Instant>>,

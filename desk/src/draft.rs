@@ -54,8 +54,11 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
     let checked: Vec<Checked> = typed.transactions.iter().enumerate().map(in_step).collect::<Result<_>>()?;
     let subjects: BTreeSet<String> = checked.iter().map(|step| step.rule.subject.clone()).collect();
     if subjects.len() < checked.len() || !belong_together(&checked) {
-        let text =
-            || tr!("only different steps of one month's clearing, or a death and its day, make one item");
+        let text = || {
+            tr!(
+                "only different steps of one month's clearing, the recoveries of one case, or a death and its day, make one item"
+            )
+        };
         return Err(Error::bad_request("ITEM_MIXED", text).at("transactions"));
     }
 
@@ -151,6 +154,9 @@ fn belong_together(steps: &[Checked]) -> bool {
     let calls: Vec<&Call> = steps.iter().filter_map(|step| step.message.call.as_ref()).collect();
     match calls[..] {
         [_] => true,
+        [Call::Recover(first), ..] => {
+            calls.iter().all(|call| matches!(call, Call::Recover(other) if other.file == first.file))
+        }
         [Call::RegisterDeath(death), Call::DateDeath(date)] => death.person == date.person,
         _ => steps.iter().all(|step| step.rule.is_about_line() && step.rule.month == steps[0].rule.month),
     }

@@ -10,6 +10,7 @@
 
 use crate::results::is_refusal;
 use crate::staff::{Clerk, Role, staff_name};
+use crate::versions::{Replacement, Setting};
 use client::trust::{Name, Office};
 use client::{Prepared, RequestId};
 use proto::v1 as pb;
@@ -288,6 +289,13 @@ impl Item {
         }
     }
 
+    /// What it does to a setting. Items of 0.5.0 have not kept the versions.
+    fn replacement(&self) -> Option<Replacement> {
+        let versions = self.basis.first()?.as_array()?;
+        let mut parts = self.steps.first()?.transaction.as_object()?.iter();
+        parts.find_map(|(verb, fields)| Setting::of(verb, fields)?.replacement(fields, versions))
+    }
+
     /// The item as a person's page gets it.
     pub fn to_json(&self, viewer: &Clerk) -> Value {
         let is_too_old = self.is_too_old();
@@ -310,6 +318,7 @@ impl Item {
             "checked_at": check.map(|check| rfc_3339(check.at)),
             "sent_at": self.released_at.map(rfc_3339),
             "note": self.note,
+            "replacement": self.replacement(),
             "masks": self.masks,
             "references": self.references,
             "checker_note": check.and_then(|check| check.note.as_ref()),

@@ -38,6 +38,7 @@ mod statement;
 mod store;
 mod subject_locks;
 mod verbs;
+pub mod versions;
 mod workflow;
 
 pub use desk::Desk;

@@ -13,7 +13,8 @@ use crate::error::{Error, Result, json_response};
 use crate::identity_number::{self, TypedDocument};
 use crate::item::Action;
 use crate::staff::Clerk;
-use axum::extract::{Request, State};
+use crate::versions::Setting;
+use axum::extract::{Path, Request, State};
 use axum::http::Method;
 use axum::middleware::{from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
@@ -34,6 +35,9 @@ pub fn router(desk: Arc<Desk>) -> Router {
         .route("/desk/verbs", get(verbs))
         .route("/desk/search", post(supervision::search))
         .route("/desk/risks/{month}", get(supervision::risks))
+        .route("/desk/risks/{month}/{ranking}/{*name}", get(supervision::case))
+        .route("/desk/settings/{verb}", post(versions))
+        .route("/desk/payees/{month}", get(statements::payees))
         .route("/desk/items", get(items::list).post(items::draft))
         .route("/desk/items/{id}", get(items::show))
         .route("/desk/items/{id}/{action}", post(items::act))
@@ -70,6 +74,19 @@ async fn me(State(desk): State<Arc<Desk>>, Extension(clerk): Extension<Clerk>) -
 
 async fn verbs(Extension(clerk): Extension<Clerk>) -> Response {
     json_response(&json!({"verbs": crate::catalogue::to_json(clerk.office)}))
+}
+
+/// The versions of the setting that a transaction with these fields would replace.
+async fn versions(
+    State(desk): State<Arc<Desk>>,
+    Extension(clerk): Extension<Clerk>,
+    Path(verb): Path<String>,
+    Json(fields): Json<serde_json::Value>,
+) -> Result<Response> {
+    identity_number::refuse_in_fields(&fields, "")?;
+    let setting = Setting::of(&verb, &fields).ok_or_else(Error::not_found)?;
+    let versions = setting.read(&desk.client.on_behalf_of(&clerk.ledger_name())).await?;
+    Ok(json_response(&json!({"versions": versions})))
 }
 
 async fn identify(

@@ -32,6 +32,8 @@ const CHUNK_BYTES: usize = 64 << 10;
 pub struct Statements {
     dir: PathBuf,
     permits: Arc<Semaphore>,
+    /// The sums for institutions that are known. A restore may close a month again, and then its period differs.
+    due: parking_lot::Mutex<Vec<(Owner, proto::v1::Period, i128)>>,
 }
 
 /// The files that can be downloaded.
@@ -81,7 +83,20 @@ impl Statements {
     pub fn new(data_dir: &Path) -> Statements {
         let dir = data_dir.join("statements");
         remove(&dir);
-        Statements { dir, permits: Arc::new(Semaphore::new(MAX_CONCURRENT)) }
+        Statements { dir, permits: Arc::new(Semaphore::new(MAX_CONCURRENT)), due: Default::default() }
+    }
+
+    /// The total of the page of payees, without premiums. It takes a scan of the month, so it is kept.
+    pub async fn due_to_institutions(&self, client: &Client, month: Month, owner: Owner) -> Result<i128> {
+        let period = client.period(wire::format_month(month)).await?.value;
+        if let Some((.., due)) = self.due.lock().iter().find(|known| known.0 == owner && known.1 == period) {
+            return Ok(*due);
+        }
+        let _permit = self.permits.acquire().await.map_err(|_| Error::bug())?;
+        let due =
+            read::due_to_institutions(client, month, owner).await.map_err(|error| refusal(month, error))?;
+        self.due.lock().push((owner, period, due));
+        Ok(due)
     }
 
     /// Writes a file on a thread of its own. That thread owns the folder, so it is removed even if the browser has left.

@@ -3,6 +3,7 @@
 use crate::basis::{Line, LineUse, Record};
 use crate::catalogue;
 use crate::staff::Role;
+use crate::versions::Setting;
 use client::trust::Office;
 use proto::v1::party::Who;
 use proto::v1::transaction::Call;
@@ -159,7 +160,9 @@ fn general(call: &Call) -> Option<Rule> {
     let message = pb::Transaction { call: Some(call.clone()), ..Default::default() };
     let json = JsonCodec::of("Transaction").write_short(&message);
     let (verb, fields) = json.as_object()?.iter().next()?;
+    let setting = Setting::of(verb, fields);
     let rests_on = [
+        setting.clone().map(Record::Setting),
         fields["person"].as_str().map(|id| Record::Person(id.into())),
         fields["relation"].as_str().map(|id| Record::Relation(id.into())),
     ];
@@ -167,7 +170,7 @@ fn general(call: &Call) -> Option<Rule> {
         roles: &[Role::Counter, Role::Finance],
         needs_approval: true,
         caller: Caller::Maker,
-        subject: format!("{verb} {fields}"),
+        subject: setting.map_or_else(|| format!("{verb} {fields}"), |setting| setting.id()),
         month: None,
         rests_on: rests_on.into_iter().flatten().collect(),
     })

@@ -276,7 +276,7 @@ impl Node {
             audit_findings: AtomicU64::new(0),
             sessions: has_sessions.then(Sessions::default),
             journal_reads: GroupQueues::new(1),
-            day_scans: GroupQueues::new(cores.div_ceil(2)),
+            scans: GroupQueues::new(cores.div_ceil(2)),
             stopping,
             fatal: fatal.clone(),
             promises_checked,

@@ -97,8 +97,8 @@ pub(crate) struct Shared {
     pub sessions: Option<Sessions>,
     /// A client needs its turn here to read a page of the journal for a stream.
     pub journal_reads: GroupQueues,
-    /// A client needs its turn here to scan some payments of a day.
-    pub day_scans: GroupQueues,
+    /// A client needs its turn here for each step of a long query.
+    pub scans: GroupQueues,
     /// True once the node stops.
     pub stopping: watch::Receiver<bool>,
     /// Reports a fault, which stops the node.

@@ -12,7 +12,7 @@ export const HIDDEN_PATHS = {
   'They are whole books, which commands write into files and compare.': `/v1/institutions/{institution}/days/{day}
     /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
     /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
-  'Supervisors read it at the desk.': '/v1/months/{month}/risks',
+  'Supervisors read it at the desk.': '/v1/months/{month}/risks /v1/months/{month}/aid',
   'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
 };
 

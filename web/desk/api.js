@@ -1,9 +1,22 @@
 // Asks the desk that serves this page. The ledger's records come through ../server.js, as in the console.
 import { get, request } from '../server.js';
 
-/** @typedef {{[field: string]: any}} Message A message of the ledger's API. */
+/** @typedef {{zh: string, en: string}} Label */
+/**
+ * A field of the shared form.
+ * @typedef {Object} Described
+ * @property {string[]} path
+ * @property {Label} label
+ * @property {string} comment
+ * @property {string} form
+ * @property {{value: string, label: Label}[]} choices
+ * @property {boolean} is_list
+ * @property {?string} oneof
+ */
+/** @typedef {{name: string, label: Label, is_offered: boolean, fields: Described[]}} Catalogued */
+/** @typedef {Api.Sent<Api.SetTariff & Api.SetCalendar & Api.SetAreaOpen & Api.SetAccountKeeping>} Version One of any setting. */
 /** @typedef {{login: string, name?: string}} Clerk */
-/** @typedef {{transaction: Message, forecast?: Message, result?: Message}} Step */
+/** @typedef {{transaction: Api.Transaction, forecast?: Api.Result, result?: Api.Result}} Step */
 /** @typedef {'send'|'approve'|'reject'|'withdraw'} Action */
 /**
  * One piece of work.
@@ -22,6 +35,7 @@ import { get, request } from '../server.js';
  * @property {boolean} [is_given_up] True if the desk can no longer learn the outcome.
  * @property {Record<string, string>} masks
  * @property {Record<string, string>} references The bank's, by the payees' provinces.
+ * @property {{before: Version, after: Version, later: Version[]}} [replacement] What it does to a setting.
  * @property {Action[]} may
  * @property {Step[]} steps
  */
@@ -47,7 +61,7 @@ function withMasks(answer) {
   return answer;
 }
 
-/** @type {Map<string, Message>} The verbs of the shared form, with their fields. */
+/** @type {Map<string, Catalogued>} The verbs of the shared form, with their fields. */
 export const catalogue = new Map();
 
 /** Asks who is signed in. After a change of shift, nothing of the last person's work stays in the page. */
@@ -80,7 +94,7 @@ export const identify = card => post('/desk/identify', card);
 
 /**
  * Has work checked and forecast. Nothing is sent to the ledger.
- * @param {{transactions: Message[], note?: string, references?: Record<string, string>}} work
+ * @param {{transactions: Api.Sent<Api.Transaction>[], note?: string, references?: Record<string, string>}} work
  * @returns {Promise<Item>}
  */
 export const draft = work => post('/desk/items', work, work.transactions.length * FORECAST_MS);
@@ -107,3 +121,6 @@ export async function searchItems(filter, wanted = Infinity) {
 
 /** @type {(id: string, action: Action, body: object) => Promise<Item>} May be repeated without a second effect. */
 export const act = (id, action, body) => post(`/desk/items/${encodeURIComponent(id)}/${action}`, body);
+
+/** @type {(verb: string, keys: object) => Promise<Version[]>} All versions of a setting, by date. */
+export const versionsOf = async (verb, keys) => (await post(`/desk/settings/${verb}`, keys)).versions;

@@ -32,7 +32,7 @@ export const en = {
     file: 'Case number', 'file.hint': "Your office's number, such as YB-2026-12. Write no name and no card's number.",
     note: 'Note', 'note.hint': "It stays at the desk. Write no name and no card's number.", other: 'Open that item',
     check: 'Continue', cancel: 'Cancel', confirm: 'Confirm', submit: 'Send for approval', will: 'What will happen',
-    once: 'Nothing is done yet. It takes effect when you confirm.', eyes: 'Nothing is done yet. It takes effect when a second person approves it.',
+    once: 'Nothing is done yet. It takes effect when you confirm.', eyes: 'Nothing is done yet. It is sent when a second person approves it.',
   },
   hint: {
     at_most: 'At most {amount} yuan are possible', exactly: 'It must be {amount} yuan', missing: '{amount} yuan are missing',
@@ -179,8 +179,8 @@ export const en = {
   },
   item: {
     draft: '{what}: not sent yet', 'draft.more': 'Nothing has been done. {why}', waiting: '{what}: waits for approval',
-    'waiting.more': 'It takes effect when it is approved. You can go on with other work, and find the outcome under My items.',
-    'review.more': 'Compare it with the papers. It takes effect as soon as you approve it.',
+    'waiting.more': 'It is sent when it is approved. You can go on with other work, and find the outcome under My items.',
+    'review.more': 'Compare it with the papers. It is sent as soon as you approve it.',
     'own.more': 'Nobody approves their own item, so another approver decides it.', unknown: '{what}: the outcome is not known yet',
     'unknown.more': 'It may have been done. Do not do it again. If cash is due, do not take it yet. This page shows the outcome as soon as it is known.',
     done: '{what}: done', refused: '{what}: refused', 'refused.more': '{why} Nothing has changed.',
@@ -194,7 +194,7 @@ export const en = {
     'lost.more': 'The desk was cut off from the ledger for too long. See in the records whether it was done, and tell your administrator.',
     missing: 'There is no such item', 'missing.more': 'It does not exist, is no longer kept, or belongs to another office. If the store was lost or restored, the work may have been done: look at its records first.',
     record: 'Record',
-    asked: 'What was asked for', exactly: 'Exactly what will be sent ({count} {count:transaction|transactions})',
+    asked: 'What was asked for',
     sent: 'As written for the ledger ({count} {count:transaction|transactions})', approve: 'Approve', reject: 'Reject', why: 'Reason for rejecting',
     withdraw: 'Withdraw', compare: 'Compare', 'compare.title': 'Compare the number on the papers', 'compare.yes': '✓ It is {id}…',
     'compare.no': 'That is not the number of a person in this item.',

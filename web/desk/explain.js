@@ -6,6 +6,7 @@ import { counterVerbs } from './counter-words.js';
 import { generalVerb } from './general-words.js';
 import { measureVerbs } from './measure-words.js';
 import { clearingVerbs } from './month-item.js';
+import { settingVerb } from './setting-words.js';
 import { verbOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
@@ -34,7 +35,7 @@ import { verbOf } from './steps.js';
 const verbs = { ...counterVerbs, ...clearingVerbs, ...measureVerbs };
 
 /** @param {Item} item */
-const wordsOf = item => verbs[verbOf(item.steps[0])] || generalVerb;
+const wordsOf = item => item.replacement ? settingVerb : verbs[verbOf(item.steps[0])] || generalVerb;
 
 /** @param {Item} item */
 export const titleOf = item => wordsOf(item).title?.(item) || t(`verb.${verbOf(item.steps[0])}`);

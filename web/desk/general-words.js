@@ -5,36 +5,36 @@ import { catalogue } from './api.js';
 import { maskOf } from './card.js';
 import { fieldsOf, verbOf } from './steps.js';
 
-/** @typedef {import('./api.js').Message} Message */
+/** @typedef {import('./api.js').Described} Described */
 
-/** @type {(described: Message) => string} The name of a verb, a field or a choice. */
+/** @type {(described: {label: import('./api.js').Label}) => string} The name of a verb, a field or a choice. */
 export const labelOf = ({ label }) => label[settings.lang];
 
-/** @type {(message: Message, field: Message) => any} */
+/** @type {(message: object, field: {path: string[]}) => unknown} */
 export const valueOf = (message, { path }) => path.reduce((/** @type {any} */ inner, /** @type {string} */ name) => inner?.[name], message);
 
-/** @param {Message} field */
+/** @param {Described} field */
 export const namesPerson = ({ path }) => ['person', 'donor', 'beneficiary'].includes(path[path.length - 1]);
 
-/** @type {(field: Message, value: any) => string} */
+/** @type {(field: Described, value: any) => string} */
 function inWords(field, value) {
   if (Array.isArray(value)) return value.map(one => inWords(field, one)).join(t('list.comma'));
   if (field.form === 'amount') return t('fact.yuan', { amount: money(value) });
   if (field.form === 'time') return second(value);
-  if (field.form === 'choice') return labelOf(field.choices.find((/** @type {Message} */ choice) => choice.value === value));
+  if (field.form === 'choice') return field.choices.filter(choice => choice.value === value).map(labelOf).join();
   if (field.form === 'bool' || field.form === 'presence') return t(value ? 'general.yes' : 'general.no');
   if (namesPerson(field)) return `${maskOf(value)} ${value}`.trim();
   return /six digits/.test(field.comment) && !area(value).includes(value) ? `${value} ${area(value)}` : String(value);
 }
 
 /** @param {import('./api.js').Item} item */
-const describe = ({ steps }) => /** @type {Message} */ (catalogue.get(verbOf(steps[0])));
+const describe = ({ steps }) => /** @type {import('./api.js').Catalogued} */ (catalogue.get(verbOf(steps[0])));
 
-/** @param {Message} field A transaction leaves it out if it is false, but the approver must read that. */
+/** @param {Described} field A transaction leaves it out if it is false, but the approver must read that. */
 const isSwitch = ({ form, path }) => form === 'bool' && path.length === 1;
 
-/** @type {(item: import('./api.js').Item) => Array<{field: Message, value: any}>} A message with fields is shown by those. */
-const given = item => /** @type {Message[]} */ (describe(item).fields).map(field => ({ field, value: valueOf(fieldsOf(item.steps[0]), field) }))
+/** @type {(item: import('./api.js').Item) => Array<{field: Described, value: any}>} A message with fields is shown by those. */
+const given = item => describe(item).fields.map(field => ({ field, value: valueOf(fieldsOf(item.steps[0]), field) }))
   .filter(({ field, value }) => field.form === 'presence' ? value && !Object.keys(value).length : value !== undefined || isSwitch(field));
 
 /** @type {import('./explain.js').Verb} */

@@ -115,7 +115,7 @@ function review(item, words) {
   /** @type {(action: import('./api.js').Action, tag: string, word: string) => any} */
   const button = (action, tag, word) =>
     item.may.includes(action) && h(tag, { type: 'button', onclick: () => order(item, action) }, t(word));
-  return [preview(item, words), exactly(item, item.may.includes('approve')),
+  return [preview(item, words),
     h('p.buttons', button('send', 'button.primary', item.needs_approval ? 'form.submit' : 'form.confirm'),
       button('approve', 'button.primary', 'item.approve'), item.state === 'waiting' && button('withdraw', 'button', 'item.withdraw')),
     item.may.includes('reject') && rejection(item)];
@@ -133,12 +133,12 @@ function onward(item, words) {
 
 /** @type {(item: Item, words: Explanation) => any[]} */
 function body(item, words) {
-  if (hasSlip(item)) return [h('div.paper', onward(item, words), slip(item, words), exactly(item, false))];
+  if (hasSlip(item)) return [h('div.paper', onward(item, words), slip(item, words), exactly(item))];
   const mayCompare = item.may.includes('approve') && me.has_person_key && words.persons;
   const aside = h('aside', section(t('item.record'), record(item)), mayCompare && comparison(mayCompare));
   if (isUnsent(item)) return [h('div.paper', review(item, words), onward(item, words)), aside];
   return [h('div.paper', onward(item, words), h('div.preview', h('h2', t('item.asked')), facts(words.facts), words.details),
-    exactly(item, false)), aside];
+    exactly(item)), aside];
 }
 
 /** @type {import('../frame.js').Page} */

@@ -30,13 +30,14 @@ const pages = {
   office: () => import('./office.js').then(found => found.officePage),
   risks: () => import('./risks.js').then(found => withLedger(found.risksPage)),
   other: () => import('./other.js').then(found => withLedger(found.otherPage)),
+  settings: () => import('./settings.js').then(found => withLedger(found.settingsPage)),
   item: () => import('./item.js').then(found => found.itemPage),
   person: () => import('./person.js').then(found => withLedger(found.deskPersonPage)),
   payment: () => import('./measures.js').then(found => withLedger(found.deskPaymentPage)),
   months: () => import('../months.js').then(found => withLedger(found.monthsPage)),
   flow: () => import('../flow.js').then(found => withLedger(found.flowPage)),
 };
-const tabs = ['counter', 'month', 'inbox', 'mine', 'other', 'office', 'risks', 'payment', 'months', 'flow'];
+const tabs = ['counter', 'month', 'inbox', 'mine', 'other', 'settings', 'office', 'risks', 'payment', 'months', 'flow'];
 
 /** A city sees no sums between provinces. */
 const isWide = () => !/^\d{6}$/.test(me.office);

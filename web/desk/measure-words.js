@@ -1,5 +1,6 @@
 // The words for suspensions and recoveries.
-import { money, short, t } from '../words.js';
+import { h } from '../dom.js';
+import { money, short, sum, t, yuan } from '../words.js';
 import { maskOf } from './card.js';
 import { amountRow, fileRow, lookUp, personRow } from './counter-words.js';
 import { eventsOf, fieldsOf } from './steps.js';
@@ -20,10 +21,25 @@ const aboutParty = name => ({
   },
 });
 
+/** @type {(steps: import('./api.js').Step[]) => import('./explain.js').Explanation} The recoveries of one case. */
+function explainCase(steps) {
+  const refunds = steps.flatMap(step => eventsOf(step, 'refunded'));
+  /** @param {import('./api.js').Step} step */
+  const row = ({ transaction: { recover: { payment } } }) => h('tr', h('td', h('a', { href: `#/payment/${payment}` }, payment)),
+    h('td', refunds.filter(refund => refund.payment === payment).map(refund => money(refund.amount)).join() || '–'));
+  return { will: [t('will.recover', { amount: yuan(sum(refunds)) })],
+    facts: [[t('payment.payment'), t('measure.count', { count: steps.length })],
+      ...[['measure.recovered', 'amount'], ['measure.cash', 'cash']].map(([key, figure]) =>
+        refunds.length > 0 && [t(key), t('fact.yuan', { amount: yuan(sum(refunds, figure)) })]), fileRow(steps[0].transaction.recover)],
+    details: h('div.case', h('table.changes', h('thead', h('tr', h('th', t('payment.payment')), h('th', t('measure.amount')))), h('tbody', steps.map(row)))) };
+}
+
 /** @type {Verb} */
 const recover = {
-  subject: ({ steps }) => `${t('payment.payment')} ${fieldsOf(steps[0]).payment}`,
-  async explain({ steps: [step] }) {
+  subject: ({ steps }) => steps.length > 1 ? t('measure.count', { count: steps.length }) : `${t('payment.payment')} ${fieldsOf(steps[0]).payment}`,
+  async explain({ steps }) {
+    if (steps.length > 1) return explainCase(steps);
+    const [step] = steps;
     const fields = fieldsOf(step), [refund] = eventsOf(step, 'refunded');
     const { payment } = await lookUp(`/v1/payments/${fields.payment}`), amount = refund?.amount || fields.amount;
     return { persons: payment && [payment.beneficiary], will: [!!amount && t('will.recover', { amount: money(amount) })],

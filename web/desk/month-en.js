@@ -34,7 +34,7 @@ export const en = {
     closing: 'This month is being closed. The page shows it as soon as that is done.', figures: 'See the preliminary figures',
   },
   todo: {
-    count: "{count} {count:thing|things} to do for the month's end", none: "Nothing to do for the month's end", ours: 'To do',
+    count: "{count} {count:thing|things} to do for the month's end", none: "Nothing to do for the clearing", ours: 'To do',
     theirs: 'Waiting', reading: 'Checking the other months…', read: 'Over all months, in the order of the work.',
     failed: 'Some months could not be checked, so the list may be incomplete. {cause}',
     approve: 'Review "{title}" by {maker}: {subject}', item: '"{title}" waits for our approver: {subject}',
@@ -77,7 +77,11 @@ export const en = {
     statement: 'Download the statement', order: 'Download the payment order', all: 'Download all files, with csv',
     busy: 'The file is being written. A large month can take some minutes…', saved: 'Downloaded {name}',
     failed: 'Nothing was downloaded. {cause}',
-    payees: 'The month ends when hospitals and pharmacies are paid. The last sheet of the statement lists what each area owes them. ' +
+    payees: 'Sheet of payees',
+  },
+  payees: {
+    title: 'Last task: pay the institutions', counting: 'Adding up what is due…', due: 'Pay {amount} yuan to hospitals and pharmacies',
+    more: 'The last sheet of the statement has each amount. The desk does not record who was paid. ' +
       'Do not pay aid again that the insurance platform has paid with their claims.',
   },
   ask: {

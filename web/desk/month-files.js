@@ -31,8 +31,8 @@ export function saveFile(name, content) {
   setTimeout(() => URL.revokeObjectURL(href), SAVING_MS);
 }
 
-/** @param {string} month The buttons for the files of a closed month. */
-export function downloads(month) {
+/** @type {(month: string, files?: Record<string, string>) => Element} The buttons for the files of a closed month. */
+export function downloads(month, files = FILES) {
   const status = h('output');
   /** @type {(state: 'busy'|'saved'|'failed', words: string) => void} */
   const say = (state, words) => {
@@ -52,6 +52,6 @@ export function downloads(month) {
       say('failed', t('download.failed', { cause: troubleWords(problem) }));
     }
   }
-  return h('p.downloads', Object.entries(FILES).map(([name, file]) =>
+  return h('p.downloads', Object.entries(files).map(([name, file]) =>
     h('button', { type: 'button', onclick: () => save(file) }, t(`download.${name}`))), status);
 }

@@ -60,7 +60,7 @@ export function officeTasks({ month, lines, items }) {
 
 /** @param {Book} book Its files, and its figures by province. */
 export const officeMonth = book => [
-  worksAs('finance', 'approver', 'auditor') && [downloads(book.month), h('p.muted', t('download.payees'))],
+  worksAs('finance', 'approver', 'auditor') && downloads(book.month),
   book.lines.length ? provinceTables(book) : h('p', t('pair.none')),
   book.lines.length > 0 && h('p.muted', t(isProvince() ? 'month.legend' : 'month.legend.city')),
 ];

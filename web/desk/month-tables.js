@@ -112,7 +112,7 @@ export function provinceTables({ month, lines }) {
   return DIRECTIONS.map(direction => {
     const own = groups.filter(group => group.direction === direction);
     const rows = own.map(group => h('tr',
-      h('td', h('a', { href: monthLink(month, 'lines', ...partiesOf(group)), 'aria-label': groupName(group) },
+      h('td', h('a', { href: monthLink(month, 'lines', ...partiesOf(group)), title: groupName(group) },
         nameOf(placeOf(group.province)))),
       figureCells(BY_PROVINCE[direction], group.lines), h('td', states(group.lines)),
       mayPrepare() && h('td.actions', groupButtons(month, group))));

@@ -27,7 +27,7 @@ export const zh = {
     figures: '查看关账前的数据',
   },
   todo: {
-    count: '月结有 {count} 项待办', none: '月结暂无待办', ours: '待办', theirs: '等待中',
+    count: '月结有 {count} 项待办', none: '清算暂无待办', ours: '待办', theirs: '等待中',
     reading: '正在检查其他月份……', read: '含所有月份，按办理顺序排列。', failed: '部分月份未能检查，待办可能不全。{cause}',
     approve: '复核{maker}提交的“{title}”：{subject}', item: '“{title}”待本单位复核：{subject}',
     unknown: '“{title}”已发送，结果未知：{subject}',
@@ -63,7 +63,11 @@ export const zh = {
   download: {
     statement: '下载对账单', order: '下载付款单', all: '下载全部文件（含 csv）', busy: '正在生成，明细较多时需要数分钟……',
     saved: '已下载 {name}', failed: '下载未成功。{cause}',
-    payees: '向定点医药机构拨付之后，月结才算完成。各统筹区应付的金额见对账单的“拨付”表；医保平台已随月度申报支付的，不要重复拨付。',
+    payees: '下载拨付表',
+  },
+  payees: {
+    title: '最后一步：拨付', counting: '正在汇总应拨付金额…', due: '向定点医药机构拨付 {amount} 元',
+    more: '各机构的金额见对账单的“拨付”表。经办台不记录是否已拨付；医保平台已随月度申报支付的，不要重复拨付。',
   },
   ask: {
     transfers: '请填写每笔转账的银行流水号。未填写的省份本次不办理。',

@@ -4,12 +4,13 @@ import { h } from '../dom.js';
 import { answer } from '../parts.js';
 import { Problem } from '../server.js';
 import { t } from '../words.js';
-import { me } from './api.js';
+import { me, worksAs } from './api.js';
 import { ACTIONS, ALL, bookOf, isProvince, mayPrepare, withPayments } from './month-book.js';
 import { calendarOf, monthChoice, monthLink, monthWords } from './month-calendar.js';
 import { actionPage, closePage } from './month-forms.js';
 import { closingTasks, nationMonth, nationTasks, standingsOf } from './month-nation.js';
 import { linesPage, officeMonth, officeTasks, taskPage } from './month-office.js';
+import { payeesTask } from './month-payees.js';
 import { taskBoard } from './month-tasks.js';
 import { officeName } from './names.js';
 
@@ -59,7 +60,8 @@ async function overview(calendar, month, frame) {
   const head = isNation() || isProvince()
     ? taskBoard([...upcoming, ...shown ? shown.tasks : []], others, async other => (await readMonth(other)).tasks, frame)
     : answer(t('month.city', { name: officeName(me.office) }), t('month.city.more'));
-  return h('div.month', head, h('section.shown',
+  const pays = shown && !isNation() && worksAs('finance', 'approver', 'auditor');
+  return h('div.month', head, pays && payeesTask(month), h('section.shown',
     h('header', h('h2', { tabindex: -1 }, monthWords(month)), monthChoice(calendar, month)), shown ? shown.draw() : unclosedMonth(calendar, month)));
 }
 

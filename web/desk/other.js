@@ -7,22 +7,42 @@ import { generalWork } from './general.js';
 import { labelOf } from './general-words.js';
 import { mayTake, measures } from './measures.js';
 import { go } from './orders.js';
+import { SETTINGS } from './setting-entries.js';
+import { settingWork } from './setting-form.js';
 import { focusForm, workForm } from './work.js';
 
+/** A verb belongs to the first group that fits. The page of the settings leads to those of none. */
+const GROUPS = {
+  danger: /activate_rules|time_back|merge_area|account_keeping|^reverse|terminate/,
+  abuse: /suspen|recover/,
+  registers: /register_|institution/,
+  funds: /prepayment/,
+  transfers: /transfer|move_within/,
+  relations: /quota|relation|application|direct|priority/,
+  accounts: /credit|debit|payout/,
+  persons: /person|coverage|status|retired/,
+};
+
+/** @param {string} verb */
+const groupOf = verb => Object.entries(GROUPS).find(([, pattern]) => pattern.test(verb))?.[0] || (verb in SETTINGS ? '' : 'registers');
+
 /** @type {import('../frame.js').Page} The address has a verb, and what it is about. */
-export async function otherPage([name, subject]) {
+export async function otherPage([name, ...subject]) {
   const special = Object.keys(measures).filter(mayTake)
-    .map(verb => ({ name: verb, title: t(`verb.${verb}`), work: () => measures[verb](subject) }));
+    .map(verb => ({ name: verb, title: t(`verb.${verb}`), work: () => measures[verb](subject[0]) }));
   const general = [...catalogue.values()].filter(verb => verb.is_offered && worksAs('counter', 'finance'))
-    .map(verb => ({ name: verb.name, title: labelOf(verb), work: () => generalWork(verb) }));
+    .map(verb => ({ name: verb.name, title: labelOf(verb), work: () => verb.name in SETTINGS ? settingWork(verb.name, subject) : generalWork(verb) }));
   const chosen = [...special, ...general].find(task => task.name === name);
   if (chosen) {
-    const panel = workForm({ key: name, title: chosen.title, close: () => go('#/other'), ...await chosen.work() });
+    const page = name in SETTINGS ? 'settings' : 'other';
+    const panel = workForm({ key: name, title: chosen.title, close: () => go(`#/${page}`), ...await chosen.work() });
     focusForm(panel);
-    return h('div.counter', answer(t('page.other')), h('div', panel));
+    return h(name in SETTINGS ? 'div.listing.editing' : 'div.counter', answer(t(`page.${page}`)), h('div', panel));
   }
-  /** @type {(title: string, tasks: typeof special) => Element|false} */
-  const group = (title, tasks) => tasks.length > 0 && section(title, h('p.buttons',
-    tasks.sort((a, b) => a.title.localeCompare(b.title, 'zh')).map(task => h('a.button', { href: `#/other/${task.name}` }, task.title))));
-  return h('div.listing', answer(t('page.other'), t('general.more')), group(t('measure.title'), special), group(t('general.title'), general));
+  const [danger, ...usual] = Object.keys(GROUPS).map(group => {
+    const tasks = [...special, ...general].filter(task => groupOf(task.name) === group);
+    return tasks.length > 0 && section(t(`general.group.${group}`), group === 'danger' && h('p.intro', t('general.danger')),
+      h('p.buttons', tasks.map(task => h('a.button', { href: `#/other/${task.name}` }, task.title))));
+  });
+  return h('div.listing', answer(t('page.other'), t('general.more')), h('div.cards', usual), danger && h('div.danger', danger));
 }

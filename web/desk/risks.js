@@ -1,48 +1,55 @@
-// 风险线索: the cases of a month with their evidence, and the institutions and clerks that several have in common.
+// 风险线索: the month's aid in rankings, beside that of the month before. Each row leads to its case.
 import { h } from '../dom.js';
-import { link } from '../history.js';
 import { answer, section } from '../parts.js';
 import { now, request } from '../server.js';
-import { isInstitution } from '../target.js';
-import { minute, money, monthAt, monthsUntil, t, word } from '../words.js';
-import { measureLink } from './measures.js';
+import { count, fen, money, monthAt, monthsUntil, t } from '../words.js';
 import { monthWords } from './month-calendar.js';
-import { staffName } from './names.js';
+import { casePage, partyName, REPORT_MS } from './risk-case.js';
 
-/** @typedef {import('./api.js').Message} Message */
+/** @typedef {{name: string, amount: string, previous: string, payments: number, institutions: number, beneficiaries: number, donors: number}} Row */
+/** @typedef {{amount: string, previous: string, days: Record<string, string>, rankings: Record<string, Row[]>}} Report */
 
-/** The node examines every person of the ledger. */
-const REPORT_MS = 1800_000;
+/** The rows of a ranking that are in view at first. */
+const FIRST_ROWS = 5;
+/** @type {Record<string, 'institutions'|'beneficiaries'|'donors'>} The count that says most about the rows of each ranking. */
+const RANKINGS = { growth: 'beneficiaries', beneficiary: 'donors', donor: 'beneficiaries', clerk: 'donors', deceased: 'institutions', institution: 'beneficiaries' };
 
-/** @type {(heads: string[], rows: any[][]) => Element|false} */
-const table = (heads, rows) => rows.length > 0 && h('div.scroll', h('table.items', h('thead', h('tr', heads.map(key => h('th', t(key))))),
-  h('tbody', rows.map(cells => h('tr', cells.map(content => h('td', content)))))));
-
-/** @type {(month: string, name: string) => Element|string} Leads to all work of a clerk. */
-const clerkLink = (month, name) => name ? h('a', { href: `#/office/${month}/${name.split('/')[2]}` }, staffName(name)) : '–';
-
-/** @type {(month: string, risk: Message, place: number) => Element} */
-function caseOf(month, { person, points, patterns, amount, relations, payments }, place) {
-  const found = patterns.map((/** @type {Message} */ { kind, count }) => word('risk', kind, { count })).join(t('comma'));
-  return h('details.case', { open: place === 0 }, h('summary', h('b', found), ' ', t('risk.score', { points, amount: money(amount) })),
-    h('p.rare', h('span', `${t('fact.person')} `, link(person)), measureLink('suspend', person, t('risk.suspend.person'))),
-    table(['column.time', 'column.institution', 'risk.paid', 'risk.measures'], payments.map((/** @type {Message} */ one) => [
-      h('a', { href: `#/payment/${one.payment}` }, minute(one.at)), one.institution || t('fact.premium'), money(one.amount),
-      h('p.rare', measureLink('recover', one.payment), one.institution && measureLink('suspend', one.institution, t('risk.suspend.institution')))])),
-    table(['fact.donor', 'fact.beneficiary', 'fact.kinship', 'risk.used', 'risk.ended', 'slip.maker'],
-      relations.map((/** @type {Message} */ { relation: one, staff }) => [link(one.donor), link(one.beneficiary), word('kin', one.kinship),
-        money(one.used), one.finished_at ? minute(one.finished_at) : '–', clerkLink(month, staff)])));
+/** @type {(month: string, days: Report['days']) => Element} A bar for each day. */
+function chart(month, days) {
+  const length = new Date(Number(month.slice(0, 4)), Number(month.slice(5)), 0).getDate();
+  const [day, amount] = Object.entries(days).reduce((most, one) => fen(one[1]) > fen(most[1]) ? one : most);
+  const bars = Array.from({ length }, (_, at) => {
+    const date = `${month}-${String(at + 1).padStart(2, '0')}`;
+    const paid = days[date] || '0.00';
+    return h('span', { title: `${date} ${money(paid)}`, css: { height: `${100 * fen(paid) / fen(amount)}%` } });
+  });
+  return h('figure.days', h('div', { 'aria-hidden': 'true' }, bars), h('figcaption.muted', t('risk.days', { day, amount: money(amount) })));
 }
 
-/** @type {import('../frame.js').Page} */
-export async function risksPage([given]) {
-  const months = monthsUntil(monthAt(now()), 6), month = /^\d{4}-\d\d$/.test(given) ? given : monthAt(now());
-  const { total, risks, clusters } = await request(`/desk/risks/${month}`, {}, REPORT_MS);
-  const clusterRow = (/** @type {Message} */ { name, cases, persons }) => [isInstitution(name) ? name : clerkLink(month, name), String(cases),
-    h('p.rare', persons.map(link)), isInstitution(name) && measureLink('suspend', name, t('risk.suspend.institution'))];
-  return h('div.listing', answer(t('risk.title', { month: monthWords(month), total }), t('risk.more')),
-    h('p.buttons', months.map(one => h(one === month ? 'a.button.primary' : 'a.button', { href: `#/risks/${one}` }, one))),
-    clusters.length > 0 && section(t('risk.clusters'), table(['risk.who', 'risk.cases', 'fact.person', 'risk.measures'], clusters.map(clusterRow))),
-    risks.length > 0 && section(t('risk.first', { count: risks.length }),
-      risks.map((/** @type {Message} */ risk, /** @type {number} */ place) => caseOf(month, risk, place))));
+/** @type {(month: string, ranking: string, rows: Row[]) => Element} */
+function rankingOf(month, ranking, rows) {
+  const title = t(`risk.by.${ranking}`);
+  if (!rows.length) return section(title, h('p.muted', t('setting.none')));
+  const lines = rows.map((row, at) => h('tr', { hidden: at >= FIRST_ROWS },
+    h('td', h('a', { href: `#/risks/${month}/${ranking}/${row.name}` }, partyName(row.name))),
+    [money(row.amount), money(row.previous), count(row[RANKINGS[ranking]])].map(figure => h('td', figure))));
+  const more = h('button.link', { type: 'button', onclick() {
+    lines.forEach(line => line.removeAttribute('hidden'));
+    lines[FIRST_ROWS].querySelector('a')?.focus();
+    more.remove();
+  } }, t('risk.all', { count: rows.length }));
+  const heads = ['risk.who', 'risk.now', 'risk.before', `risk.count.${RANKINGS[ranking]}`];
+  return section(title, h('table.ranking', h('thead', h('tr', heads.map(key => h('th', t(key))))), h('tbody', lines)), rows.length > FIRST_ROWS && more);
+}
+
+/** @type {import('../frame.js').Page} The address of a case has its ranking and its name after the month. */
+export async function risksPage([given, ranking, ...name]) {
+  const month = /^\d{4}-\d\d$/.test(given) ? given : monthAt(now());
+  if (name.length) return casePage(month, ranking, name.join('/'));
+  /** @type {Report} */
+  const { amount, previous, days, rankings } = await request(`/desk/risks/${month}`, {}, REPORT_MS);
+  const months = monthsUntil(monthAt(now()), 6).map(one => h(one === month ? 'a.button.primary' : 'a.button', { href: `#/risks/${one}` }, one));
+  return h('div.listing', answer(t('risk.title', { month: monthWords(month), amount: money(amount), previous: money(previous) }), t('risk.more')),
+    h('div.tasks', h('p.buttons', months), fen(amount) > 0 && chart(month, days)),
+    fen(amount) > 0 && h('div.cards', Object.keys(RANKINGS).map(one => rankingOf(month, one, rankings[one]))));
 }

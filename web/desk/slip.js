@@ -28,11 +28,11 @@ export const record = item => facts([
   decisions(item) && [t('slip.decision'), decisions(item)], [t('slip.item'), h('code', item.id)],
 ]);
 
-/** @type {(item: Item, isOpen: boolean) => Element} The transactions as the ledger gets them. */
-export function exactly({ steps, state }, isOpen) {
+/** @type {(item: Item) => Element} The transactions of an item that has ended, for auditors. */
+export function exactly({ steps }) {
   const text = steps.map(step => JSON.stringify(step.transaction)).join('\n');
-  const title = t(state === 'draft' || state === 'waiting' ? 'item.exactly' : 'item.sent', { count: steps.length });
-  return h('details.exactly', { open: isOpen && steps.length <= 2 }, h('summary', title),
+  const title = t('item.sent', { count: steps.length });
+  return h('details.exactly', h('summary', title),
     h('pre', { tabindex: 0, role: 'group', 'aria-label': title }, text));
 }
 

@@ -28,7 +28,7 @@ export const zh = {
     file: '案号', 'file.hint': '本单位的案号或文号，例如 YB-2026-12。请勿填写姓名或证件号码。',
     note: '备注', 'note.hint': '仅保存在经办台。请勿填写姓名或证件号码。', other: '查看该业务单',
     check: '下一步', cancel: '取消', confirm: '确认办理', submit: '提交复核', will: '办理内容，请核对',
-    once: '尚未办理。确认后立即生效。', eyes: '尚未办理。本业务须双人复核，复核通过后生效。',
+    once: '尚未办理。确认后立即生效。', eyes: '尚未办理。本业务须双人复核，复核通过后写入账本。',
   },
   hint: { at_most: '最多可填 {amount} 元', exactly: '应为 {amount} 元', missing: '还差 {amount} 元', from: '{day} 起可以办理' },
   // Refusals whose words in the catalogue are meant for programs, or for another situation.
@@ -148,7 +148,7 @@ export const zh = {
   },
   item: {
     draft: '{what}：尚未提交', 'draft.more': '本业务尚未办理。{why}', waiting: '{what}：待复核',
-    'waiting.more': '复核通过后生效。可先办理其他业务，稍后在“我的业务”中查看结果。', 'review.more': '请对照申请材料核对以下内容。复核通过后立即生效。',
+    'waiting.more': '复核通过后写入账本。可先办理其他业务，稍后在“我的业务”中查看结果。', 'review.more': '请对照申请材料核对以下内容。复核通过后即写入账本。',
     'own.more': '本人经办的业务不能由本人复核，须由另一位复核人办理。', unknown: '{what}：结果未知，正在核实',
     'unknown.more': '可能已经办理，请勿重新办理；涉及现金的，暂勿收取。核实后本页自动显示结果。', done: '{what}：已办理',
     refused: '{what}：未能办理', 'refused.more': '{why}账本未作任何变更。', partly_done: '{what}：{count} 项中已办理 {done} 项',
@@ -161,7 +161,7 @@ export const zh = {
     'lost.more': '经办台与账本的连接中断过久。请先查看有关记录，确认是否已经办理，并告知系统管理员。',
     missing: '未找到该业务单', 'missing.more': '该业务单不存在、已过保存期限，或不属于本单位。如经办台的存储曾丢失或恢复，业务仍可能已经办理，请先查看有关记录。',
     record: '经办记录', asked: '申请内容',
-    exactly: '将发送至账本的原文（{count} 条）', sent: '业务原文（{count} 条）', approve: '复核通过', reject: '退回', why: '退回原因',
+    sent: '业务原文（{count} 条）', approve: '复核通过', reject: '退回', why: '退回原因',
     withdraw: '撤回', compare: '比对', 'compare.title': '比对申请材料上的证件号码', 'compare.yes': '✓ 与 {id}… 一致',
     'compare.no': '该号码与本业务的参保人不一致。',
   },

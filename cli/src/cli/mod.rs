@@ -154,7 +154,7 @@ enum Command {
     Reconcile(reconcile::ReconcileArgs),
     /// Enters the payments and cancellations of hospitals again that a restore has lost
     Reenter(reenter::ReenterArgs),
-    /// Lists the families and payments of a month that look like abuse
+    /// Ranks a month's aid by institution, patient, donor and clerk, to find abuse
     Risks(risks::RisksArgs),
     /// Prints the official statistical report, from January to a month
     Statistics(statistics::StatisticsArgs),

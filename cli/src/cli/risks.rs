@@ -4,9 +4,12 @@ use super::statement::month;
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
+use client::Client;
 use client::trust::Purpose;
+use comfy_table::Cell;
 use ledger::Month;
-use proto::v1::{self as pb, RiskKind};
+use spreadsheet::yuan;
+use statement::rankings::{Ranking, Rankings, read_aid};
 use statement::risks::RiskReport;
 
 #[derive(Debug, clap::Args)]
@@ -17,6 +20,9 @@ pub struct RisksArgs {
     /// The most rows
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     rows: u16,
+    /// Lists the payments of one row: an institution, a person or a clerk
+    #[arg(long, value_name = "NAME")]
+    case: Option<String>,
     #[command(flatten)]
     nodes: Nodes,
     /// The format: table for people, json for programs
@@ -26,55 +32,71 @@ pub struct RisksArgs {
 
 pub async fn run(args: RisksArgs) -> Result<Exit, CliError> {
     connect(&args.nodes, Purpose::Read).await?;
+    let client = args.nodes.client()?;
+    if let Some(name) = &args.case {
+        return list_case(&client, &args, name).await;
+    }
     let month = node::wire::format_month(args.month);
-    let report = RiskReport::read(&args.nodes.client()?, &month, args.rows.into()).await?;
+    let report = Rankings::read(&client, args.month, args.rows.into()).await?;
     if args.output == Output::Json {
-        show::line(report.to_json());
+        let mut json = RiskReport::read(&client, &month, args.rows.into()).await?.to_json();
+        json["aid"] = report.to_json();
+        show::line(json);
         return Ok(Exit::Done);
     }
-    report.risks.iter().for_each(print);
-    for cluster in &report.clusters {
-        show::line(tr!("{name} is involved in {count} grave cases", cluster.name, cluster.cases));
+
+    for (ranking, rows) in report.rows.iter().filter(|(_, rows)| !rows.is_empty()) {
+        let headings = [
+            title(*ranking),
+            tr!("this month"),
+            tr!("the month before"),
+            tr!("bills"),
+            tr!("institutions"),
+            tr!("patients"),
+            tr!("donors"),
+        ];
+        let mut table = show::table(&headings.each_ref().map(String::as_str));
+        for row in rows {
+            let amounts =
+                [row.amounts.fen, row.amounts.previous_fen].map(|fen| show::number(yuan::text(fen)));
+            table.add_row(
+                [Cell::new(&row.name)].into_iter().chain(amounts).chain(row.counts().map(show::number)),
+            );
+        }
+        show::line(show::render(&table) + "\n");
     }
     show::line(tr!(
-        "{shown} of {total} cases. They are reasons to look, and prove nothing",
-        report.risks.len(),
-        report.total
+        "{amount} yuan of aid for outpatients and at pharmacies, after {previous} in the month before. A rank proves nothing",
+        yuan::text(report.total.fen),
+        yuan::text(report.total.previous_fen)
     ));
-    if !report.risks.is_empty() {
-        show::next_step("gongji send suspend --help; gongji send recover --help");
-    }
+    show::next_step(format!("gongji risks {month} --case NAME"));
     Ok(Exit::Done)
 }
 
-fn print(risk: &pb::Risk) {
-    let patterns = risk.patterns.iter().map(describe).collect::<Vec<_>>().join(&tr!(", "));
-    show::line(tr!(
-        "{person}: score {points}, {amount} yuan, {patterns}",
-        risk.person,
-        risk.points,
-        risk.amount,
-        patterns
-    ));
-    for pb::RiskRelation { relation, staff } in &risk.relations {
-        let Some(pb::Relation { relation, donor, beneficiary, .. }) = relation else { continue };
-        let line = tr!("  relation {relation} from {donor} to {beneficiary}", relation, donor, beneficiary);
-        show::line(format!("{line}  {staff}").trim_end());
+fn title(ranking: Ranking) -> String {
+    match ranking {
+        Ranking::Growth => tr!("growing institutions"),
+        Ranking::Institution => tr!("institutions"),
+        Ranking::Beneficiary => tr!("patients"),
+        Ranking::Donor => tr!("donors"),
+        Ranking::Clerk => tr!("clerks"),
+        Ranking::Deceased => tr!("bills after a death"),
     }
-    for pb::RiskPayment { payment, institution, amount, .. } in &risk.payments {
-        show::line(format!("  {}  {amount}  {institution}", tr!("payment {id}", payment)));
-    }
-    show::line("");
 }
 
-fn describe(pattern: &pb::RiskPattern) -> String {
-    let count = pattern.count;
-    match pattern.kind() {
-        RiskKind::Spouses => tr!("{count} spouses", count),
-        RiskKind::Parents => tr!("{count} parents", count),
-        RiskKind::Grandparents => tr!("{count} grandparents", count),
-        RiskKind::Donors => tr!("{count} donors", count),
-        RiskKind::CashOut => tr!("quotas granted, spent and unbound within a week: {count}", count),
-        RiskKind::Unspecified => pattern.kind.to_string(),
+async fn list_case(client: &Client, args: &RisksArgs, name: &str) -> Result<Exit, CliError> {
+    let mut is_found = false;
+    let print = |part: &proto::v1::AidPart, _| {
+        if Ranking::ALL.iter().any(|ranking| ranking.row_of(part) == Some(name)) {
+            is_found = true;
+            args.output.print(part, || show::line(show::record(&crate::json::without_defaults(part)) + "\n"));
+        }
+    };
+    read_aid(client, args.month, print).await?;
+    if !is_found {
+        let next = format!("gongji risks {}", node::wire::format_month(args.month));
+        return Err(CliError::new(Exit::NotFound, tr!("the report has no row with this name")).next(next));
     }
+    Ok(Exit::Done)
 }

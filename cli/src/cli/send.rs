@@ -6,6 +6,7 @@
 mod answer;
 mod caller;
 mod flags;
+mod replacement;
 
 use super::{interrupted, submit};
 use crate::cli_error::{CliError, Exit};
@@ -38,7 +39,7 @@ pub struct SendArgs {
     #[arg(long, value_name = "UUID", value_parser = request_id, global = true)]
     request_id: Option<RequestId>,
     /// Change nothing, and show the outcome that the transaction would have now
-    #[arg(long, global = true)]
+    #[arg(long, visible_alias = "dry-run", global = true)]
     forecast: bool,
     /// The longest time to wait for the outcome. After that, it is unknown
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = crate::config::value::duration, global = true)]
@@ -79,6 +80,7 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     connect(&args.nodes, Purpose::Caller(request.caller.clone())).await.map_err(not_sent)?;
     let client = args.nodes.client()?.within(args.deadline).acting_as(request.caller.clone());
     let prepared = Prepared::new(&request.transaction)?;
+    replacement::explain(&client, &request.call).await;
     let mut exit_if_unknown = Exit::Unknown;
     let result = if args.forecast {
         client.forecast(&prepared).await.map(|read| read.value)

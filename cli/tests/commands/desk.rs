@@ -11,5 +11,6 @@ mod operation;
 mod outages;
 mod process;
 mod releases;
+mod settings;
 mod sign_in;
 mod supervision;

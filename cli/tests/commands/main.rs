@@ -25,6 +25,7 @@ mod members;
 mod overview;
 mod person;
 mod program;
+mod rankings;
 mod reenter;
 mod restore;
 mod risks;

@@ -1,4 +1,4 @@
-//! `gongji risks` finds planted schemes in a synthetic month. That says nothing about its accuracy on real data.
+//! The patterns of kinship that `gongji risks` gives to programs, in a synthetic month.
 
 use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, month, populate, yuan};
 use crate::program::start_single_node;
@@ -156,9 +156,10 @@ async fn planted_schemes_are_among_the_first_rows() {
     println!("{payments} payments, {} cases, the schemes in rows {places:?}", report["total"]);
     assert!(rows.len() == 50 && !places.contains(&None));
     assert_eq!(rows[places[0].expect("found")]["amount"], "4500.00");
-    let output = cluster.gongji(["risks", &month]).await.done("3 spouses");
-    let clusters: Vec<&str> = output.out.lines().filter(|line| line.contains("is involved")).collect();
-    assert_eq!(clusters, [format!("{CROOKED_PHARMACY} is involved in 20 grave cases")]);
-    cluster.gongji(["risks", "2020-01"]).await.done("0 of 0 cases");
+    let [cluster_of_cases] = &report["clusters"].as_array().expect("clusters")[..] else {
+        panic!("{report}")
+    };
+    assert!(cluster_of_cases["name"] == CROOKED_PHARMACY && cluster_of_cases["cases"] == SCHEMES);
+    cluster.gongji(["risks", "2020-01"]).await.done("0.00 yuan of aid");
     cluster.node.shutdown().await;
 }

@@ -1,7 +1,7 @@
 //! The addresses of statements.
 
 use crate::desk::Desk;
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, json_response};
 use crate::staff::{Clerk, Role};
 use crate::statement::{Job, Kind};
 use axum::Extension;
@@ -25,4 +25,20 @@ pub async fn download(
     let download = desk.statements.write(Job { client, month, owner, kind }).await?;
     tracing::info!(login = clerk.login, file = download.name, "a statement is downloaded");
     Ok(download.into_response(kind))
+}
+
+/// What that office owes its institutions for a closed month.
+pub async fn payees(
+    State(desk): State<Arc<Desk>>,
+    Extension(clerk): Extension<Clerk>,
+    Path(month): Path<String>,
+) -> Result<Response> {
+    clerk.require_any(&[Role::Finance, Role::Approver, Role::Auditor])?;
+    let month = wire::month_from_proto("month", &month).map_err(|_| Error::not_found())?;
+    let owner = Owner::from_code(&clerk.office.to_string()).ok_or_else(Error::not_found)?;
+    let due = desk
+        .statements
+        .due_to_institutions(&desk.client.on_behalf_of(&clerk.ledger_name()), month, owner)
+        .await?;
+    Ok(json_response(&serde_json::json!({"due": wire::format_fen(due)})))
 }

@@ -2,7 +2,7 @@
 
 use super::guard::{Json, malformed_request};
 use crate::desk::Desk;
-use crate::error::{Result, json_response};
+use crate::error::{Error, Result, json_response};
 use crate::item::{Item, Signer};
 use crate::staff::{Clerk, SUPERVISORS};
 use crate::store::Search;
@@ -11,11 +11,14 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use statement::risks::RiskReport;
+use statement::rankings::{Ranking, Rankings, read_aid};
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
+use wire::json::JsonCodec;
 
-const RISK_ROWS: usize = 200;
+const RISK_ROWS: usize = 20;
+/// The most payments that a case lists. Once those are recovered, it lists the next ones.
+const CASE_PARTS: usize = 1_000;
 
 /// A search for items. It is posted, so that nothing typed reaches the log of a proxy.
 #[derive(Deserialize)]
@@ -70,9 +73,32 @@ pub async fn risks(
     Path(month): Path<String>,
 ) -> Result<Response> {
     viewer.require_any(SUPERVISORS)?;
-    wire::month_from_proto("month", &month).map_err(|_| malformed_request().at("month"))?;
+    let month = wire::month_from_proto("month", &month).map_err(|_| malformed_request().at("month"))?;
     let _turn = desk.risk_report.lock().await;
-    let report =
-        RiskReport::read(&desk.client.on_behalf_of(&viewer.ledger_name()), &month, RISK_ROWS).await?;
+    let report = Rankings::read(&desk.client.on_behalf_of(&viewer.ledger_name()), month, RISK_ROWS).await?;
     Ok(json_response(&report.to_json()))
+}
+
+/// The payments of one row of a ranking.
+pub async fn case(
+    State(desk): State<Arc<Desk>>,
+    Extension(viewer): Extension<Clerk>,
+    Path((month, ranking, name)): Path<(String, String, String)>,
+) -> Result<Response> {
+    viewer.require_any(SUPERVISORS)?;
+    let month = wire::month_from_proto("month", &month).map_err(|_| malformed_request().at("month"))?;
+    let ranking =
+        Ranking::ALL.into_iter().find(|known| known.name() == ranking).ok_or_else(Error::not_found)?;
+    let mut parts = Vec::new();
+    let mut count = 0;
+    let mut total = 0;
+    let collect = |part: &proto::v1::AidPart, fen| {
+        if ranking.row_of(part) == Some(&name) {
+            count += 1;
+            total += fen;
+            parts.extend((count <= CASE_PARTS).then(|| JsonCodec::of("AidPart").write(part)));
+        }
+    };
+    read_aid(&desk.client.on_behalf_of(&viewer.ledger_name()), month, collect).await?;
+    Ok(json_response(&json!({"parts": parts, "count": count, "amount": wire::format_fen(total)})))
 }

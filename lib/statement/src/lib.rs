@@ -32,6 +32,7 @@ pub mod data;
 pub mod details;
 pub mod diff;
 pub mod marks;
+pub mod rankings;
 pub mod read;
 pub mod risks;
 pub mod summary;

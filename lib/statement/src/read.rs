@@ -115,6 +115,27 @@ fn closed_period(
     }
 }
 
+/// What the owner's areas owe their institutions for a month, in fen, as on the page of payees.
+///
+/// # Errors
+/// The nodes do not answer, or refuse the reader.
+pub async fn due_to_institutions(client: &Client, month: Month, owner: Owner) -> Result<i128, BuildError> {
+    let area = owner.area.map(|area| area.to_string()).unwrap_or_default();
+    let movements =
+        client.movements(wire::format_month(month)).province(owner.province.to_string()).area(area);
+    let mut pages = movements.with_local().page_size(PAGE_ROWS);
+    let mut due = 0;
+    while let Some(page) = pages.next().await? {
+        for message in &page.value {
+            let movement = wire::movement_from_proto(message).map_err(invalid)?;
+            if movement.institution.is_some() && owner.contains(movement.payee) {
+                due += i128::from(movement.fen);
+            }
+        }
+    }
+    Ok(due)
+}
+
 /// The days of a month, such as `2026-10-03`.
 pub fn days_of(month: Month) -> Vec<String> {
     let days = std::iter::successors(Some(month.start().day()), |day| Some(day.next()));

@@ -1,4 +1,4 @@
-//! The monthly risk report: ranks what the nodes find, and counts where it clusters.
+//! The patterns of kinship in a month, which programs have had since 0.5.0. People read the [rankings](crate::rankings).
 
 use client::Client;
 use proto::v1 as pb;

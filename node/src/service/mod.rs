@@ -223,6 +223,17 @@ impl Shared {
         state::miss::retry(|| std::future::ready(self.reader().map(|reader| read(&reader)))).await
     }
 
+    /// One short step of a long query. Clients take turns, and a query whose caller has gone ends before its next step.
+    async fn scan_step<T>(
+        &self,
+        origin: crate::listener::Origin,
+        read: impl FnMut(&Reader<'_>) -> T,
+    ) -> Result<T, Status> {
+        let _turn = self.scans.turn(origin).await;
+        tokio::task::yield_now().await;
+        self.read(read).await
+    }
+
     /// Reads a page of the journal, and converts it, outside of the runtime's threads. Fails if the entries
     /// were compacted away.
     async fn read_journal<T: Send + 'static>(

@@ -150,7 +150,7 @@ fn sum(amounts: impl Iterator<Item = Fen>) -> i128 {
 }
 
 impl DonorParts {
-    fn has(&self, state: &State, relation: RelationNo) -> bool {
+    pub(super) fn has(&self, state: &State, relation: RelationNo) -> bool {
         self.relations.contains(&state.relations.key(relation))
     }
 

@@ -214,7 +214,10 @@ impl<K: Key, R> Table<K, R> {
     }
 
     /// The numbers of the records with `key < until`, in order. The keys must ascend.
-    pub fn numbers_before(&self, until: K) -> impl DoubleEndedIterator<Item = RecordNo<R>> + use<K, R> {
+    pub fn numbers_before(
+        &self,
+        until: K,
+    ) -> impl DoubleEndedIterator<Item = RecordNo<R>> + ExactSizeIterator + use<K, R> {
         debug_assert!(K::ASCENDS);
         (0..self.lower_bound(until)).map(RecordNo::new)
     }

@@ -1,6 +1,6 @@
 //! A read from disk holds up nobody but the one who needs it.
 
-use crate::family::{FATHER, HOSPITAL, SUZHOU, bind, populate, yuan};
+use crate::family::{FATHER, HOSPITAL, SUZHOU, bind, month, populate, yuan};
 use crate::single_node::{NODE, SingleNode, settings};
 use crate::support::{TIMEOUT, wait_for};
 use client::{Caller, Insurance};
@@ -30,9 +30,8 @@ async fn while_its_read_hangs<T>(cluster: &SingleNode, gate: &Gate, query: impl 
     tokio::join!(query, others).0
 }
 
-// One thread runs all tasks, so a read on it would stop them.
-#[tokio::test]
-async fn a_payment_and_a_query_finish_while_the_read_of_a_query_or_a_dry_run_hangs() {
+/// A family in a ledger that keeps nothing in memory.
+async fn start() -> (tempfile::TempDir, SingleNode, Gate) {
     let dir = tempfile::tempdir().expect("a folder");
     let gate = Gate::default();
     let mut settings = settings(NODE, dir.path());
@@ -49,6 +48,13 @@ async fn a_payment_and_a_query_finish_while_the_read_of_a_query_or_a_dry_run_han
     let cluster = SingleNode::with(settings).await;
     populate(&cluster, yuan("100.00")).await;
     bind(&cluster, yuan("50.00")).await;
+    (dir, cluster, gate)
+}
+
+// One thread runs all tasks, so a read on it would stop them.
+#[tokio::test]
+async fn a_payment_and_a_query_finish_while_the_read_of_a_query_or_a_dry_run_hangs() {
+    let (_dir, cluster, gate) = start().await;
     let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
     let enrol = |number| suzhou.enrol_person(stranger(number), Insurance::Employee, SUZHOU);
     futures::future::join_all((0..70).map(|number| cluster.done(enrol(number)))).await;
@@ -58,5 +64,31 @@ async fn a_payment_and_a_query_finish_while_the_read_of_a_query_or_a_dry_run_han
     assert_eq!(found.expect("it is answered").value.person, stranger(1));
     let again = while_its_read_hangs(&cluster, &gate, enrol(2).forecast()).await;
     assert!(format!("{again:?}").contains("PersonEnrolled"), "{again:?}");
+    cluster.node.shutdown().await;
+}
+
+#[tokio::test]
+async fn a_scan_gives_up_its_turn_when_its_caller_has_gone() {
+    let (_dir, cluster, gate) = start().await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    futures::future::join_all(
+        (0..300).map(|_| cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("0.01")))),
+    )
+    .await;
+    cluster.node.state().checkpoint().expect("checkpoint");
+
+    // There are fewer turns than cores.
+    let mut hanging_reads = Vec::new();
+    for _ in 0..std::thread::available_parallelism().map_or(1, usize::from).min(32) {
+        let (release, held) = mpsc::channel();
+        *gate.lock().unwrap() = Some(held);
+        hanging_reads.push(release);
+        tokio::select! {
+            _ = cluster.client.movements(month(&cluster)).all() => panic!("the scan has not needed the disk"),
+            () = wait_for("a read from disk", async || gate.lock().unwrap().is_none().then_some(())) => {}
+        }
+    }
+    assert_eq!(cluster.client.aid(month(&cluster)).all().await.expect("it gets a turn").len(), 300);
+    drop(hanging_reads);
     cluster.node.shutdown().await;
 }

@@ -92,7 +92,7 @@ impl Call {
         *field.path.iter().fold(&mut self.fields, |message, name| &mut message[name]) = value;
     }
 
-    fn value_of(&self, field: &Field) -> &Value {
+    pub fn value_of(&self, field: &Field) -> &Value {
         field.path.iter().fold(&self.fields, |message, name| &message[name])
     }
 
@@ -140,7 +140,7 @@ impl Call {
 }
 
 /// A value of JSON as it is written after its flag.
-fn format_value(field: &Field, value: &Value) -> String {
+pub fn format_value(field: &Field, value: &Value) -> String {
     match (value, &field.form) {
         (Value::Array(items), _) => {
             items.iter().map(|item| format_value(field, item)).collect::<Vec<_>>().join(",")

@@ -197,24 +197,27 @@ impl QueryCall<'_> {
 
     /// Adds what the journal has about some decisions. Returns the visible ones, the newest first.
     async fn complete(&self, mut found: BTreeMap<Position, Found>) -> Answered<Vec<pb::DecisionRecord>> {
-        let state = self.shared.state.clone();
-        let viewer = self.viewer.clone();
-        let read = host::blocking(move || -> Answered<Vec<pb::DecisionRecord>> {
-            let mut indexes: Vec<u64> = found.keys().map(|position| position.index).collect();
-            indexes.dedup();
-            for index in indexes {
+        let mut indexes: Vec<u64> = found.keys().map(|position| position.index).collect();
+        indexes.dedup();
+        for index in indexes {
+            let _turn = self.shared.scans.turn(self.viewer.origin).await;
+            let state = self.shared.state.clone();
+            let viewer = self.viewer.clone();
+            let read = host::blocking(move || -> Answered<_> {
                 let page = state.journal_read(index, 1).map_err(fault_status)?;
-                let Some(entry) = page.entries.iter().find(|entry| entry.index == index) else { continue };
-                map_decisions(&state, entry, |ledger, decision| {
-                    match found.get_mut(&decision.answer.position) {
-                        Some(found) => found.complete(ledger, &viewer, decision),
-                        None => Ok(()),
-                    }
-                })?;
-            }
-            Ok(found.into_values().rev().filter(|found| found.is_visible).map(|found| found.record).collect())
-        });
-        read.await.map_err(task_status)?
+                for entry in page.entries.iter().filter(|entry| entry.index == index) {
+                    map_decisions(&state, entry, |ledger, decision| {
+                        match found.get_mut(&decision.answer.position) {
+                            Some(found) => found.complete(ledger, &viewer, decision),
+                            None => Ok(()),
+                        }
+                    })?;
+                }
+                Ok(found)
+            });
+            found = read.await.map_err(task_status)??;
+        }
+        Ok(found.into_values().rev().filter(|found| found.is_visible).map(|found| found.record).collect())
     }
 }
 

@@ -77,8 +77,10 @@ impl QueryCall<'_> {
                 transactions: TRANSACTIONS_PER_STEP,
                 rows: limit.saturating_sub(found.rows.len()),
             };
-            let MovementPage { rows, next } =
-                self.shared.read(|state| page_of(state, month, &is_wanted, found.next, limits)).await?;
+            let MovementPage { rows, next } = self
+                .shared
+                .scan_step(self.viewer.origin, |state| page_of(state, month, &is_wanted, found.next, limits))
+                .await?;
             found.rows.extend(rows);
             found.next = next;
             if next.is_none() || found.rows.len() >= limit {

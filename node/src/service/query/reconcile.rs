@@ -125,7 +125,7 @@ async fn scan(
     query: ReconcileQuery,
     after: Option<Position>,
 ) -> Result<Step, Status> {
-    let _turn = shared.day_scans.turn(origin).await;
+    let _turn = shared.scans.turn(origin).await;
     let shared = shared.clone();
     let step = host::blocking(move || {
         retry_blocking(|| {

@@ -55,7 +55,7 @@ const TAGS: &[Tag] = &[
     Tag {
         name: "Audit",
         description: "Proofs and senders of decisions.",
-        operations: "Prove GetHead GetDecision ListDecisions ListRisks",
+        operations: "Prove GetHead GetDecision ListDecisions ListRisks ListAid",
     },
     Tag {
         name: "Cluster",

@@ -40,26 +40,20 @@ impl<'a> Review<'a> {
         position_range(state, month).map(|(begin, end)| Review { state, viewer, month, begin, end })
     }
 
-    /// The row of a person who meets a rule. A family that has not changed or paid in the month has none.
-    pub fn examine(&self, person: PersonNo) -> Option<pb::Risk> {
+    /// The row of a person who meets a rule, and the first of its payments in the month.
+    pub fn examine(&self, person: PersonNo) -> Option<(PaymentNo, pb::Risk)> {
         let state = self.state;
-        if state.owner(person) != person {
-            return None;
-        }
         let findings = findings(state, person, &self.relations_of(person));
         let suspects: BTreeSet<_> = findings.iter().flat_map(|finding| finding.relations.clone()).collect();
         let spending = self.spending(&suspects);
-        if spending.fen_by_payment.is_empty() && !suspects.iter().any(|relation| self.has_changed(*relation))
-        {
-            return None;
-        }
+        let first = *spending.fen_by_payment.keys().next()?;
 
         let paid_pharmacy = |relation| spending.at_pharmacies.contains(&relation);
         let mut relations = Vec::from_iter(suspects);
         relations.sort_by_key(|relation| Reverse(state.relations[*relation].used));
         let mut payments = Vec::from_iter(&spending.fen_by_payment);
         payments.sort_by_key(|(_, fen)| Reverse(**fen));
-        Some(pb::Risk {
+        let risk = pb::Risk {
             person: wire::format_person(state.current_id(person)),
             points: findings.iter().map(|finding| finding.points(paid_pharmacy) as u32).sum(),
             patterns: findings
@@ -77,7 +71,8 @@ impl<'a> Review<'a> {
                 .take(MAX_EVIDENCE)
                 .map(|(payment, fen)| self.payment(*payment, *fen))
                 .collect(),
-        })
+        };
+        Some((first, risk))
     }
 
     /// The accepted relations that existed at some time in the month.
@@ -95,12 +90,6 @@ impl<'a> Review<'a> {
                 && self.viewer.may_see(state, *relation)
         });
         relations
-    }
-
-    fn has_changed(&self, relation: RelationNo) -> bool {
-        let relations = &self.state.relations;
-        relations.key(relation).0 >= self.begin
-            || relations[relation].end.as_ref().is_some_and(|end| end.at.month() == self.month)
     }
 
     fn spending(&self, relations: &BTreeSet<RelationNo>) -> Spending {
@@ -130,17 +119,9 @@ impl<'a> Review<'a> {
 
     fn relation(&self, relation: RelationNo) -> pb::RiskRelation {
         let state = self.state;
-        let sender =
-            state.find_submission(state.relations.key(relation).0).map(|submission| state.sender(submission));
-        let staff = sender.and_then(|sender| {
-            let name = sender.name.as_str();
-            let office = name.split('/').nth(1).unwrap_or(name);
-            let named = sender.staff.map(|login| format!("staff/{office}/{}", login.as_str()));
-            named.or_else(|| name.starts_with("staff/").then(|| name.to_owned()))
-        });
         pb::RiskRelation {
             relation: Some(wire::relation_to_proto(state, relation)),
-            staff: staff.unwrap_or_default(),
+            staff: clerk_of(state, relation),
         }
     }
 
@@ -156,4 +137,17 @@ impl<'a> Review<'a> {
             amount: wire::format_fen(fen),
         }
     }
+}
+
+/// The clerk who has bound a relation. Empty if there is none.
+pub fn clerk_of(state: &State, relation: RelationNo) -> String {
+    let sender =
+        state.find_submission(state.relations.key(relation).0).map(|submission| state.sender(submission));
+    let staff = sender.and_then(|sender| {
+        let name = sender.name.as_str();
+        let office = name.split('/').nth(1).unwrap_or(name);
+        let named = sender.staff.map(|login| format!("staff/{office}/{}", login.as_str()));
+        named.or_else(|| name.starts_with("staff/").then(|| name.to_owned()))
+    });
+    staff.unwrap_or_default()
 }

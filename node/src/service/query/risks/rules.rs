@@ -1,4 +1,4 @@
-//! The rules of the risk report, and their points. `docs/supervision.md` lists them.
+//! The patterns of `ListRisks`, and their points. The rankings do not use them. `docs/supervision.md` lists them.
 //!
 //! What ordinary life explains, such as a remarriage or a stay in hospital, gets one point.
 

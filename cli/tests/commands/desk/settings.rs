@@ -1,0 +1,37 @@
+//! A setting is replaced as a whole, so its item rests on all its versions.
+
+use super::ledger::Ledger;
+use crate::family::SUZHOU;
+use serde_json::json;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_item_shows_what_it_replaces_and_fails_once_that_has_changed() {
+    let ledger = Ledger::new().await;
+    let desk = ledger.desk("32").await;
+    let [maker, chief] = ["finance", "chief"].map(|login| desk.browser(login));
+    let send = async |day: &str, flag: &str| {
+        ledger
+            .secured
+            .run("32", &["send", "set-area-terms", "--area", SUZHOU, "--effective", day, flag])
+            .await
+            .done("")
+            .err
+    };
+    assert_eq!(send("2099-03-01", "--terms-floor=2000").await, "--terms-floor: 0.00 → 2000.00\n");
+    let said = send("2099-05-01", "--terms-returns-late").await;
+    assert!(said.contains("is reset") && said.contains("--terms-floor 2000.00"), "{said}");
+
+    let terms = json!({"floor": "2000.00", "pays_premiums": false});
+    let april =
+        json!({"set_area_terms": {"area": SUZHOU, "effective": "2099-04-01T00:00:00+08:00", "terms": terms}});
+    let item = maker.prepare(april.clone()).await;
+    let replacement = &item["replacement"];
+    let mut expected = replacement["before"]["terms"].clone();
+    assert_eq!(std::mem::replace(&mut expected["pays_premiums"], false.into()), true);
+    assert_eq!(replacement["after"]["terms"], expected);
+    assert_eq!(replacement["later"][0]["terms"]["returns_late"], true);
+
+    assert!(send("2099-03-15", "--terms-floor=3000").await.contains("will replace this one"));
+    chief.finish("approve", &item).await.in_state("outdated");
+    chief.finish("approve", &maker.prepare(april).await).await.in_state("done");
+}

@@ -1,0 +1,113 @@
+//! The versions of the ledger's settings. A transaction replaces a setting as a whole, so its sender must see what it replaces.
+//!
+//! A version has the fields of the transaction that would set it, as JSON.
+
+use axum::http::StatusCode;
+use client::{Client, Error};
+use proto::v1 as pb;
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::time::SystemTime;
+use wire::json::JsonCodec;
+
+/// One setting, such as the terms of one area.
+#[derive(Clone, Debug)]
+pub struct Setting {
+    verb: String,
+    /// The query that returns it, and the place of its versions in the answer.
+    path: String,
+    pointer: &'static str,
+}
+
+/// What a transaction does to a setting.
+#[derive(Debug, Serialize)]
+pub struct Replacement {
+    /// The version that would be in force on its date.
+    pub before: Value,
+    /// The version that it sets.
+    pub after: Value,
+    /// The versions for later dates, which stay as they are.
+    pub later: Vec<Value>,
+}
+
+impl Setting {
+    /// The setting that a transaction with these fields replaces, if any.
+    pub fn of(verb: &str, fields: &Value) -> Option<Setting> {
+        let [province, area, premium, year] = ["province", "area", "premium", "year"].map(|name| {
+            fields[name].to_string().replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "")
+        });
+        let (path, pointer) = match verb {
+            "set_policy" => ("policy".into(), "/versions"),
+            "set_province_terms" => (format!("provinces/{province}"), "/province/terms_versions"),
+            "set_account_keeping" => (format!("provinces/{province}"), "/province/keeping_versions"),
+            "set_area_terms" => (format!("areas/{area}"), "/area/terms_versions"),
+            "set_area_open" => (format!("areas/{area}"), "/area/openings"),
+            "set_tariff" => (format!("areas/{area}/tariffs/{premium}/{year}"), "/versions"),
+            "set_calendar" => (format!("calendars/{year}"), "/calendar"),
+            _ => return None,
+        };
+        Some(Setting { verb: verb.into(), path: format!("/v1/{path}"), pointer })
+    }
+
+    pub(crate) fn id(&self) -> String {
+        format!("{} {}", self.verb, self.path)
+    }
+
+    /// All versions by date. The first one has no date, and counts before any was set.
+    ///
+    /// # Errors
+    /// The nodes do not answer, or refuse the reader.
+    pub async fn read(&self, client: &Client) -> Result<Vec<Value>, Error> {
+        let response = client.get_json(&self.path).await?;
+        let unreadable = || Error::NoAnswer { cause: format!("{}: {}", self.path, response.status()) };
+        let answer = match response.status() {
+            StatusCode::OK => serde_json::from_slice(response.body()).map_err(|_| unreadable())?,
+            StatusCode::NOT_FOUND => Value::Null,
+            _ => return Err(unreadable()),
+        };
+        let set = match answer.pointer(self.pointer) {
+            Some(Value::Array(versions)) => &versions[..],
+            single => single.map(std::slice::from_ref).unwrap_or_default(),
+        };
+        // A version with a field that this program does not know would lose it.
+        [json!({})].iter().chain(set).map(|version| self.complete(version).ok_or_else(unreadable)).collect()
+    }
+
+    /// Compares a transaction's fields with the versions. None if they are malformed.
+    pub fn replacement(&self, fields: &Value, versions: &[Value]) -> Option<Replacement> {
+        let after = self.complete(fields)?;
+        let (earlier, later) =
+            versions.split_at(versions.partition_point(|version| start(version) <= start(&after)));
+        Some(Replacement { before: earlier.last()?.clone(), later: later.to_vec(), after })
+    }
+
+    /// Adds the values that absent fields stand for.
+    fn complete(&self, fields: &Value) -> Option<Value> {
+        let mut whole = match self.verb.as_str() {
+            "set_policy" => json!({"policy": {"raise_max": "0.00"}}),
+            "set_province_terms" => json!({"terms": {}}),
+            "set_account_keeping" => json!({"application_seconds": 600}),
+            "set_area_terms" => {
+                json!({"terms": {"floor": "0.00", "pays_here": true, "pays_elsewhere": true, "pays_premiums": true}})
+            }
+            _ => json!({}),
+        };
+        overlay(&mut whole, fields);
+        let codec = JsonCodec::of("Transaction");
+        let message: pb::Transaction = codec.read(&json!({&self.verb: whole}).to_string()).ok()?;
+        Some(codec.write(&message)[&self.verb].take())
+    }
+}
+
+fn overlay(base: &mut Value, top: &Value) {
+    match top.as_object().filter(|_| base.is_object()) {
+        Some(fields) => fields.iter().for_each(|(name, value)| overlay(&mut base[name], value)),
+        None => *base = top.clone(),
+    }
+}
+
+/// The time from which a version is in force. A calendar has none.
+pub fn start(version: &Value) -> Option<SystemTime> {
+    let time = version.get("effective").or(version.get("from"))?.as_str()?;
+    time.parse::<prost_types::Timestamp>().ok()?.try_into().ok()
+}

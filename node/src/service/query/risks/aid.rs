@@ -1,0 +1,47 @@
+//! The aid of one payment, as far as the reader may see it.
+
+use super::evidence::clerk_of;
+use crate::service::authorization::Viewer;
+use crate::service::redaction::{Bill, Disclosure};
+use ::ledger::state::{Payee, PaymentNo, State, Use};
+use proto::v1 as pb;
+
+/// Premiums and stays in hospital have no rows: they are large, and hard to turn into cash.
+pub fn parts(state: &State, viewer: &Viewer, payment: PaymentNo) -> Vec<pb::AidPart> {
+    let record = &state.payments[payment];
+    let Payee::Institution(institution, med_type) = record.payee else { return Vec::new() };
+    // A pharmacy must not hide behind the kind of treatment that it names.
+    let is_pharmacy = record.usage == Use::Pharmacy || institution.bytes().starts_with(b"P");
+    if !is_pharmacy && matches!(med_type.class(), 21..=29 | 52) || !viewer.may_see(state, payment) {
+        return Vec::new();
+    }
+    let disclosure = Bill::of_payment(state, payment).disclosure(state, viewer);
+    let is_shown = |relation| match &disclosure {
+        Disclosure::Whole => true,
+        // A row would tell the donor's office that the patient was not admitted.
+        Disclosure::Parts(parts) => is_pharmacy && parts.has(state, relation),
+    };
+
+    let patient = state.owner(record.beneficiary);
+    let has_died = state.persons[patient].life().death.is_some_and(|death| death.day < record.at.day());
+    let mut parts = Vec::new();
+    for leg in record.legs.iter().filter(|leg| leg.amount > leg.refunded && is_shown(leg.relation)) {
+        let mut part = pb::AidPart {
+            payment: state.payments.key(payment).0.to_string(),
+            day: wire::format_day(record.at.day()),
+            institution: wire::format_institution(institution),
+            area: record.area.to_string(),
+            beneficiary: wire::format_person(state.current_id(patient)),
+            donor: wire::format_person(state.current_id(state.owner(state.relations[leg.relation].donor))),
+            amount: wire::format_fen((leg.amount.get() - leg.refunded.get()).into()),
+            after_death: has_died && viewer.may_see(state, patient),
+            ..Default::default()
+        };
+        if viewer.may_see(state, leg.relation) {
+            part.kinship = wire::relation_to_proto(state, leg.relation).kinship;
+            part.staff = clerk_of(state, leg.relation);
+        }
+        parts.push(part);
+    }
+    parts
+}

@@ -1,0 +1,81 @@
+// The form of a setting. It begins with the version in force on the chosen date, and changes only what the user has touched.
+import { h } from '../dom.js';
+import { now } from '../server.js';
+import { t } from '../words.js';
+import { catalogue, me, versionsOf } from './api.js';
+import { Mistake, noteField, selectField, textField } from './fields.js';
+import { mistakeOf } from './form.js';
+import { fieldFor, yesOrNo } from './general.js';
+import { groupsOf, inForce, SETTINGS } from './setting-entries.js';
+
+/** @typedef {import('./api.js').Version} Version */
+/** @typedef {import('./fields.js').Field} Field */
+
+/** @param {Field} field */
+const controlOf = field => /** @type {HTMLInputElement} */ (field.element.querySelector('input, select'));
+
+/** @param {Field} field Its value, unless that is still being typed. */
+function valueSoFar(field) {
+  try {
+    return field.read();
+  } catch (failure) {
+    mistakeOf(failure);
+  }
+}
+
+/** @param {import('./setting-entries.js').Entry} entry `begun` is the text that the version has put into its field. */
+function rowOf(entry) {
+  const naming = { name: entry.name, label: entry.label, hint: entry.hint, mayBeEmpty: true };
+  const field = entry.isSwitch ? selectField({ ...naming, options: yesOrNo() }) : textField(naming);
+  field.element.classList.toggle('wide', !!entry.days);
+  return { entry, field, begun: '' };
+}
+
+/** @type {(verb: string, given: string[]) => import('./tasks.js').Work} The address may have the values of its keys. */
+export function settingWork(verb, given) {
+  const { keys, date } = SETTINGS[verb];
+  const present = (/** @type {string} */ name) => given[keys.indexOf(name)] || (name === 'province' && me.office.length === 2 ? me.office : undefined);
+  const naming = (catalogue.get(verb)?.fields || []).filter(({ path }) => [...keys, date].includes(path[0]))
+    .map(field => fieldFor(field, { value: present(field.path[0]), mayBeEmpty: false }));
+  const groups = groupsOf(verb).map(({ title, entries }) => ({ title, rows: entries.map(rowOf) }));
+  const rows = groups.flatMap(group => group.rows);
+  /** @type {() => Record<string, string>} */
+  const named = () => Object.fromEntries(naming.map(field => [field.name, valueSoFar(field)]));
+  /** @param {typeof rows[0]} row */
+  const isTouched = ({ field, begun }) => controlOf(field).value.trim() !== begun;
+  const markTouched = () => rows.forEach(row => row.field.element.classList.toggle('touched', isTouched(row)));
+  let asked = '';
+
+  /** Reads the version anew, and puts it into the fields that the user has not touched. */
+  async function begin() {
+    const names = named();
+    const question = asked = JSON.stringify(names);
+    const version = inForce(await versionsOf(verb, names), date && Date.parse(names[date]) || now());
+    for (const row of question === asked ? rows : []) {
+      const text = row.entry.text(version);
+      if (!isTouched(row) || controlOf(row.field).value === text) row.begun = controlOf(row.field).value = text;
+    }
+    markTouched();
+    return version;
+  }
+
+  return {
+    intro: t('setting.intro'), fieldOf: { EFFECTIVE_IN_PAST: date || '' },
+    fields: [...naming, ...groups.flatMap(group => [h('h3', group.title || t('setting.values')), ...group.rows.map(row => row.field)]), noteField()],
+    changed() {
+      markTouched();
+      const names = named();
+      const isWhole = keys.every(key => names[key]?.length >= ({ area: 6, year: 4 }[key] || 2));
+      // The check of the form reads it again, and names a failure.
+      if (isWhole && JSON.stringify(names) !== asked) begin().catch(mistakeOf);
+    },
+    async transactions() {
+      const before = await begin();
+      /** @type {Version} */
+      const after = { ...JSON.parse(JSON.stringify(before)), ...named() };
+      rows.filter(isTouched).forEach(({ entry, field, begun }) => entry.set(after, controlOf(field).value.trim(), begun));
+      if (rows.every(({ entry }) => entry.show(before) === entry.show(after))) throw new Mistake('', t('setting.unchanged'));
+      return [{ [verb]: after }];
+    },
+  };
+}
